@@ -62,16 +62,16 @@ lock:
 	@rm -rf .lock
 
 generated: $(VENV)/.installed-dev
-	$(VENV)/bin/python -m tests.render.test_schema
-	$(VENV)/bin/python -m tests.render.test_screens
-	$(VENV)/bin/python -m tests.render.test_schedulers_page
-	$(VENV)/bin/python -m tests.check.test_rule_table
-	$(VENV)/bin/python -m tests.explain.test_diagnosis_table
-	$(VENV)/bin/python -m tests.render.test_options_page
+	$(VENV)/bin/python -m tests.output.render.test_schema
+	$(VENV)/bin/python -m tests.output.render.test_screens
+	$(VENV)/bin/python -m tests.output.render.test_schedulers_page
+	$(VENV)/bin/python -m tests.changes.check.test_rule_table
+	$(VENV)/bin/python -m tests.diagnosis.explain.test_diagnosis_table
+	$(VENV)/bin/python -m tests.output.render.test_options_page
 	$(VENV)/bin/python -m tests.test_transcripts
-	$(VENV)/bin/python -m tests.repository.test_example
+	$(VENV)/bin/python -m tests.model.repository.test_example
 	$(VENV)/bin/python -m tests.work.test_ceilings
-	$(VENV)/bin/python -m pytest -q tests/render tests/cases tests/simulate tests/compatibility --update-goldens
+	$(VENV)/bin/python -m pytest -q tests/output/render tests/cases tests/replay/simulate tests/compatibility --update-goldens
 
 picture: $(VENV)/.installed
 	@mkdir -p build

@@ -18,9 +18,9 @@ from urllib.parse import urlsplit
 from benchmarks.bench import CONTROL_PLANE, Bench, program_path
 from benchmarks.clusters.objects import Raw
 from benchmarks.slow_link import slow_link
-from kschedx.api.kueue import ClusterQueue
-from kschedx.api.volcano import Queue
-from kschedx.snapshot import kinds
+from kschedx.model.api.kueue import ClusterQueue
+from kschedx.model.api.volcano import Queue
+from kschedx.model.snapshot import kinds
 from tests.judges.live.control_plane import ADMIN, ControlPlane, write_kubeconfig
 
 AT_ONCE = 100

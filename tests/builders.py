@@ -7,22 +7,22 @@ import msgspec
 
 from kschedx.answers.replay import Replay
 from kschedx.answers.setup import Setup
-from kschedx.api.meta import Object
-from kschedx.api.node import Node
-from kschedx.api.pod import Pod
-from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.release import Release
 from kschedx.base.record import replace
-from kschedx.cluster.accounting import Accounting
-from kschedx.cluster.node_view import NodeView
-from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.cause import Cause
-from kschedx.engine.plugin import FilterPlugin, ScorePlugin
-from kschedx.schedulers.kube.configuration import KubeConfiguration
-from kschedx.schedulers.kube.cycle import KubeScheduler
-from kschedx.simulate.control_plane import ControlPlane
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.policy import PodDisruptionBudget
+from kschedx.model.api.release import Release
+from kschedx.model.cluster.accounting import Accounting
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.engine.causes.cause import Cause
+from kschedx.replay.engine.plugin import FilterPlugin, ScorePlugin
+from kschedx.replay.schedulers.kube.configuration import KubeConfiguration
+from kschedx.replay.schedulers.kube.cycle import KubeScheduler
+from kschedx.replay.simulate.control_plane import ControlPlane
 
 RELEASE = Release()
 

@@ -11,7 +11,7 @@ from typing import Annotated, Any, Literal, TypeVar
 
 import msgspec
 
-from kschedx.rows.row import Label
+from kschedx.diagnosis.rows.row import Label
 
 FIXTURES = Path(__file__).parent / "fixtures"
 GOLDENS = FIXTURES / "goldens"
@@ -91,13 +91,13 @@ class KueueCase(Documented, kw_only=True):
 
 
 class UpgradeCase(CaseFile):
-    """A case of tests/simulate/test_cases.py: the arguments of `simulate-upgrade`."""
+    """A case of tests/replay/simulate/test_cases.py: the arguments of `simulate-upgrade`."""
 
     arguments: tuple[str, ...]
 
 
 class Optimum(CaseFile):
-    """The fewest moves and new nodes that an exact solver needs, for tests/fixes/test_moves.py."""
+    """The fewest moves and new nodes that an exact solver needs, for test_moves.py."""
 
     moves: int | None
     nodes: int

@@ -12,11 +12,11 @@ from hypothesis.internal.conjecture import providers
 
 from kschedx.cli import garbage_collection
 from kschedx.cli.subcommand import Subcommand
-from kschedx.schedulers.kube import cycle
-from kschedx.schedulers.kube.profile import Profile
+from kschedx.replay.schedulers.kube import cycle
+from kschedx.replay.schedulers.kube.profile import Profile
 from tests.case_files import GOLDENS
 from tests.laws import ALL_EXAMPLES
-from tests.render.schemas import checked
+from tests.output.render.schemas import checked
 from tests.sample import is_in_sample, question_of
 
 

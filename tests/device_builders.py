@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from kschedx.api.devices import (
+from kschedx.model.api.devices import (
     EXACT_COUNT,
     AllocationResult,
     CELDeviceSelector,
@@ -27,8 +27,8 @@ from kschedx.api.devices import (
     ResourceSlice,
     ResourceSliceSpec,
 )
-from kschedx.api.meta import ObjectMeta, OwnerReference
-from kschedx.api.pod import Pod
+from kschedx.model.api.meta import ObjectMeta, OwnerReference
+from kschedx.model.api.pod import Pod
 
 DRIVER = "gpu.example.com"
 

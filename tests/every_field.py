@@ -16,7 +16,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
-from kschedx.snapshot import kinds
+from kschedx.model.snapshot import kinds
 
 SCHEMA: Final = Path(__file__).parent / "fixtures" / "schemas" / "kubernetes-1.38.json"
 NOT_READ: Final = ("core.v1.Secret", "core.v1.ConfigMap")

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-from kschedx.render.text.page import PIPE_WIDTH
+from kschedx.output.render.text.page import PIPE_WIDTH
 from tests.questions import QUESTIONS, answer_to, ask
 from tests.screens import TABLE_LINE, flat
 

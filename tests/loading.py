@@ -4,14 +4,14 @@ from collections.abc import Callable, Iterable, Sequence
 
 import msgspec
 
-from kschedx.api.release import Release
-from kschedx.apiserver.what_if import ObjectName, apply_what_if
-from kschedx.snapshot.admission.defaults import with_defaults
-from kschedx.snapshot.files.builder import SnapshotBuilder
-from kschedx.snapshot.files.decode import read_document
-from kschedx.snapshot.files.load import apply_server_defaults, read_files
-from kschedx.snapshot.files.sources import Document
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.model.api.release import Release
+from kschedx.model.snapshot.admission.defaults import with_defaults
+from kschedx.model.snapshot.files.builder import SnapshotBuilder
+from kschedx.model.snapshot.files.decode import read_document
+from kschedx.model.snapshot.files.load import apply_server_defaults, read_files
+from kschedx.model.snapshot.files.sources import Document
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.what_if import ObjectName, apply_what_if
 
 
 def load(

@@ -15,9 +15,9 @@ from kschedx.base.parallel import map_sequentially
 from kschedx.base.record import replace
 from kschedx.base.work import work_done
 from kschedx.cli.main import run
-from kschedx.reports.why import WhyReport
-from kschedx.snapshot.files.load import read_files
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.files.load import read_files
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.why import WhyReport
 from tests.case_files import FIXTURES, INCIDENT_CASES, KUEUE_CASES, REPORT_CASES
 from tests.cases.clusters import cluster_file
 from tests.cases.expected import EXPECTED
@@ -103,7 +103,7 @@ def _reports_about(name: str) -> dict[tuple[bool, bool], WhyReport]:
 @contextlib.contextmanager
 def shared_reading() -> Iterator[None]:
     """Let commands share what they read from fixtures and examples. A snapshot never changes."""
-    with mock.patch("kschedx.snapshot.files.load.read_files", read_once):
+    with mock.patch("kschedx.model.snapshot.files.load.read_files", read_once):
         yield
 
 

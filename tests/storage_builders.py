@@ -5,8 +5,8 @@ from typing import Any
 
 import msgspec
 
-from kschedx.api.pod import Pod
-from kschedx.api.storage import (
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.storage import (
     CSIDriver,
     CSINode,
     CSIStorageCapacity,
@@ -15,10 +15,10 @@ from kschedx.api.storage import (
     StorageClass,
     VolumeAttachment,
 )
-from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.cause import Cause
-from kschedx.engine.plugin import FilterPlugin
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.causes.cause import Cause
+from kschedx.replay.engine.plugin import FilterPlugin
 from tests.builders import pod
 
 ZONE = "topology.kubernetes.io/zone"

@@ -16,24 +16,24 @@ from kschedx.answers.drain import DrainPlan, simulate_drain
 from kschedx.answers.setup import Setup, set_up
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.answers.why import WhyQuestion, why
-from kschedx.api.node import Node
-from kschedx.api.workloads.workload import RESTART_ANNOTATION, Rollable
-from kschedx.cluster.ownership import Owner, pods_of
-from kschedx.deploy.gitops.delivery import ManifestChange
-from kschedx.scenarios.drain.kubectl import DrainOptions
-from kschedx.scenarios.drain.report import DrainOutcome
-from kschedx.scenarios.rollout.change import (
+from kschedx.changes.deploy.gitops.delivery import ManifestChange
+from kschedx.changes.scenarios.drain.kubectl import DrainOptions
+from kschedx.changes.scenarios.drain.report import DrainOutcome
+from kschedx.changes.scenarios.rollout.change import (
     default_change,
     rollables,
 )
-from kschedx.snapshot.files.load import apply_server_defaults
-from kschedx.snapshot.files.manifests import Manifests
-from kschedx.snapshot.files.yaml_values import read_value
-from kschedx.snapshot.kinds import BY_TYPE
-from kschedx.snapshot.snapshot import Snapshot
-from tests.check.sets import document, manifests
+from kschedx.model.api.node import Node
+from kschedx.model.api.workloads.workload import RESTART_ANNOTATION, Rollable
+from kschedx.model.cluster.ownership import Owner, pods_of
+from kschedx.model.snapshot.files.load import apply_server_defaults
+from kschedx.model.snapshot.files.manifests import Manifests
+from kschedx.model.snapshot.files.yaml_values import read_value
+from kschedx.model.snapshot.kinds import BY_TYPE
+from kschedx.model.snapshot.snapshot import Snapshot
+from tests.changes.check.sets import document, manifests
+from tests.changes.safety.recordings import report_of, tried
 from tests.questions import QUESTIONS, read_once
-from tests.safety.recordings import report_of, tried
 
 _HAS_WORKLOAD = re.compile(r"""kind"?: "?(Deployment|StatefulSet|DaemonSet|Rollout|CloneSet)""")
 CLUSTERS = {

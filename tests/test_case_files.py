@@ -8,16 +8,16 @@ import pytest
 from tests import case_files
 from tests.case_files import FIXTURES, Documented, ReportCase, read_case
 from tests.cases import expected, expected_autoscaler, expected_volcano
+from tests.changes.safety.changes import TABLE
 from tests.questions import QUESTIONS, REPORTS
-from tests.safety.changes import TABLE
 
 TESTS = Path(__file__).parent
 READERS = {
     case_files.ReportCase: ("cases/test_reports.py", "questions.py"),
     case_files.IncidentCase: ("cases/test_incidents.py", "questions.py"),
     case_files.KueueCase: ("answers/test_admission.py", "questions.py"),
-    case_files.UpgradeCase: ("simulate/test_cases.py",),
-    case_files.Optimum: ("fixes/test_moves.py",),
+    case_files.UpgradeCase: ("replay/simulate/test_cases.py",),
+    case_files.Optimum: ("diagnosis/fixes/test_moves.py",),
     expected.Expected: ("cases/test_cases.py",),
     expected_autoscaler.Expected: ("cases/test_autoscaler.py",),
     expected_volcano.Expected: ("cases/test_volcano.py",),

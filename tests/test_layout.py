@@ -11,15 +11,15 @@ from typing import NamedTuple
 
 import pytest
 
-from kschedx.api.workloads.named_pods import NamedPods
-from kschedx.schedulers.kube.profile import PLUGINS as PROFILE_PLUGINS
-from kschedx.snapshot.kinds import POD_OWNERS
+from kschedx.model.api.workloads.named_pods import NamedPods
+from kschedx.model.snapshot.kinds import POD_OWNERS
+from kschedx.replay.schedulers.kube.profile import PLUGINS as PROFILE_PLUGINS
 
 ROOT = Path(__file__).parents[1]
 PACKAGE = ROOT / "kschedx"
-PLUGINS = PACKAGE / "schedulers" / "kube" / "plugins"
-PLUGIN_TESTS = ROOT / "tests" / "schedulers" / "kube" / "plugins"
-UPSTREAM_MESSAGES = PACKAGE / "autoscalers" / "karpenter" / "upstream_messages.py"
+PLUGINS = PACKAGE / "replay" / "schedulers" / "kube" / "plugins"
+PLUGIN_TESTS = ROOT / "tests" / "replay" / "schedulers" / "kube" / "plugins"
+UPSTREAM_MESSAGES = PACKAGE / "replay" / "autoscalers" / "karpenter" / "upstream_messages.py"
 
 MAX_LINES = 600
 LONGER: dict[str, str] = {
@@ -206,8 +206,8 @@ def test_cause_codes_are_unique() -> None:
     uses = Counter(code for code, _ in codes)
 
     assert sorted(found for found in codes if uses[found[0]] > 1) == [
-        ("scheduling-gated", "kschedx/engine/causes/never_tried.py"),
-        ("scheduling-gated", "kschedx/explain/diagnoses/scheduler/held_back.py"),
+        ("scheduling-gated", "kschedx/replay/engine/causes/never_tried.py"),
+        ("scheduling-gated", "kschedx/diagnosis/explain/diagnoses/scheduler/held_back.py"),
     ]
 
 
@@ -236,7 +236,7 @@ def is_phrase(value: object) -> bool:
 @pytest.mark.sampled
 def test_the_core_of_the_simulator_and_the_autoscalers_have_no_phrases() -> None:
     """They name a cause or a reason, whose clause is elsewhere. Controllers describe themselves."""
-    paths = [*(PACKAGE / "simulate").glob("*.py"), *modules(PACKAGE / "autoscalers")]
+    paths = [*(PACKAGE / "replay/simulate").glob("*.py"), *modules(PACKAGE / "replay/autoscalers")]
     paths.remove(UPSTREAM_MESSAGES)
     phrases = []
     for path in paths:

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 import pytest
 
-from tests.cluster.mutations.meshes import (
+from tests.model.cluster.mutations.meshes import (
     MESHED,
     NODES,
     SIDECAR,
@@ -21,7 +21,14 @@ from tests.cluster.mutations.meshes import (
     refused_neighbour,
     web,
 )
-from tests.cluster.mutations.objects import limit_range, running, stored, template, vpa, webhook
+from tests.model.cluster.mutations.objects import (
+    limit_range,
+    running,
+    stored,
+    template,
+    vpa,
+    webhook,
+)
 from tests.questions import ask
 
 pytestmark = pytest.mark.sampled

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from kschedx.cli.main import COMMANDS, run
-from kschedx.schedulers.kube.profile import PLUGINS
-from tests.repository.trees import needs_programs, write
+from kschedx.replay.schedulers.kube.profile import PLUGINS
+from tests.model.repository.trees import needs_programs, write
 
 ROOT = Path(__file__).parents[1]
 PACKAGE = ROOT / "kschedx"

@@ -17,7 +17,7 @@ import pytest
 import yaml
 
 from kschedx import __version__
-from kschedx.snapshot.files.yaml_values import read_value
+from kschedx.model.snapshot.files.yaml_values import read_value
 from release.build import COMPLETION_LINK, PLATFORMS, ROOT, WHEELS, packages, single_file
 
 WHY: Final = ("why", "shop/db-1", "-f", "example:volumes")
@@ -101,7 +101,7 @@ def test_the_single_file_needs_only_python(dist: Path, home: Path, screen: str) 
 def test_the_single_file_loads_re2(dist: Path, home: Path) -> None:
     ran(dist / f"kschedx-{__version__}-{HERE}.pyz", "--version", home=home)
     folder = next((home / ".cache" / "kschedx").iterdir())
-    code = "from kschedx.cel.regex import find; print(find('[0-9]+', 'A100'))"
+    code = "from kschedx.model.cel.regex import find; print(find('[0-9]+', 'A100'))"
     code = f"import sys; sys.path.insert(0, {str(folder)!r}); {code}"
 
     assert ran(Path(python()), "-I", "-c", code, home=home) == (0, "100\n", "")

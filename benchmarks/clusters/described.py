@@ -7,7 +7,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 
 from benchmarks.clusters.objects import Raw
-from kschedx.api.quantity import amount
+from kschedx.model.api.quantity import amount
 
 DATE = "Thu, 01 Jan 2026 00:00:00 +0000"
 SYSTEM = ("Machine ID", "System UUID", "Boot ID", "Kernel Version", "OS Image", "Architecture")

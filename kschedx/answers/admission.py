@@ -8,42 +8,46 @@ from typing import Final
 from kschedx.answers.replay import AllReplays
 from kschedx.answers.resource_pods import ResourcePods
 from kschedx.answers.targets import find_named, kind_meant
-from kschedx.api.kueue import KueueWorkload
-from kschedx.api.meta import Object
-from kschedx.api.pod import Pod
-from kschedx.api.selectors import Selector
-from kschedx.api.workloads.workload import Workload
-from kschedx.autoscalers.factory import autoscaler_of
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import cached_property, replace
 from kschedx.base.words import agree, join_names
-from kschedx.cluster.clock import latest_time
-from kschedx.cluster.needs import Need, NeedKind
-from kschedx.cluster.ownership import Owner, owner_of
-from kschedx.ecosystem.kueue_integrations import integration_of
-from kschedx.explain.explanation import Explanation
-from kschedx.explain.kueue.clauses import workloads_read
-from kschedx.explain.kueue.diagnoses import Admitted, diagnose_admission, explain_admission
-from kschedx.explain.kueue.diagnosis import AdmissionDiagnosis, check_controller
-from kschedx.explain.kueue.evidence import AdmissionEvidence, KueueView, NodeCheck
-from kschedx.explain.kueue.explanation import AdmissionExplanation
-from kschedx.explain.kueue.never_admitted import NoWorkload
-from kschedx.explain.kueue.owners import (
+from kschedx.diagnosis.explain.explanation import Explanation
+from kschedx.diagnosis.explain.kueue.clauses import workloads_read
+from kschedx.diagnosis.explain.kueue.diagnoses import (
+    Admitted,
+    diagnose_admission,
+    explain_admission,
+)
+from kschedx.diagnosis.explain.kueue.diagnosis import AdmissionDiagnosis, check_controller
+from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence, KueueView, NodeCheck
+from kschedx.diagnosis.explain.kueue.explanation import AdmissionExplanation
+from kschedx.diagnosis.explain.kueue.never_admitted import NoWorkload
+from kschedx.diagnosis.explain.kueue.owners import (
     Queued,
     QueuedIndex,
     planned_workload,
     pod_set_of,
 )
-from kschedx.explain.leads.lead import Lead
-from kschedx.fixes.edits.edit import Edit
-from kschedx.fixes.edits.manual import ManualStep
-from kschedx.fixes.edits.placement import AddNodeSelector, DropNodeSelector
-from kschedx.fixes.fix import Fix
-from kschedx.fixes.order import choose
-from kschedx.reports.why import WhyReport
-from kschedx.rows.row import Label, Row
-from kschedx.snapshot.kinds import KUEUE
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.diagnosis.explain.leads.lead import Lead
+from kschedx.diagnosis.fixes.edits.edit import Edit
+from kschedx.diagnosis.fixes.edits.manual import ManualStep
+from kschedx.diagnosis.fixes.edits.placement import AddNodeSelector, DropNodeSelector
+from kschedx.diagnosis.fixes.fix import Fix
+from kschedx.diagnosis.fixes.order import choose
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.kueue import KueueWorkload
+from kschedx.model.api.meta import Object
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.selectors import Selector
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.clock import latest_time
+from kschedx.model.cluster.needs import Need, NeedKind
+from kschedx.model.cluster.ownership import Owner, owner_of
+from kschedx.model.ecosystem.kueue_integrations import integration_of
+from kschedx.model.snapshot.kinds import KUEUE
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.why import WhyReport
+from kschedx.replay.autoscalers.factory import autoscaler_of
 
 _FACTS_OF_ONE_WORKLOAD: Final = (
     "flavor",
@@ -172,7 +176,7 @@ class Admissions:
             longer = first.diagnosis.with_rows(Row(Label.WHY, f"{more} for the same reason"))
             first = replace(first, diagnosis=longer)
         if with_fixes and not evidence.pending and not isinstance(diagnosis, Admitted):
-            from kschedx.explain.kueue.fixes import AdmissionFixSearch
+            from kschedx.diagnosis.explain.kueue.fixes import AdmissionFixSearch
 
             fixes = AdmissionFixSearch(evidence, diagnosis).run()
             fixes = replace(fixes, items=choose(_with_repairs(fixes.items, first.diagnosis.leads)))

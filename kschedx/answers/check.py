@@ -7,35 +7,40 @@ from functools import partial
 
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
-from kschedx.api.node import Node
-from kschedx.api.optional import QUEUE_LABEL
 from kschedx.base.words import join_names
-from kschedx.check.assumed_cluster import assumption, own_clusters, with_base, without_cluster_fixes
-from kschedx.check.baseline import with_current_names
-from kschedx.check.check import compare_with_base, find, merge_both_cases
-from kschedx.check.fields import with_fields
-from kschedx.check.findings import Checked, CheckOutcome, Finding, worse_than
-from kschedx.check.rules import NOT_CHECKED, RULE_OF_TOPIC, is_error, outcome_of
-from kschedx.check.settings import CheckSettings
-from kschedx.cluster.missing_facts import assumed_no_quota
-from kschedx.cluster.references import ObjectName
-from kschedx.deploy.gitops.applying import Applied
-from kschedx.deploy.gitops.delivery import (
+from kschedx.changes.check.assumed_cluster import (
+    assumption,
+    own_clusters,
+    with_base,
+    without_cluster_fixes,
+)
+from kschedx.changes.check.baseline import with_current_names
+from kschedx.changes.check.check import compare_with_base, find, merge_both_cases
+from kschedx.changes.check.fields import with_fields
+from kschedx.changes.check.findings import Checked, CheckOutcome, Finding, worse_than
+from kschedx.changes.check.rules import NOT_CHECKED, RULE_OF_TOPIC, is_error, outcome_of
+from kschedx.changes.check.settings import CheckSettings
+from kschedx.changes.deploy.gitops.applying import Applied
+from kschedx.changes.deploy.gitops.delivery import (
     ManifestChange,
     find_unknown_removals,
     plan_delivery,
     unseen_deletions,
 )
-from kschedx.deploy.gitops.targets import NEW
-from kschedx.deploy.operated.pod_sets import resources_in
-from kschedx.reports.check import CheckReport
-from kschedx.risks.risk import RiskTopic, Verdict
-from kschedx.safety.assessed import Depth
-from kschedx.safety.assumptions import assumptions_of
-from kschedx.safety.dry_runs import dry_run_notes
-from kschedx.safety.manifests.additions import assumed_additions
-from kschedx.snapshot.files.manifests import Manifests
-from kschedx.snapshot.snapshot import Snapshot, Source
+from kschedx.changes.deploy.gitops.targets import NEW
+from kschedx.changes.deploy.operated.pod_sets import resources_in
+from kschedx.changes.risks.risk import RiskTopic, Verdict
+from kschedx.changes.safety.assessed import Depth
+from kschedx.changes.safety.assumptions import assumptions_of
+from kschedx.changes.safety.dry_runs import dry_run_notes
+from kschedx.changes.safety.manifests.additions import assumed_additions
+from kschedx.model.api.node import Node
+from kschedx.model.api.optional import QUEUE_LABEL
+from kschedx.model.cluster.missing_facts import assumed_no_quota
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.snapshot.files.manifests import Manifests
+from kschedx.model.snapshot.snapshot import Snapshot, Source
+from kschedx.output.reports.check import CheckReport
 
 
 @with_work_limit

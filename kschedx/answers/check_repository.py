@@ -7,24 +7,24 @@ from itertools import chain
 from typing import TypeVar
 
 from kschedx.answers.finding_places import FindingPlaces
-from kschedx.api.release import Release
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import OnProgress, join_all, join_names, no_progress
-from kschedx.check.findings import CheckOutcome, Finding
-from kschedx.deploy.gitops.delivery import ManifestChange
-from kschedx.reports.check import CheckReport, Coverage
-from kschedx.repository.accounts import parts_of
-from kschedx.repository.changed_files import unaccounted_files
-from kschedx.repository.clusters import Cluster, clusters_of, variants_of_named
-from kschedx.repository.deployment import DeployedParts
-from kschedx.repository.manifest_reader import ManifestReader
-from kschedx.repository.origins import Origins
-from kschedx.repository.patches import Patcher
-from kschedx.repository.rendering import Renderer
-from kschedx.repository.repository import Repository
-from kschedx.repository.tree import Tree
-from kschedx.rows.row import Label, Row
-from kschedx.snapshot.files.manifests import Manifests
+from kschedx.changes.check.findings import CheckOutcome, Finding
+from kschedx.changes.deploy.gitops.delivery import ManifestChange
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.release import Release
+from kschedx.model.repository.accounts import parts_of
+from kschedx.model.repository.changed_files import unaccounted_files
+from kschedx.model.repository.clusters import Cluster, clusters_of, variants_of_named
+from kschedx.model.repository.deployment import DeployedParts
+from kschedx.model.repository.manifest_reader import ManifestReader
+from kschedx.model.repository.origins import Origins
+from kschedx.model.repository.patches import Patcher
+from kschedx.model.repository.rendering import Renderer
+from kschedx.model.repository.repository import Repository
+from kschedx.model.repository.tree import Tree
+from kschedx.model.snapshot.files.manifests import Manifests
+from kschedx.output.reports.check import CheckReport, Coverage
 
 T = TypeVar("T")
 

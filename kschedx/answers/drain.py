@@ -10,36 +10,36 @@ from kschedx.answers.options import options_of
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.targets import find_node
 from kschedx.answers.upgrade import describe_timing
-from kschedx.api.node import Node
-from kschedx.api.selectors import EXISTS, Selector
-from kschedx.api.webhooks import ValidatingWebhookConfiguration
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import OnProgress, format_count, join_names, no_progress
-from kschedx.cluster.clock import Timing, format_duration
-from kschedx.cluster.mutations.addition import AdditionSource, additions_of, assumptions_on
-from kschedx.cluster.pools import pools_of
-from kschedx.cluster.views import ClusterView
-from kschedx.fixes.edits.drains import not_cordoned
-from kschedx.reports.drain import DrainReport
-from kschedx.reports.settled import OnSettled, Settled, ignore_unfinished
-from kschedx.risks.outcomes import change_outcome
-from kschedx.safety.assess import assess
-from kschedx.safety.assessed import Assessed
-from kschedx.safety.options.drain_advice import last_check
-from kschedx.safety.options.options import Options
-from kschedx.scenarios.drain.analysis import created_pods
-from kschedx.scenarios.drain.description import describe
-from kschedx.scenarios.drain.kubectl import NEEDED_OPTION, DrainOptions
-from kschedx.scenarios.drain.maintenance import (
+from kschedx.changes.risks.outcomes import change_outcome
+from kschedx.changes.safety.assess import assess
+from kschedx.changes.safety.assessed import Assessed
+from kschedx.changes.safety.options.drain_advice import last_check
+from kschedx.changes.safety.options.options import Options
+from kschedx.changes.scenarios.drain.analysis import created_pods
+from kschedx.changes.scenarios.drain.description import describe
+from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, DrainOptions
+from kschedx.changes.scenarios.drain.maintenance import (
     NODE_DOWNTIME_SECONDS,
     Maintenance,
     Replacement,
     SimulatedMaintenance,
 )
-from kschedx.scenarios.drain.report import DrainOutcome, DrainSummary
-from kschedx.scenarios.drain.webhooks import eviction_webhooks
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.changes.scenarios.drain.report import DrainOutcome, DrainSummary
+from kschedx.changes.scenarios.drain.webhooks import eviction_webhooks
+from kschedx.diagnosis.fixes.edits.drains import not_cordoned
+from kschedx.model.api.node import Node
+from kschedx.model.api.selectors import EXISTS, Selector
+from kschedx.model.api.webhooks import ValidatingWebhookConfiguration
+from kschedx.model.cluster.clock import Timing, format_duration
+from kschedx.model.cluster.mutations.addition import AdditionSource, additions_of, assumptions_on
+from kschedx.model.cluster.pools import pools_of
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.drain import DrainReport
+from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
 
 
 class DrainPlan(Record):

@@ -19,21 +19,21 @@ from kschedx.answers.fragile import (
 from kschedx.answers.known_cases import KnownCases
 from kschedx.answers.node_cases import Case, SimulatedCase, identity_of
 from kschedx.answers.setup import Setup, control_plane_of
-from kschedx.api.node import Node
 from kschedx.base.errors import KschedxError
 from kschedx.base.parallel import ParallelMap, map_sequentially
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.base.words import OnProgress, no_progress
-from kschedx.cluster.names import domain_word
-from kschedx.cluster.placement import ZONE, is_zone_label
-from kschedx.reports.settled import OnSettled, Settled, ignore_unfinished
-from kschedx.reports.what_if import FragileWorkload, NodeCase, NodeCaseList
-from kschedx.risks.assessment import Assessment
-from kschedx.scenarios.drain.maintenance import Maintenance
-from kschedx.simulate.control_plane import ControlPlane
-from kschedx.simulate.effect import worst_of_each
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.changes.risks.assessment import Assessment
+from kschedx.changes.scenarios.drain.maintenance import Maintenance
+from kschedx.model.api.node import Node
+from kschedx.model.cluster.names import domain_word
+from kschedx.model.cluster.placement import ZONE, is_zone_label
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
+from kschedx.output.reports.what_if import FragileWorkload, NodeCase, NodeCaseList
+from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.replay.simulate.effect import worst_of_each
 
 T = TypeVar("T")
 

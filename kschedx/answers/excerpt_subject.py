@@ -3,30 +3,30 @@
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from kschedx.api.meta import Object
-from kschedx.api.node import Node
-from kschedx.api.pod import Pod
-from kschedx.api.quantity import CPU, MEMORY, PODS
-from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.base.record import replace
 from kschedx.base.words import agree, few_names, format_count, noun_and_names
-from kschedx.cluster.events import events_of
-from kschedx.cluster.node_view import NodeView
-from kschedx.cluster.owners import owners_of
-from kschedx.cluster.ownership import controllers
-from kschedx.cluster.units import Unit
-from kschedx.cluster.views import ClusterView
-from kschedx.cluster.workload import refused_workloads
-from kschedx.cluster.workload_progress import obstacle_of, waits_for_first_pod
-from kschedx.explain.reported.recorded import quoted_reason
-from kschedx.fixes.commands import kubectl
-from kschedx.fixes.edits.manual import reading_step
-from kschedx.fixes.fix import Fix, Fixes
-from kschedx.reports.why import WhyReport
-from kschedx.rows.row import Label, Row
-from kschedx.snapshot import unknown_fields as unknown
-from kschedx.snapshot.kinds import APPLIED
-from kschedx.snapshot.snapshot import Snapshot, key_of
+from kschedx.diagnosis.explain.reported.recorded import quoted_reason
+from kschedx.diagnosis.fixes.edits.manual import reading_step
+from kschedx.diagnosis.fixes.fix import Fix, Fixes
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.quantity import CPU, MEMORY, PODS
+from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.cluster.events import events_of
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.owners import owners_of
+from kschedx.model.cluster.ownership import controllers
+from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.model.cluster.units import Unit
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.workload import refused_workloads
+from kschedx.model.cluster.workload_progress import obstacle_of, waits_for_first_pod
+from kschedx.model.snapshot import unknown_fields as unknown
+from kschedx.model.snapshot.kinds import APPLIED
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.output.reports.why import WhyReport
 
 _MAX_OBSTACLES: Final = 3
 _NEARLY_FULL: Final = 0.1

@@ -8,24 +8,24 @@ from kschedx.answers.options import options_of
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.targets import find_node
 from kschedx.answers.upgrade import describe_timing
-from kschedx.api.node import Node
-from kschedx.api.selectors import parse_selector_text
 from kschedx.base.record import Record, replace
 from kschedx.base.words import agree, format_count, noun_and_names
-from kschedx.cluster.clock import Timing, format_roughly, format_rounded
-from kschedx.cluster.placement import ZONE, is_zone_label
-from kschedx.reports.settled import OnSettled, Settled, ignore_unfinished
-from kschedx.reports.what_if import FailureReport
-from kschedx.risks.outcomes import failure_outcome
-from kschedx.risks.risk import ChangeOutcome
-from kschedx.rows.row import Label, Row
-from kschedx.safety.assess import assess
-from kschedx.safety.assessed import Assessed
-from kschedx.scenarios.failure import Failure, SimulatedFailure
-from kschedx.scenarios.pods import name_pods
-from kschedx.simulate.control_plane import ControlPlane
-from kschedx.simulate.failure import FailNodes
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.changes.risks.outcomes import failure_outcome
+from kschedx.changes.risks.risk import ChangeOutcome
+from kschedx.changes.safety.assess import assess
+from kschedx.changes.safety.assessed import Assessed
+from kschedx.changes.scenarios.failure import Failure, SimulatedFailure
+from kschedx.changes.scenarios.pods import name_pods
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.node import Node
+from kschedx.model.api.selectors import parse_selector_text
+from kschedx.model.cluster.clock import Timing, format_roughly, format_rounded
+from kschedx.model.cluster.placement import ZONE, is_zone_label
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
+from kschedx.output.reports.what_if import FailureReport
+from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.replay.simulate.failure import FailNodes
 
 _NEGLIGIBLE_SECONDS: Final = 100
 _ASSUMPTIONS: Final = (

@@ -6,20 +6,20 @@ import re
 from collections.abc import Sequence
 from typing import Any, Final
 
-from kschedx.api.json_patch import Operation, escape_key
 from kschedx.base.record import replace
 from kschedx.base.words import join_all
-from kschedx.check.findings import Finding
-from kschedx.fixes.edits.edit import Step
-from kschedx.fixes.fix import Fix
-from kschedx.repository.builds import Name, PlainFiles
-from kschedx.repository.clusters import Cluster
-from kschedx.repository.origins import Edits, Origins, Place, Subject, find_subject
-from kschedx.repository.patches import Patcher, Wish
-from kschedx.repository.plain_values import ABSENT, scalars, value_in, written
-from kschedx.rows.row import Label, Row
-from kschedx.snapshot.files.field_path import Address, ManifestField
-from kschedx.snapshot.snapshot import Source
+from kschedx.changes.check.findings import Finding
+from kschedx.diagnosis.fixes.edits.edit import Step
+from kschedx.diagnosis.fixes.fix import Fix
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.json_patch import Operation, escape_key
+from kschedx.model.repository.builds import Name, PlainFiles
+from kschedx.model.repository.clusters import Cluster
+from kschedx.model.repository.origins import Edits, Origins, Place, Subject, find_subject
+from kschedx.model.repository.patches import Patcher, Wish
+from kschedx.model.repository.plain_values import ABSENT, scalars, value_in, written
+from kschedx.model.snapshot.files.field_path import Address, ManifestField
+from kschedx.model.snapshot.snapshot import Source
 
 _WITHOUT_SECRETS: Final = frozenset(
     {"affinity", "nodeSelector", "selector", "strategy", "tolerations", "updateStrategy"}

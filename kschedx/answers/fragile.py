@@ -9,11 +9,11 @@ from typing import Final
 from kschedx.answers.node_cases import SimulatedCase, identity_of
 from kschedx.base.record import replace
 from kschedx.base.words import agree, few_names, format_count, join_all
-from kschedx.reports.what_if import FragileWorkload
-from kschedx.risks.assessment import Assessment, counted_verdicts
-from kschedx.risks.fragility import Fragility
-from kschedx.risks.risk import Verdict
-from kschedx.rows.row import Label, Row
+from kschedx.changes.risks.assessment import Assessment, counted_verdicts
+from kschedx.changes.risks.fragility import Fragility
+from kschedx.changes.risks.risk import Verdict
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.output.reports.what_if import FragileWorkload
 
 _MAX_DOUBTS: Final = 2
 

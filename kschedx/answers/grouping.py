@@ -7,20 +7,20 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from kschedx.answers.replay import AllReplays, Explained
-from kschedx.api.node import Node
-from kschedx.api.pod import Pod
 from kschedx.base.record import replace
-from kschedx.cluster.names import top_workload
-from kschedx.cluster.references import PodReference
-from kschedx.explain.explanation import (
+from kschedx.diagnosis.explain.explanation import (
     Explanation,
 )
-from kschedx.explain.reported.agreement import AgreementStatus, compare
-from kschedx.explain.shared_cause import autoscaler_reaction
-from kschedx.explain.situation import Situation
-from kschedx.reports.why import WhyReport
-from kschedx.rows.row import Label, Row
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.diagnosis.explain.reported.agreement import AgreementStatus, compare
+from kschedx.diagnosis.explain.shared_cause import autoscaler_reaction
+from kschedx.diagnosis.explain.situation import Situation
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.names import top_workload
+from kschedx.model.cluster.references import PodReference
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.why import WhyReport
 
 _MISSING_RIGHTS_NOTE: Final = (
     "to replay the scheduler and test fixes, kschedx needs the rights to list nodes, and pods in "

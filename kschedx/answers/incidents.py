@@ -3,21 +3,21 @@
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from kschedx.api.event import Event
-from kschedx.api.node import Node
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import agree, all_nodes, few_names, format_count
-from kschedx.cluster.clock import age_of, format_roughly
-from kschedx.cluster.placement import ZONE
-from kschedx.cluster.pools import Pool, pools_of
-from kschedx.cluster.views import ClusterView
-from kschedx.ecosystem.event_phrases import MACHINE_GONE, SCALED_DOWN
-from kschedx.ecosystem.taints import TROUBLES
-from kschedx.explain.explanation import ReportedDiagnosis
-from kschedx.fixes.edits.manual import ManualStep
-from kschedx.fixes.fix import Fix
-from kschedx.fixes.remedy_kinds import RemedyKind
-from kschedx.reports.overview import Incident, IncidentKind, OverviewRow
+from kschedx.diagnosis.explain.explanation import ReportedDiagnosis
+from kschedx.diagnosis.fixes.edits.manual import ManualStep
+from kschedx.diagnosis.fixes.fix import Fix
+from kschedx.diagnosis.fixes.remedy_kinds import RemedyKind
+from kschedx.model.api.event import Event
+from kschedx.model.api.node import Node
+from kschedx.model.cluster.clock import age_of, format_roughly
+from kschedx.model.cluster.placement import ZONE
+from kschedx.model.cluster.pools import Pool, pools_of
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.ecosystem.event_phrases import MACHINE_GONE, SCALED_DOWN
+from kschedx.model.ecosystem.taints import TROUBLES
+from kschedx.output.reports.overview import Incident, IncidentKind, OverviewRow
 
 _AWAITED_NODES: Final = {
     "unhealthy-nodes": "nodes",

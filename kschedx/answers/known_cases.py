@@ -10,24 +10,24 @@ from collections.abc import Hashable, Iterator, Mapping, Sequence
 from functools import cache
 
 from kschedx.answers.node_cases import Case, SimulatedCase
-from kschedx.api.policy import ResourceQuota
 from kschedx.base.record import replace
 from kschedx.base.work import free_of_charge
-from kschedx.cluster.claims import named_claims
-from kschedx.cluster.node_kinds import is_control_plane
-from kschedx.cluster.node_view import NodeView
-from kschedx.cluster.ownership import Owner, is_one_per_node
-from kschedx.cluster.placement import HOSTNAME
-from kschedx.cluster.pod_view import spec_text
-from kschedx.reports.what_if import FragileWorkload
-from kschedx.risks.assessment import Assessment
-from kschedx.risks.risk import RiskCode
-from kschedx.simulate.control_plane import ControlPlane
-from kschedx.simulate.effect import worst_first
-from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.placing import ample_node
-from kschedx.simulate.stopped_actors import runs_etcd
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.changes.risks.assessment import Assessment
+from kschedx.changes.risks.risk import RiskCode
+from kschedx.model.api.policy import ResourceQuota
+from kschedx.model.cluster.claims import named_claims
+from kschedx.model.cluster.node_kinds import is_control_plane
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.ownership import Owner, is_one_per_node
+from kschedx.model.cluster.placement import HOSTNAME
+from kschedx.model.cluster.pod_view import spec_text
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.what_if import FragileWorkload
+from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.replay.simulate.effect import worst_first
+from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.placing import ample_node
+from kschedx.replay.simulate.stopped_actors import runs_etcd
 
 Parts = Mapping[Hashable, frozenset[Owner]]
 """The independent parts of a case, each with the workloads that it is about."""

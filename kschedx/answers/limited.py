@@ -4,12 +4,12 @@ from collections.abc import Callable
 from functools import wraps
 from typing import Concatenate, ParamSpec, TypeVar
 
-from kschedx.api.node import Node
-from kschedx.api.pod import Pod
 from kschedx.base.record import replace
 from kschedx.base.work import WorkLimit, has_limit
-from kschedx.reports.report import Report
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.report import Report
 
 P = ParamSpec("P")
 R = TypeVar("R", bound=Report | None)

@@ -11,34 +11,34 @@ from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.upgrade import NO_NEW_PODS, UpgradeOptions, describe_timing, simulate_upgrade
 from kschedx.answers.upgrade_target import RequestedChange, apply_requested_change, find_workload
-from kschedx.api.pod import Container
-from kschedx.api.quantity import Quantity, amount, exact
-from kschedx.api.workloads.workload import Rollable, Scalable
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import OnProgress, format_count, no_progress
-from kschedx.cluster.mutations.new_pod import next_pod_of
-from kschedx.cluster.quotas import QuotaRefusal, counted_resource, quota_use
-from kschedx.cluster.references import ObjectIdentity, ObjectName
-from kschedx.cluster.revisions import with_restart_annotation
-from kschedx.cluster.round_amounts import smallest_amount
-from kschedx.cluster.scalers import scaler_of
-from kschedx.reports.upgrade import RolloutReport
-from kschedx.reports.what_if import Limit, MaximumReport
-from kschedx.risks.assessment import Assessment
-from kschedx.risks.outcomes import change_outcome
-from kschedx.risks.risk import ChangeOutcome, RiskCode
-from kschedx.rows.row import Label, Row, within_card
-from kschedx.scenarios.rollout.change import container_of, with_container, with_replicas
-from kschedx.scenarios.rollout.report import RolloutOutcome
-from kschedx.simulate.control_plane import ControlPlane
-from kschedx.simulate.controllers.controller import MAX_PODS_PER_CONTROLLER
-from kschedx.simulate.controllers.kinds import why_not_simulated
-from kschedx.simulate.effect import Effect
-from kschedx.simulate.rollout import Rollout, SimulatedRollout
-from kschedx.simulate.unready_pods import Recovery
-from kschedx.snapshot.admission.admit import Admission
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.changes.risks.assessment import Assessment
+from kschedx.changes.risks.outcomes import change_outcome
+from kschedx.changes.risks.risk import ChangeOutcome, RiskCode
+from kschedx.changes.scenarios.rollout.change import container_of, with_container, with_replicas
+from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.diagnosis.rows.row import Label, Row, within_card
+from kschedx.model.api.pod import Container
+from kschedx.model.api.quantity import Quantity, amount, exact
+from kschedx.model.api.workloads.workload import Rollable, Scalable
+from kschedx.model.cluster.mutations.new_pod import next_pod_of
+from kschedx.model.cluster.quotas import QuotaRefusal, counted_resource, quota_use
+from kschedx.model.cluster.references import ObjectIdentity, ObjectName
+from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.round_amounts import smallest_amount
+from kschedx.model.cluster.scalers import scaler_of
+from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.upgrade import RolloutReport
+from kschedx.output.reports.what_if import Limit, MaximumReport
+from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.replay.simulate.controllers.controller import MAX_PODS_PER_CONTROLLER
+from kschedx.replay.simulate.controllers.kinds import why_not_simulated
+from kschedx.replay.simulate.effect import Effect
+from kschedx.replay.simulate.rollout import Rollout, SimulatedRollout
+from kschedx.replay.simulate.unready_pods import Recovery
 
 REPLICAS: Final = "replicas"
 _MAX_DOUBLINGS: Final = 40

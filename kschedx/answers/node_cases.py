@@ -9,21 +9,21 @@ from typing import Final
 from kschedx.answers.failure import outcome_of_failure
 from kschedx.answers.limited import work_limit_for
 from kschedx.base.record import Record, replace
-from kschedx.cluster.references import ObjectName
-from kschedx.reports.what_if import FragileWorkload, NodeCase
-from kschedx.risks.assessment import Assessment
-from kschedx.risks.fragility import Fragility
-from kschedx.risks.outcomes import change_outcome, failure_outcome
-from kschedx.risks.risk import ChangeOutcome, Risk, RiskCode
-from kschedx.safety.assess import assess
-from kschedx.safety.assessed import Assessed, Depth
-from kschedx.safety.fragility import fragility_of
-from kschedx.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason, UnevictedPod
-from kschedx.scenarios.drain.maintenance import Maintenance
-from kschedx.scenarios.drain.report import DrainSummary
-from kschedx.scenarios.drain.variants import without_budgets
-from kschedx.simulate.effect import Effect
-from kschedx.simulate.scenario import Scenario
+from kschedx.changes.risks.assessment import Assessment
+from kschedx.changes.risks.fragility import Fragility
+from kschedx.changes.risks.outcomes import change_outcome, failure_outcome
+from kschedx.changes.risks.risk import ChangeOutcome, Risk, RiskCode
+from kschedx.changes.safety.assess import assess
+from kschedx.changes.safety.assessed import Assessed, Depth
+from kschedx.changes.safety.fragility import fragility_of
+from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason, UnevictedPod
+from kschedx.changes.scenarios.drain.maintenance import Maintenance
+from kschedx.changes.scenarios.drain.report import DrainSummary
+from kschedx.changes.scenarios.drain.variants import without_budgets
+from kschedx.model.cluster.references import ObjectName
+from kschedx.output.reports.what_if import FragileWorkload, NodeCase
+from kschedx.replay.simulate.effect import Effect
+from kschedx.replay.simulate.scenario import Scenario
 
 _ROUTINE: Final = (BlockReason.DAEMON_SET, BlockReason.LOCAL_DATA)
 """The refusals of kubectl that nearly every node meets, so that they say nothing about it."""
@@ -68,7 +68,7 @@ class Case(Record):
         self, wanted: Sequence[FragileWorkload], *, with_options: bool
     ) -> list[FragileWorkload]:
         """Simulate the case again, to find the causes and first options of these workloads."""
-        from kschedx.safety.options.search import first_option
+        from kschedx.changes.safety.options.search import first_option
 
         found = {identity_of(each): each for each in wanted}
         open_keys, for_all_blockers = set(found), None

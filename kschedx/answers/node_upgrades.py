@@ -9,14 +9,14 @@ AKS: https://learn.microsoft.com/azure/aks/upgrade-aks-node-pools-rolling
 from collections.abc import Sequence
 
 from kschedx.answers.drain import DrainPlan
-from kschedx.api.node import Node
 from kschedx.base.errors import UsageError
 from kschedx.base.record import Record, replace
-from kschedx.cluster.placement import ZONE
-from kschedx.ecosystem.node_groups import SERVICES
-from kschedx.scenarios.drain.kubectl import DrainOptions
-from kschedx.scenarios.drain.maintenance import NodeReturn, Replacement
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.changes.scenarios.drain.kubectl import DrainOptions
+from kschedx.changes.scenarios.drain.maintenance import NodeReturn, Replacement
+from kschedx.model.api.node import Node
+from kschedx.model.cluster.placement import ZONE
+from kschedx.model.ecosystem.node_groups import SERVICES
+from kschedx.model.snapshot.snapshot import Snapshot
 
 
 class UpgradeSettings(Record):

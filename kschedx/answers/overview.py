@@ -13,19 +13,19 @@ from kschedx.answers.incidents import with_incidents
 from kschedx.answers.overview_remedies import pods_of_row, with_placed_count, with_remedies
 from kschedx.answers.replay import AllReplays
 from kschedx.answers.targets import find_target
-from kschedx.api.pod import Pod
-from kschedx.api.workloads.workload import Workload
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import cached_property, replace
-from kschedx.cluster.clock import age_of
-from kschedx.cluster.names import BARE_POD, top_workload
-from kschedx.cluster.operators import find_object
-from kschedx.cluster.ownership import pod_owner_kind, pods_of, top_controller_of
-from kschedx.cluster.references import ObjectIdentity, ObjectName
-from kschedx.cluster.views import ClusterView
-from kschedx.reports.overview import OverviewRow
-from kschedx.reports.why import WhyReport
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.clock import age_of
+from kschedx.model.cluster.names import BARE_POD, top_workload
+from kschedx.model.cluster.operators import find_object
+from kschedx.model.cluster.ownership import pod_owner_kind, pods_of, top_controller_of
+from kschedx.model.cluster.references import ObjectIdentity, ObjectName
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.overview import OverviewRow
+from kschedx.output.reports.why import WhyReport
 
 _OLD_SECONDS: Final = 20 * 3600
 """Nobody has missed a pod that has waited since yesterday, so it is not today's incident."""

@@ -6,17 +6,17 @@ from typing import Final
 
 from kschedx.answers.overview_remedies import MAX_PODS_TO_SIMULATE, for_all_workloads, pods_of_row
 from kschedx.answers.replay import AllReplays
-from kschedx.api.pod import Pod
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.base.words import agree, few_names, format_count
 from kschedx.base.work import SearchKind, all_or_nothing
-from kschedx.cluster.names import BARE_POD, top_workload
-from kschedx.cluster.ownership import top_controller_of
-from kschedx.cluster.references import ObjectName
-from kschedx.reports.overview import OverviewRow
-from kschedx.reports.why import WhyReport
-from kschedx.rows.row import Label, Row
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.names import BARE_POD, top_workload
+from kschedx.model.cluster.ownership import top_controller_of
+from kschedx.model.cluster.references import ObjectName
+from kschedx.output.reports.overview import OverviewRow
+from kschedx.output.reports.why import WhyReport
 
 AnswerFor = Callable[[str], WhyReport]
 """The function that answers `why` for a target, with fixes."""

@@ -5,37 +5,37 @@ from itertools import islice
 from typing import Final
 
 from kschedx.answers.replay import AllReplays, Replay
-from kschedx.api.pod import Pod
-from kschedx.autoscalers.scale_up import Obstacle
 from kschedx.base.record import replace
 from kschedx.base.words import format_count
 from kschedx.base.work import MAX_EXTRA_WORK
-from kschedx.cluster.home import Home
-from kschedx.cluster.node_kinds import is_one_computer
-from kschedx.cluster.views import ClusterView
-from kschedx.ecosystem.node_groups import KARPENTER
-from kschedx.engine.scheduler import Ability
-from kschedx.explain.forecasts.outlook import outlook_of
-from kschedx.explain.investigation import investigate
-from kschedx.explain.situation import Situation
-from kschedx.fixes.advice import advise
-from kschedx.fixes.edits.edit import Edits, PodEdit, Wording, apply_all
-from kschedx.fixes.edits.resources import LowerAmount
-from kschedx.fixes.fix import Description, Fix, Fixes, steps
-from kschedx.fixes.harm_rows import eviction_rows
-from kschedx.fixes.move_fixes import MAX_WAITING
-from kschedx.fixes.moves import MoveSearch
-from kschedx.fixes.new_nodes import copies_for
-from kschedx.fixes.node_counts import NodePlan, find_competitors, plan_nodes
-from kschedx.fixes.order import sort_key
-from kschedx.fixes.outcome_rows import scheduled_pods
-from kschedx.fixes.outcomes import Outcomes
-from kschedx.fixes.remedy_kinds import Side
-from kschedx.reports.overview import Forecast, OverviewRow
-from kschedx.rows.row import Label, Row, simulated
-from kschedx.simulate.outcome import Outcome
-from kschedx.simulate.placing import work_to_place
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.diagnosis.explain.forecasts.outlook import outlook_of
+from kschedx.diagnosis.explain.investigation import investigate
+from kschedx.diagnosis.explain.situation import Situation
+from kschedx.diagnosis.fixes.advice import advise
+from kschedx.diagnosis.fixes.edits.edit import Edits, PodEdit, Wording, apply_all
+from kschedx.diagnosis.fixes.edits.resources import LowerAmount
+from kschedx.diagnosis.fixes.fix import Description, Fix, Fixes, steps
+from kschedx.diagnosis.fixes.harm_rows import eviction_rows
+from kschedx.diagnosis.fixes.move_fixes import MAX_WAITING
+from kschedx.diagnosis.fixes.moves import MoveSearch
+from kschedx.diagnosis.fixes.new_nodes import copies_for
+from kschedx.diagnosis.fixes.node_counts import NodePlan, find_competitors, plan_nodes
+from kschedx.diagnosis.fixes.order import sort_key
+from kschedx.diagnosis.fixes.outcome_rows import scheduled_pods
+from kschedx.diagnosis.fixes.outcomes import Outcomes
+from kschedx.diagnosis.fixes.remedy_kinds import Side
+from kschedx.diagnosis.rows.row import Label, Row, simulated
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.node_kinds import is_one_computer
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.ecosystem.node_groups import KARPENTER
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.overview import Forecast, OverviewRow
+from kschedx.replay.autoscalers.scale_up import Obstacle
+from kschedx.replay.engine.scheduler import Ability
+from kschedx.replay.simulate.outcome import Outcome
+from kschedx.replay.simulate.placing import work_to_place
 
 MAX_PODS_TO_SIMULATE: Final = 10_000
 """With more pods, preparing a simulation alone would double the time of an overview."""

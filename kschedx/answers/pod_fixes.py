@@ -8,63 +8,66 @@ from itertools import islice
 from typing import Final
 
 from kschedx.answers.unknown_fields import may_offer
-from kschedx.api.pod import PodTemplate
-from kschedx.api.quantity import CPU, MEMORY
-from kschedx.api.workloads.named_pod import with_copied_resources
-from kschedx.autoscalers.scale_up import Obstacle
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import join_names
-from kschedx.cluster.mutations.new_pod import replacement_of
-from kschedx.cluster.needs import RETRY_SECONDS, NeedKind
-from kschedx.cluster.node_kinds import is_one_computer
-from kschedx.cluster.ownership import rollable_owner
-from kschedx.cluster.revisions import is_first_of_revision
-from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER
-from kschedx.ecosystem.service_pods import service_of
-from kschedx.engine.causes.neighbours import PodToBeApartFrom
-from kschedx.engine.scheduler import Ability, Scheduler
-from kschedx.explain.autoscaling.cloud_steps import for_quota
-from kschedx.explain.autoscaling.node_pool_steps import with_node_pool_remedy
-from kschedx.explain.autoscaling.refusal import is_outside_node_pools
-from kschedx.explain.diagnoses.capacity.at_maximum import OBSTACLE_STEPS, AutoscalerHeldBack
-from kschedx.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.explain.diagnoses.waiting import RolloutStuck
-from kschedx.explain.evidence import Evidence
-from kschedx.explain.investigation import Investigation, investigate
-from kschedx.explain.leads.actors import SAYS_TEMPORARY
-from kschedx.explain.leads.taken_place import TAKEN_PLACE
-from kschedx.explain.proposers.common_steps import advise_waiting, last_check, wait_step
-from kschedx.explain.proposers.foreign_rules import foreign_rule_step
-from kschedx.explain.proposers.own_spec import toleration_diff
-from kschedx.explain.rejections.funnel import Stage
-from kschedx.explain.situation import LACKS_A_NODE
-from kschedx.fixes.advice import advise
-from kschedx.fixes.candidates import is_fixable
-from kschedx.fixes.checks import Check
-from kschedx.fixes.commands import describe_command
-from kschedx.fixes.edits.added_nodes import AddNode
-from kschedx.fixes.edits.corrections import CorrectValue
-from kschedx.fixes.edits.deletions import DeletePods
-from kschedx.fixes.edits.edit import Edit, Edits, PodEdit, apply_all
-from kschedx.fixes.edits.manual import ManualStep
-from kschedx.fixes.edits.nodes import RemoveTaint
-from kschedx.fixes.edits.placement import AddToleration, DropPodAffinity
-from kschedx.fixes.edits.rollback import UndoRollout
-from kschedx.fixes.edits.workloads import FOR_NEXT_ROLLOUT
-from kschedx.fixes.fix import Fix, Fixes, steps
-from kschedx.fixes.harm import harm
-from kschedx.fixes.new_nodes import is_in_dead_zone
-from kschedx.fixes.node_pools import is_up_to
-from kschedx.fixes.operator_jobs import RecreateJob
-from kschedx.fixes.order import choose, sort_key
-from kschedx.fixes.outcomes import Outcomes
-from kschedx.fixes.pods import Hints, fixes_for_pod
-from kschedx.fixes.remedy_kinds import RemedyKind
-from kschedx.fixes.search import minimal
-from kschedx.fixes.temptations import temptations
-from kschedx.rows.row import Label, Row
-from kschedx.simulate.outcome import StopCode
-from kschedx.snapshot.group_members import group_creator
+from kschedx.diagnosis.explain.autoscaling.cloud_steps import for_quota
+from kschedx.diagnosis.explain.autoscaling.node_pool_steps import with_node_pool_remedy
+from kschedx.diagnosis.explain.autoscaling.refusal import is_outside_node_pools
+from kschedx.diagnosis.explain.diagnoses.capacity.at_maximum import (
+    OBSTACLE_STEPS,
+    AutoscalerHeldBack,
+)
+from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.explain.diagnoses.waiting import RolloutStuck
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.investigation import Investigation, investigate
+from kschedx.diagnosis.explain.leads.actors import SAYS_TEMPORARY
+from kschedx.diagnosis.explain.leads.taken_place import TAKEN_PLACE
+from kschedx.diagnosis.explain.proposers.common_steps import advise_waiting, last_check, wait_step
+from kschedx.diagnosis.explain.proposers.foreign_rules import foreign_rule_step
+from kschedx.diagnosis.explain.proposers.own_spec import toleration_diff
+from kschedx.diagnosis.explain.rejections.funnel import Stage
+from kschedx.diagnosis.explain.situation import LACKS_A_NODE
+from kschedx.diagnosis.fixes.advice import advise
+from kschedx.diagnosis.fixes.candidates import is_fixable
+from kschedx.diagnosis.fixes.checks import Check
+from kschedx.diagnosis.fixes.edits.added_nodes import AddNode
+from kschedx.diagnosis.fixes.edits.corrections import CorrectValue
+from kschedx.diagnosis.fixes.edits.deletions import DeletePods
+from kschedx.diagnosis.fixes.edits.edit import Edit, Edits, PodEdit, apply_all
+from kschedx.diagnosis.fixes.edits.manual import ManualStep
+from kschedx.diagnosis.fixes.edits.nodes import RemoveTaint
+from kschedx.diagnosis.fixes.edits.placement import AddToleration, DropPodAffinity
+from kschedx.diagnosis.fixes.edits.rollback import UndoRollout
+from kschedx.diagnosis.fixes.edits.workloads import FOR_NEXT_ROLLOUT
+from kschedx.diagnosis.fixes.fix import Fix, Fixes, steps
+from kschedx.diagnosis.fixes.harm import harm
+from kschedx.diagnosis.fixes.new_nodes import is_in_dead_zone
+from kschedx.diagnosis.fixes.node_pools import is_up_to
+from kschedx.diagnosis.fixes.operator_jobs import RecreateJob
+from kschedx.diagnosis.fixes.order import choose, sort_key
+from kschedx.diagnosis.fixes.outcomes import Outcomes
+from kschedx.diagnosis.fixes.pods import Hints, fixes_for_pod
+from kschedx.diagnosis.fixes.remedy_kinds import RemedyKind
+from kschedx.diagnosis.fixes.search import minimal
+from kschedx.diagnosis.fixes.temptations import temptations
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.pod import PodTemplate
+from kschedx.model.api.quantity import CPU, MEMORY
+from kschedx.model.api.workloads.named_pod import with_copied_resources
+from kschedx.model.cluster.mutations.new_pod import replacement_of
+from kschedx.model.cluster.needs import RETRY_SECONDS, NeedKind
+from kschedx.model.cluster.node_kinds import is_one_computer
+from kschedx.model.cluster.ownership import rollable_owner
+from kschedx.model.cluster.printed_commands import describe_command
+from kschedx.model.cluster.revisions import is_first_of_revision
+from kschedx.model.ecosystem.node_groups import CLUSTER_AUTOSCALER
+from kschedx.model.ecosystem.service_pods import service_of
+from kschedx.model.snapshot.group_members import group_creator
+from kschedx.replay.autoscalers.scale_up import Obstacle
+from kschedx.replay.engine.causes.neighbours import PodToBeApartFrom
+from kschedx.replay.engine.scheduler import Ability, Scheduler
+from kschedx.replay.simulate.outcome import StopCode
 
 _CANNOT_GROW: Final = (Obstacle.FAULT, Obstacle.NO_MACHINE, Obstacle.QUOTA)
 _ADDS_NODE: Final = "the autoscaler can add a node for the pod"
@@ -342,7 +345,7 @@ class PodFixSearch(Record, dict=True):
                 return Fixes(replacements, replays=len(replacements))
             if not evidence.placement.volumes or self.outcomes is None:
                 return None
-            from kschedx.safety.options.search import options_for_rollout_of
+            from kschedx.changes.safety.options.search import options_for_rollout_of
 
             plane = self.outcomes.control_plane
             return options_for_rollout_of(evidence.pod, evidence.snapshot, plane)
@@ -451,7 +454,7 @@ class PodFixSearch(Record, dict=True):
             fix = Fix(edits, nodes=what_if.outdated.nodes, steps=steps(edits, pod, cluster))
             fix = self._tested(fix)
         elif what_if.deadlock and what_if.after_terminating is None and self.outcomes:
-            from kschedx.scenarios.stopped_rollout import strategy_fix
+            from kschedx.changes.scenarios.stopped_rollout import strategy_fix
 
             domains = self.diagnosis.domains if isinstance(self.diagnosis, RolloutStuck) else 0
             fix = strategy_fix(pod, self.outcomes, domains or 0)
@@ -464,8 +467,8 @@ class PodFixSearch(Record, dict=True):
         apart = [each.cause for each in evidence.left if isinstance(each.cause, PodToBeApartFrom)]
         if not apart or outcomes is None or evidence.gets_new_node:
             return
-        from kschedx.scenarios.stopped_rollout import anti_affinity_fix
-        from kschedx.scenarios.taken_place import fixes_for_later_replica
+        from kschedx.changes.scenarios.stopped_rollout import anti_affinity_fix
+        from kschedx.changes.scenarios.taken_place import fixes_for_later_replica
 
         yield from fixes_for_later_replica(evidence.pod, apart[0].pod, outcomes)
         if all(DropPodAffinity.code not in each.codes for each in found):
@@ -476,7 +479,7 @@ class PodFixSearch(Record, dict=True):
         """Yield what would have kept the pod's place for it, if another pod has taken that."""
         lead = next((each for each in self.found.leads if each.code == TAKEN_PLACE), None)
         if lead is not None and self.outcomes is not None:
-            from kschedx.scenarios.taken_place import fixes_for_taken_place
+            from kschedx.changes.scenarios.taken_place import fixes_for_taken_place
 
             fixes = fixes_for_taken_place(self.evidence.pod, lead.key, self.outcomes)
             yield from (fix for fix in fixes if all(fix.codes != known.codes for known in found))
@@ -488,11 +491,11 @@ class PodFixSearch(Record, dict=True):
         edit = RecreateJob.of(pod, cluster.snapshot) if pod.pending else None
         if edit is None or edit.with_claims is None or self.evidence.attempt.winners:
             return None
-        from kschedx.fixes.resource_fields import ResourceFields
+        from kschedx.diagnosis.fixes.resource_fields import ResourceFields
 
         if (pods := ResourceFields.of(edit.owner, pod, cluster.snapshot).pods) is None:
             return None
-        from kschedx.deploy.operated.pod_set_change import changed_template
+        from kschedx.changes.deploy.operated.pod_set_change import changed_template
 
         spec = changed_template(PodTemplate(spec=pod.spec), None, pods).spec
         new = replace(pod, spec=with_copied_resources(pod.spec, spec))
@@ -514,7 +517,7 @@ class PodFixSearch(Record, dict=True):
         )
         if not is_new and all(step.edits != (undo,) for step in manual):
             return
-        from kschedx.scenarios.stopped_rollout import rollback_fix
+        from kschedx.changes.scenarios.stopped_rollout import rollback_fix
 
         fix = rollback_fix(undo, pod, item, self.outcomes)
         # If a plain restart of the old revision gets stuck as well, the change is not to blame.

@@ -9,26 +9,26 @@ from kschedx.answers.resource_pods import find_resource
 from kschedx.answers.setup import Setup
 from kschedx.answers.targets import GROUP_KINDS, find_named, find_target, kind_meant
 from kschedx.answers.why import WhyQuestion
-from kschedx.api.meta import Object
-from kschedx.api.node import Node
-from kschedx.api.pod import Pod
-from kschedx.api.volcano import GROUP_ANNOTATION, PodGroup, Queue, VolcanoJob
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.base.words import OnProgress, few_names, join_names, no_progress
-from kschedx.cluster.needs import Need, NeedKind
-from kschedx.cluster.pod_groups import group_of_job, unread_kinds
-from kschedx.cluster.views import ClusterView
-from kschedx.engine.batch import Batch
-from kschedx.engine.scheduler import Ability, Scheduler
-from kschedx.explain.gangs import GroupExplanation, explain_group
-from kschedx.explain.leads.lead import Lead
-from kschedx.fixes import checks
-from kschedx.fixes.fix import Fix, Fixes
-from kschedx.reports.pod_groups import PodGroupReport, QueueReport
-from kschedx.reports.queues import QueueRow
-from kschedx.rows.row import Label, Row
-from kschedx.snapshot.snapshot import Snapshot, key_of
+from kschedx.diagnosis.explain.gangs import GroupExplanation, explain_group
+from kschedx.diagnosis.explain.leads.lead import Lead
+from kschedx.diagnosis.fixes import checks
+from kschedx.diagnosis.fixes.fix import Fix, Fixes
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.volcano import GROUP_ANNOTATION, PodGroup, Queue, VolcanoJob
+from kschedx.model.cluster.needs import Need, NeedKind
+from kschedx.model.cluster.pod_groups import group_of_job, unread_kinds
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.output.reports.pod_groups import PodGroupReport, QueueReport
+from kschedx.output.reports.queues import QueueRow
+from kschedx.replay.engine.batch import Batch
+from kschedx.replay.engine.scheduler import Ability, Scheduler
 
 
 @with_work_limit
@@ -123,7 +123,7 @@ def _why_group(
     if question.with_fixes and (step := explanation.waiting_step()):
         fixes = Fixes((Fix.of_manual_step(step),))
     elif question.with_fixes and explanation.state.finding:
-        from kschedx.fixes.pod_groups import fixes_for_group
+        from kschedx.diagnosis.fixes.pod_groups import fixes_for_group
 
         fixes = fixes_for_group(key, batch, cluster, scheduler, session.setup.server)
         fixes = fixes.with_all_shown() if question.all_fixes else fixes

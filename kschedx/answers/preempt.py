@@ -14,33 +14,33 @@ from kschedx.answers.replay import AllReplays
 from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_pod_named
 from kschedx.answers.why import WhyQuestion, admissions_of, why
-from kschedx.api.node import Node
-from kschedx.api.pod import Pod
-from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.scheduling import PREEMPT_NEVER, PriorityClass
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_names
-from kschedx.cluster.accounting import resize_may_evict
-from kschedx.cluster.names import top_workload
-from kschedx.cluster.references import PodReference
-from kschedx.engine.attempt import Attempt
-from kschedx.engine.causes.room import InsufficientResource
-from kschedx.engine.scheduler import Ability
-from kschedx.explain.evidence import Evidence
-from kschedx.explain.explanation import explain
-from kschedx.explain.investigation import Investigation, investigate
-from kschedx.explain.replay import nomination_of
-from kschedx.fixes.advice import advise
-from kschedx.fixes.edits.edit import Wording
-from kschedx.fixes.edits.priority import AllowPreemption, RaisePriority
-from kschedx.fixes.fix import Fix, Fixes, steps
-from kschedx.fixes.harm_rows import eviction_rows
-from kschedx.fixes.order import choose
-from kschedx.reports.preempt import PreemptReport, dry_run_report
-from kschedx.reports.settled import OnSettled, Settled, ignore_unfinished
-from kschedx.rows.row import in_label_order
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.explanation import explain
+from kschedx.diagnosis.explain.investigation import Investigation, investigate
+from kschedx.diagnosis.explain.replay import nomination_of
+from kschedx.diagnosis.fixes.advice import advise
+from kschedx.diagnosis.fixes.edits.edit import Wording
+from kschedx.diagnosis.fixes.edits.priority import AllowPreemption, RaisePriority
+from kschedx.diagnosis.fixes.fix import Fix, Fixes, steps
+from kschedx.diagnosis.fixes.harm_rows import eviction_rows
+from kschedx.diagnosis.fixes.order import choose
+from kschedx.diagnosis.rows.row import in_label_order
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.policy import PodDisruptionBudget
+from kschedx.model.api.scheduling import PREEMPT_NEVER, PriorityClass
+from kschedx.model.cluster.accounting import resize_may_evict
+from kschedx.model.cluster.names import top_workload
+from kschedx.model.cluster.references import PodReference
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.preempt import PreemptReport, dry_run_report
+from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
+from kschedx.replay.engine.attempt import Attempt
+from kschedx.replay.engine.causes.room import InsufficientResource
+from kschedx.replay.engine.scheduler import Ability
 
 _MAX_CLASSES_IN_HINT: Final = 20
 

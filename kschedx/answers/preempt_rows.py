@@ -2,22 +2,22 @@
 
 from collections.abc import Iterator
 
-from kschedx.api.pod import Pod
 from kschedx.base.record import replace
 from kschedx.base.words import agree, few_names, join_names
-from kschedx.cluster.names import workload_kind_and_name
-from kschedx.cluster.references import ObjectName
-from kschedx.explain.diagnoses.scheduler.undecided import quoted_error
-from kschedx.explain.explanation import Explanation
-from kschedx.explain.remark import ignored_fields_sentence
-from kschedx.fixes.edits.edit import Wording
-from kschedx.fixes.harm_rows import eviction_rows, priority_rows
-from kschedx.fixes.outcome_rows import what_stops_the_rest, why_uncertain
-from kschedx.reports.preempt import PreemptReport
-from kschedx.reports.victims import EvictedPod, HigherPriority
-from kschedx.rows.row import Label, Row, in_label_order
-from kschedx.simulate.effect import BARE_POD
-from kschedx.simulate.outcome import Evictions, Outcome
+from kschedx.diagnosis.explain.diagnoses.scheduler.undecided import quoted_error
+from kschedx.diagnosis.explain.explanation import Explanation
+from kschedx.diagnosis.explain.remark import ignored_fields_sentence
+from kschedx.diagnosis.fixes.edits.edit import Wording
+from kschedx.diagnosis.fixes.harm_rows import eviction_rows, priority_rows
+from kschedx.diagnosis.fixes.outcome_rows import what_stops_the_rest, why_uncertain
+from kschedx.diagnosis.rows.row import Label, Row, in_label_order
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.names import workload_kind_and_name
+from kschedx.model.cluster.references import ObjectName
+from kschedx.output.reports.preempt import PreemptReport
+from kschedx.output.reports.victims import EvictedPod, HigherPriority
+from kschedx.replay.simulate.effect import BARE_POD
+from kschedx.replay.simulate.outcome import Evictions, Outcome
 
 
 def with_rows(report: PreemptReport, explanation: Explanation, words: Wording) -> PreemptReport:

@@ -5,21 +5,21 @@ from typing import Final
 
 from kschedx.answers.replay import Replay
 from kschedx.answers.setup import Setup
-from kschedx.api.pod import Pod
-from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.base.record import Record, cached_property
-from kschedx.cluster.names import workload_name
-from kschedx.cluster.references import PodReference
-from kschedx.cluster.views import ClusterView
-from kschedx.engine.attempt import Attempt
-from kschedx.explain.forecasts.higher_priority import PriorityReplay, chosen_in
-from kschedx.explain.replay import as_new_pod
-from kschedx.fixes.candidates import MAX_USER_PRIORITY, lost_partners
-from kschedx.fixes.edits.priority import RaisePriority
-from kschedx.fixes.movable import work_seconds
-from kschedx.fixes.outcomes import Outcomes
-from kschedx.reports.victims import EvictedPod, HigherPriority
-from kschedx.simulate.outcome import Outcome
+from kschedx.diagnosis.explain.forecasts.higher_priority import PriorityReplay, chosen_in
+from kschedx.diagnosis.explain.replay import as_new_pod
+from kschedx.diagnosis.fixes.candidates import MAX_USER_PRIORITY, lost_partners
+from kschedx.diagnosis.fixes.edits.priority import RaisePriority
+from kschedx.diagnosis.fixes.movable import work_seconds
+from kschedx.diagnosis.fixes.outcomes import Outcomes
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
+from kschedx.model.cluster.names import workload_name
+from kschedx.model.cluster.references import PodReference
+from kschedx.model.cluster.views import ClusterView
+from kschedx.output.reports.victims import EvictedPod, HigherPriority
+from kschedx.replay.engine.attempt import Attempt
+from kschedx.replay.simulate.outcome import Outcome
 
 _MAX_OTHER_CLASSES: Final = 3
 

@@ -7,13 +7,13 @@ from collections import Counter
 
 from kschedx.answers.pod_groups import notes_of, require_batch_kinds
 from kschedx.answers.setup import Setup
-from kschedx.api.kueue import ClusterQueue, LocalQueue
-from kschedx.api.volcano import Queue
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.base.words import OnProgress, format_count, no_progress
-from kschedx.reports.queues import ClusterQueueRow, FlavorQuota, QueueRow, QueuesReport
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.model.api.kueue import ClusterQueue, LocalQueue
+from kschedx.model.api.volcano import Queue
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.queues import ClusterQueueRow, FlavorQuota, QueueRow, QueuesReport
 
 
 def queues(
@@ -55,8 +55,8 @@ def _of_volcano(snapshot: Snapshot, setup: Setup, on_progress: OnProgress) -> Qu
 
 
 def _of_kueue(snapshot: Snapshot, namespace: str | None) -> QueuesReport:
-    from kschedx.explain.kueue.clauses import KUEUE, gap, inactivity
-    from kschedx.kueue.replay import replay_admission
+    from kschedx.diagnosis.explain.kueue.clauses import KUEUE, gap, inactivity
+    from kschedx.replay.kueue.replay import replay_admission
 
     replay, local = replay_admission(snapshot), dict[str, list[str]]()
     for key, local_queue in sorted(snapshot.all(LocalQueue).items()):

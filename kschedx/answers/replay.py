@@ -10,34 +10,34 @@ from typing import TYPE_CHECKING, Final, TypeVar
 from kschedx.answers.pod_fixes import PodFixSearch
 from kschedx.answers.setup import Setup, control_plane
 from kschedx.answers.unknown_fields import only_certain, within_known
-from kschedx.api.meta import Object, ObjectMeta
-from kschedx.api.pod import Pod
-from kschedx.api.release import Release
-from kschedx.autoscalers.autoscaler import AutoscalerSettings
-from kschedx.autoscalers.factory import Autoscaling, autoscaling_of
 from kschedx.base.parallel import ParallelMap, split_into_parts
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import OnProgress, no_progress
-from kschedx.cluster.needs import Need
-from kschedx.cluster.owners import owners_of
-from kschedx.cluster.views import ClusterView
-from kschedx.engine.attempt import Attempt
-from kschedx.engine.scheduler import Ability, Scheduler
-from kschedx.explain.evidence import Evidence, Subject, workload_evidence
-from kschedx.explain.explanation import Explanation, explain
-from kschedx.explain.forecasts.what_if import deletion_among
-from kschedx.explain.investigation import Investigation, investigate, leads_for
-from kschedx.explain.leads.lead import Lead
-from kschedx.explain.leads.warnings import reported_faults
-from kschedx.explain.replay import Helpers, replay_pod
-from kschedx.explain.reported.agreement import Replayed
-from kschedx.explain.situation import Situation
-from kschedx.fixes.outcomes import Outcomes
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.diagnosis.explain.evidence import Evidence, Subject, workload_evidence
+from kschedx.diagnosis.explain.explanation import Explanation, explain
+from kschedx.diagnosis.explain.forecasts.what_if import deletion_among
+from kschedx.diagnosis.explain.investigation import Investigation, investigate, leads_for
+from kschedx.diagnosis.explain.leads.lead import Lead
+from kschedx.diagnosis.explain.leads.warnings import reported_faults
+from kschedx.diagnosis.explain.replay import Helpers, replay_pod
+from kschedx.diagnosis.explain.reported.agreement import Replayed
+from kschedx.diagnosis.explain.situation import Situation
+from kschedx.diagnosis.fixes.outcomes import Outcomes
+from kschedx.model.api.meta import Object, ObjectMeta
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.release import Release
+from kschedx.model.cluster.needs import Need
+from kschedx.model.cluster.owners import owners_of
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.autoscalers.autoscaler import AutoscalerSettings
+from kschedx.replay.autoscalers.factory import Autoscaling, autoscaling_of
+from kschedx.replay.engine.attempt import Attempt
+from kschedx.replay.engine.scheduler import Ability, Scheduler
 
 if TYPE_CHECKING:
-    from kschedx.autoscalers.autoscaler import Autoscaler
-    from kschedx.explain.kueue.evidence import KueueView
+    from kschedx.diagnosis.explain.kueue.evidence import KueueView
+    from kschedx.replay.autoscalers.autoscaler import Autoscaler
 
 _MAX_REPORTS: Final = 3
 
@@ -141,7 +141,7 @@ class Replay:
         )
         found = replace(found, is_featured=True) if with_remedies else found
         if with_remedies and found.replay_autoscaler and autoscaler:
-            from kschedx.fixes.pools import PoolFixSearch
+            from kschedx.diagnosis.fixes.pools import PoolFixSearch
 
             search = PoolFixSearch(pod, self.cluster, autoscaler, self.outcomes)
             found = replace(found, pool_search=search)

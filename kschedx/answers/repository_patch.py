@@ -9,12 +9,12 @@ from kschedx.answers.finding_places import first_wish
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.base.words import has_hidden_characters, join_names
-from kschedx.check.findings import Finding, Severity
-from kschedx.deploy.gitops.delivery import ManifestChange
-from kschedx.reports.check import CheckReport
-from kschedx.repository.clusters import Cluster
-from kschedx.repository.origins import Edits
-from kschedx.repository.patches import unified_diff
+from kschedx.changes.check.findings import Finding, Severity
+from kschedx.changes.deploy.gitops.delivery import ManifestChange
+from kschedx.model.repository.clusters import Cluster
+from kschedx.model.repository.origins import Edits
+from kschedx.model.repository.patches import unified_diff
+from kschedx.output.reports.check import CheckReport
 
 Check = Callable[[ManifestChange], CheckReport]
 _Findings = Mapping[tuple[str, object], Finding]

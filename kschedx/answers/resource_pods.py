@@ -5,22 +5,22 @@ The resource itself need not be in the snapshot, because its pods' owner referen
 
 from collections.abc import Mapping, Sequence
 
-from kschedx.api.meta import ObjectMeta
-from kschedx.api.other_object import OtherObject
-from kschedx.api.pod import Pod
-from kschedx.api.release import Release
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.base.words import join_names
-from kschedx.cluster.operators import Operated, operator_of, operators_of_pod, pause_of
-from kschedx.cluster.owners import owners_of
-from kschedx.cluster.ownership import Owner, controllers
-from kschedx.cluster.pod_creation import NotCreated
-from kschedx.cluster.workload import state_of, state_of_pods
-from kschedx.explain.evidence import Subject
-from kschedx.snapshot.kinds import OPERATED, WORKLOADS, find_kind, kind_of
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.diagnosis.explain.evidence import Subject
+from kschedx.model.api.meta import ObjectMeta
+from kschedx.model.api.other_object import OtherObject
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.release import Release
+from kschedx.model.cluster.operators import Operated, operator_of, operators_of_pod, pause_of
+from kschedx.model.cluster.owners import owners_of
+from kschedx.model.cluster.ownership import Owner, controllers
+from kschedx.model.cluster.pod_creation import NotCreated
+from kschedx.model.cluster.workload import state_of, state_of_pods
+from kschedx.model.snapshot.kinds import OPERATED, WORKLOADS, find_kind, kind_of
+from kschedx.model.snapshot.snapshot import Snapshot
 
 _Found = Mapping[tuple[str, Operated], Sequence[Pod]]
 
@@ -68,7 +68,7 @@ class ResourcePods(Record):
 
     def _lacking(self, snapshot: Snapshot, living: Sequence[Pod]) -> int:
         """Return how many more pods the resource asks for, if its kind keeps them running."""
-        from kschedx.deploy.operated.pod_sets import pod_sets_of, resources_in, whole_of
+        from kschedx.changes.deploy.operated.pod_sets import pod_sets_of, resources_in, whole_of
 
         owner = self.owner
         kind = kind_of(f"{owner.group}/", owner.kind)

@@ -3,10 +3,10 @@
 from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_pod_named
 from kschedx.base.record import replace
-from kschedx.engine.scheduler import Ability
-from kschedx.explain.replay import as_new_pod
-from kschedx.reports.score import ScoreReport, score_report
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.diagnosis.explain.replay import as_new_pod
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.score import ScoreReport, score_report
+from kschedx.replay.engine.scheduler import Ability
 
 
 def score(snapshot: Snapshot, target: str, namespace: str | None, setup: Setup) -> ScoreReport:

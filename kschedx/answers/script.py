@@ -15,23 +15,23 @@ from kschedx.answers.upgrade import (
 )
 from kschedx.base.record import replace
 from kschedx.base.words import few_names
-from kschedx.cluster.clock import format_rounded
-from kschedx.cluster.references import ObjectName
-from kschedx.deploy.commands import Command, DrainNodes, UnreadLine, WaitFor
-from kschedx.deploy.errors import in_line
-from kschedx.deploy.kubectl.reader import Script
-from kschedx.deploy.simulated import ScriptRun, SimulatedScript
-from kschedx.deploy.steps import CommandEnd
-from kschedx.reports.settled import OnSettled, Settled, ignore_unfinished
-from kschedx.reports.what_if import ScriptReport, TriedCommand
-from kschedx.risks.outcomes import change_outcome
-from kschedx.risks.risk import ChangeOutcome, RiskCode, Verdict
-from kschedx.safety.assess import assess
-from kschedx.safety.assessed import Assessed
-from kschedx.safety.options.options import Options
-from kschedx.safety.parts import script_in
-from kschedx.simulate.initial_state import SIMULATED_UID_PREFIX
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.changes.deploy.commands import Command, DrainNodes, UnreadLine, WaitFor
+from kschedx.changes.deploy.errors import in_line
+from kschedx.changes.deploy.kubectl.reader import Script
+from kschedx.changes.deploy.simulated import ScriptRun, SimulatedScript
+from kschedx.changes.deploy.steps import CommandEnd
+from kschedx.changes.risks.outcomes import change_outcome
+from kschedx.changes.risks.risk import ChangeOutcome, RiskCode, Verdict
+from kschedx.changes.safety.assess import assess
+from kschedx.changes.safety.assessed import Assessed
+from kschedx.changes.safety.options.options import Options
+from kschedx.changes.safety.parts import script_in
+from kschedx.model.cluster.clock import format_rounded
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
+from kschedx.output.reports.what_if import ScriptReport, TriedCommand
+from kschedx.replay.simulate.initial_state import SIMULATED_UID_PREFIX
 
 _AT_ONCE: Final = "commands follow each other at once, except for those that wait"
 
@@ -86,7 +86,7 @@ def try_script(
     on_settled(report, Settled.VERDICT if assessment.concerns else Settled.ROWS)
     found = Options()
     if assessment.risks or any(doubt.objects for doubt in assessment.doubts):
-        from kschedx.safety.options.of_script import script_options  # an OK needs no search
+        from kschedx.changes.safety.options.of_script import script_options  # an OK needs no search
 
         found = script_options(assessed, run, wants_all=options.all_fixes)
     more = *found.rows, *filter(None, [found.later_obstacle])

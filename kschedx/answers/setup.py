@@ -6,26 +6,26 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
-from kschedx.api.node import Node
-from kschedx.api.pod import Pod
-from kschedx.api.release import Release
-from kschedx.autoscalers.autoscaler import AutoscalerSettings
-from kschedx.autoscalers.factory import Autoscaling, autoscaling_of
 from kschedx.base.record import Record, field, replace
-from kschedx.cluster.references import ObjectName
-from kschedx.cluster.views import ClusterView
-from kschedx.ecosystem.schedulers import BY_DOMAIN, SCHEDULERS, UNLISTED, KubeBased
-from kschedx.engine.scheduler import Ability, Scheduler
-from kschedx.rows.effects import loss_clause
-from kschedx.rows.row import Label, Row
-from kschedx.schedulers.choice import SchedulerChoice
-from kschedx.schedulers.factory import engine_of, make_schedulers, release_of
-from kschedx.schedulers.kube.configuration import DEFAULT_SCHEDULER, KubeBasedName
-from kschedx.simulate.effect import Effect
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.diagnosis.rows.effects import loss_clause
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.release import Release
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.ecosystem.schedulers import BY_DOMAIN, SCHEDULERS, UNLISTED, KubeBased
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.autoscalers.autoscaler import AutoscalerSettings
+from kschedx.replay.autoscalers.factory import Autoscaling, autoscaling_of
+from kschedx.replay.engine.scheduler import Ability, Scheduler
+from kschedx.replay.schedulers.choice import SchedulerChoice
+from kschedx.replay.schedulers.factory import engine_of, make_schedulers, release_of
+from kschedx.replay.schedulers.kube.configuration import DEFAULT_SCHEDULER, KubeBasedName
+from kschedx.replay.simulate.effect import Effect
 
 if TYPE_CHECKING:  # few answers need the simulation: it is loaded for them alone
-    from kschedx.simulate.control_plane import ControlPlane
+    from kschedx.replay.simulate.control_plane import ControlPlane
 
 
 class Setup(Record):
@@ -137,9 +137,9 @@ def control_plane(
     others: Mapping[str, Scheduler] = MappingProxyType({}),
 ) -> ControlPlane:
     """Create a simulated control plane."""
-    from kschedx.explain.broken_actors import BrokenActors
-    from kschedx.simulate.control_plane import ControlPlane
-    from kschedx.simulate.refusals import Refusals
+    from kschedx.diagnosis.explain.broken_actors import BrokenActors
+    from kschedx.replay.simulate.control_plane import ControlPlane
+    from kschedx.replay.simulate.refusals import Refusals
 
     plane = ControlPlane(scheduler, server, others, autoscaling, Refusals(snapshot, server))
     plane.actors = BrokenActors(snapshot, plane)
@@ -184,7 +184,7 @@ def _was_tried(pod: Pod) -> bool:
 
 
 def _writes_as_kube_scheduler(pods: Sequence[Pod]) -> bool:
-    from kschedx.explain.reported.agreement import parse_fit_error
+    from kschedx.diagnosis.explain.reported.agreement import parse_fit_error
 
     conditions = filter(None, (pod.condition("PodScheduled") for pod in pods))
     return any(parse_fit_error(condition.message) for condition in conditions)

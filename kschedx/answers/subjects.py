@@ -9,27 +9,40 @@ from kschedx.answers.replay import AllReplays
 from kschedx.answers.resource_pods import ResourcePods
 from kschedx.answers.setup import control_plane_of
 from kschedx.answers.targets import find_named, find_node, kind_meant
-from kschedx.api.core import Namespace
-from kschedx.api.meta import Object, ObjectMeta
-from kschedx.api.node import Node
-from kschedx.api.pod import ClaimVolume, Pod, PodSpec, Toleration, Volume
-from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.release import Release
-from kschedx.api.selectors import EVERYTHING, Selector
-from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.workloads.job import CronJob, Job
-from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.base.similar import closest_names, did_you_mean
-from kschedx.cluster.budgets import BudgetIndex
-from kschedx.cluster.claims import claim_name
-from kschedx.cluster.events import latest_event
-from kschedx.cluster.mutations.new_pod import admit_copy, next_pod_of
-from kschedx.cluster.ownership import Owner, pods_by_owner, pods_of
-from kschedx.cluster.pod_creation import namespace_deletion
-from kschedx.cluster.revisions import previous_revision
-from kschedx.cluster.workload import (
+from kschedx.diagnosis.explain.evidence import Subject
+from kschedx.diagnosis.explain.explanation import ExplainedWorkload, ReportedDiagnosis
+from kschedx.diagnosis.explain.investigation import Investigation, investigate
+from kschedx.diagnosis.explain.leads.certainty import Certainty
+from kschedx.diagnosis.explain.leads.lead import Lead
+from kschedx.diagnosis.explain.proposers.scheduler.usual_steps import save_step
+from kschedx.diagnosis.fixes.advice import advise
+from kschedx.diagnosis.fixes.edits.manual import ManualStep
+from kschedx.diagnosis.fixes.edits.rollback import UndoRollout
+from kschedx.diagnosis.fixes.fix import Description, Fix, Fixes
+from kschedx.diagnosis.fixes.order import choose
+from kschedx.diagnosis.fixes.outcomes import Outcomes
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.core import Namespace
+from kschedx.model.api.meta import Object, ObjectMeta
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import ClaimVolume, Pod, PodSpec, Toleration, Volume
+from kschedx.model.api.policy import PodDisruptionBudget
+from kschedx.model.api.release import Release
+from kschedx.model.api.selectors import EVERYTHING, Selector
+from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.api.workloads.job import CronJob, Job
+from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.cluster.budgets import BudgetIndex
+from kschedx.model.cluster.claims import claim_name
+from kschedx.model.cluster.events import latest_event
+from kschedx.model.cluster.mutations.new_pod import admit_copy, next_pod_of
+from kschedx.model.cluster.ownership import Owner, pods_by_owner, pods_of
+from kschedx.model.cluster.pod_creation import namespace_deletion
+from kschedx.model.cluster.revisions import previous_revision
+from kschedx.model.cluster.workload import (
     WorkloadState,
     cron_job_of,
     jobs_of,
@@ -38,26 +51,13 @@ from kschedx.cluster.workload import (
     state_of_pods,
     troubled_workloads,
 )
-from kschedx.cluster.workload_progress import outdated, unready, waits_for_first_pod
-from kschedx.engine.scheduler import Ability
-from kschedx.explain.evidence import Subject
-from kschedx.explain.explanation import ExplainedWorkload, ReportedDiagnosis
-from kschedx.explain.investigation import Investigation, investigate
-from kschedx.explain.leads.certainty import Certainty
-from kschedx.explain.leads.lead import Lead
-from kschedx.explain.proposers.scheduler.usual_steps import save_step
-from kschedx.fixes.advice import advise
-from kschedx.fixes.edits.manual import ManualStep
-from kschedx.fixes.edits.rollback import UndoRollout
-from kschedx.fixes.fix import Description, Fix, Fixes
-from kschedx.fixes.order import choose
-from kschedx.fixes.outcomes import Outcomes
-from kschedx.rows.row import Label, Row
-from kschedx.snapshot.admission.admit import Admission
-from kschedx.snapshot.snapshot import Snapshot, key_of
+from kschedx.model.cluster.workload_progress import outdated, unready, waits_for_first_pod
+from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.replay.engine.scheduler import Ability
 
 if TYPE_CHECKING:
-    from kschedx.simulate.control_plane import ControlPlane
+    from kschedx.replay.simulate.control_plane import ControlPlane
 
 OTHER_SUBJECTS: Final = (CronJob, PersistentVolumeClaim, PodDisruptionBudget, Node, Namespace)
 """The kinds besides pods and workloads that `why` can be asked about."""
@@ -135,7 +135,7 @@ def investigate_subject(
     subject: Subject, replays: AllReplays
 ) -> tuple[ExplainedWorkload, Investigation | None]:
     """Like `explain_subject`, with what `with_tested_fixes` needs; None if it has nothing to do."""
-    from kschedx.explain.diagnoses.workloads.states import PodsNotReady, WorkloadDiagnosis
+    from kschedx.diagnosis.explain.diagnoses.workloads.states import PodsNotReady, WorkloadDiagnosis
 
     if (unused := _explain_unused_claim(subject, replays)) is not None:
         return unused, None
@@ -161,8 +161,12 @@ def with_tested_fixes(
 
 def _tested_fixes(found: Investigation, manual: Fixes, replays: AllReplays) -> Fixes:
     """Return the fixes for a workload that is refused, suspended or stuck on unready pods."""
-    from kschedx.explain.diagnoses.workloads.refusals import Refused
-    from kschedx.explain.diagnoses.workloads.states import PodsNotReady, Suspended, subject_of
+    from kschedx.diagnosis.explain.diagnoses.workloads.refusals import Refused
+    from kschedx.diagnosis.explain.diagnoses.workloads.states import (
+        PodsNotReady,
+        Suspended,
+        subject_of,
+    )
 
     item, diagnosis, snapshot = subject_of(found.evidence).item, found.diagnosis, replays.snapshot
     if isinstance(item, CronJob):
@@ -182,7 +186,7 @@ def _tested_fixes(found: Investigation, manual: Fixes, replays: AllReplays) -> F
         is_stuck or isinstance(diagnosis, Refused | Suspended)
     ):
         return manual
-    from kschedx.safety.options.refusals import RefusalProblem
+    from kschedx.changes.safety.options.refusals import RefusalProblem
 
     plane = control_plane_of(replays.setup, snapshot)
     plane.known_cluster = found.evidence.cluster
@@ -214,8 +218,8 @@ def _rolls_back(fix: Fix) -> bool:
 
 def _rollback(found: Investigation, plane: ControlPlane) -> Fix | None:
     """Return the rollback of a stuck rollout, if the old pods are accepted and it completes."""
-    from kschedx.scenarios.stopped_rollout import rollback_fix
-    from kschedx.simulate.controllers.templates import pod_from_template
+    from kschedx.changes.scenarios.stopped_rollout import rollback_fix
+    from kschedx.replay.simulate.controllers.templates import pod_from_template
 
     cluster, subject = found.evidence.cluster, found.evidence.subject
     if subject is None or not isinstance(item := subject.item, Rollable):
@@ -272,8 +276,8 @@ def _explain_unused_claim(subject: Subject, replays: AllReplays) -> ExplainedWor
     is_asked_for = snapshot.lacks_pods and latest_event(snapshot, claim, *_PROVISIONING)
     if claim.status.phase == "Bound" or (waits_for_first_pod(claim, snapshot) and not is_asked_for):
         return None
-    from kschedx.explain.diagnoses.scheduler.not_replayed import shown_state
-    from kschedx.explain.diagnoses.storage.claims import ClaimDiagnosis
+    from kschedx.diagnosis.explain.diagnoses.scheduler.not_replayed import shown_state
+    from kschedx.diagnosis.explain.diagnoses.storage.claims import ClaimDiagnosis
 
     volume = Volume("data", persistent_volume_claim=ClaimVolume(claim.name))
     spec = PodSpec(volumes=(volume,), tolerations=(Toleration(operator="Exists"),))
@@ -312,7 +316,7 @@ def faulty_workloads(
     for each in troubled_workloads(replays.snapshot, namespace, replays.setup.server, selector):
         explained = explain_subject(Subject(*each), replays)
         if replays.snapshot.lacks_pods:
-            from kschedx.explain.diagnoses.workloads.states import unseen_pods
+            from kschedx.diagnosis.explain.diagnoses.workloads.states import unseen_pods
 
             unseen = unseen_pods(replays.evidence_of(Subject(*each)))
             explained = replace(explained, existing=explained.existing + unseen)

@@ -8,33 +8,33 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from kschedx.answers.setup import Setup
-from kschedx.api.node import Node
-from kschedx.api.pod import Pod
-from kschedx.api.volcano import PodGroup
 from kschedx.base.errors import EXIT_INTERNAL_ERROR, KschedxError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, replace
 from kschedx.base.words import OnProgress, no_progress
-from kschedx.cluster.node_view import NodeView
-from kschedx.cluster.revisions import with_template_facts
-from kschedx.cluster.views import ClusterView
-from kschedx.engine.attempt import Attempt, Preemption
-from kschedx.engine.scheduler import Ability
-from kschedx.engine.traces import PluginResult
-from kschedx.explain.reported.agreement import AgreementStatus, Replayed, compare
-from kschedx.explain.reported.recorded import without_names
-from kschedx.reports.snapshot import SnapshotReport
-from kschedx.snapshot import kinds
-from kschedx.snapshot.admission.field_owners import with_field_owners
-from kschedx.snapshot.admission.unread_fields import with_saved_fields
-from kschedx.snapshot.files.save import (
+from kschedx.diagnosis.explain.reported.agreement import AgreementStatus, Replayed, compare
+from kschedx.diagnosis.explain.reported.recorded import without_names
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.volcano import PodGroup
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.revisions import with_template_facts
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.snapshot import kinds
+from kschedx.model.snapshot.admission.field_owners import with_field_owners
+from kschedx.model.snapshot.admission.unread_fields import with_saved_fields
+from kschedx.model.snapshot.files.save import (
     LARGE_PODS,
     encode_snapshot,
     trim_snapshot,
     with_short_digests,
 )
-from kschedx.snapshot.redact.redact import Redaction
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.redact.redact import Redaction
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.snapshot import SnapshotReport
+from kschedx.replay.engine.attempt import Attempt, Preemption
+from kschedx.replay.engine.scheduler import Ability
+from kschedx.replay.engine.traces import PluginResult
 
 GATED: Final = "Scheduling is blocked due to non-empty scheduling gates"
 """The message that an API server records for a pod with scheduling gates."""

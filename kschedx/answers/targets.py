@@ -3,27 +3,27 @@
 from collections.abc import Collection, Iterable, Sequence
 from typing import Final, TypeVar
 
-from kschedx.api.core import Namespace
-from kschedx.api.meta import Object
-from kschedx.api.node import Node
-from kschedx.api.optional import POD_GROUP, QUEUE, VOLCANO_JOB
-from kschedx.api.pod import Pod
-from kschedx.api.workloads.workload import Workload
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.base.words import MAX_NAMES_LISTED, format_count, join_names
-from kschedx.cluster.names import short_node_names, workload_kind_and_name
-from kschedx.cluster.ownership import pods_of
-from kschedx.cluster.workload_progress import added_manifest
-from kschedx.fixes.commands import kschedx
-from kschedx.snapshot.bare_names import (
+from kschedx.model.api.core import Namespace
+from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
+from kschedx.model.api.optional import POD_GROUP, QUEUE, VOLCANO_JOB
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.names import short_node_names, workload_kind_and_name
+from kschedx.model.cluster.ownership import pods_of
+from kschedx.model.cluster.printed_commands import kschedx
+from kschedx.model.cluster.workload_progress import added_manifest
+from kschedx.model.snapshot.bare_names import (
     BARE_KINDS,
     KindGroups,
     full_name,
     full_names,
     matches_by_name,
 )
-from kschedx.snapshot.kinds import (
+from kschedx.model.snapshot.kinds import (
     ALL,
     BY_TYPE,
     OPERATED,
@@ -33,7 +33,7 @@ from kschedx.snapshot.kinds import (
     find_kind,
     parse_kind,
 )
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.snapshot import Snapshot
 
 _FETCH_COMMAND: Final = "kubectl get pods,nodes -A -o json > FILE"
 

@@ -3,13 +3,13 @@
 from collections.abc import Callable
 from typing import Final
 
-from kschedx.api.workloads.workload import Scalable
 from kschedx.base.record import replace
-from kschedx.check.findings import Finding, Severity
-from kschedx.check.settings import CheckSettings
-from kschedx.deploy.gitops.delivery import ManifestChange
-from kschedx.reports.check import CheckReport
-from kschedx.risks.risk import RiskTopic
+from kschedx.changes.check.findings import Finding, Severity
+from kschedx.changes.check.settings import CheckSettings
+from kschedx.changes.deploy.gitops.delivery import ManifestChange
+from kschedx.changes.risks.risk import RiskTopic
+from kschedx.model.api.workloads.workload import Scalable
+from kschedx.output.reports.check import CheckReport
 
 _NEED_NODES: Final = (RiskTopic.NO_NODE, RiskTopic.DEADLOCK, RiskTopic.NEVER_ROLLS)
 _MAX_NODES: Final = 200

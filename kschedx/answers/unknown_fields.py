@@ -4,25 +4,17 @@ import re
 from collections import Counter
 from typing import Final
 
-from kschedx.api.pod import Pod
-from kschedx.api.quantity import CPU, MEMORY
-from kschedx.api.storage import CSIStorageCapacity, PersistentVolumeClaim
 from kschedx.base.record import replace
 from kschedx.base.words import few_names
-from kschedx.cluster.events import events_of
-from kschedx.cluster.operators import find_object
-from kschedx.cluster.ownership import template_owner, workload_kind
-from kschedx.cluster.placement import is_hard
-from kschedx.engine.attempt import Attempt
-from kschedx.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.explain.diagnoses.scheduler.recorded_reasons import needed_resources
-from kschedx.explain.diagnoses.scheduler.undecided import KindsNotRead
-from kschedx.explain.diagnoses.storage.claims import claims_of
-from kschedx.explain.diagnoses.table import diagnose
-from kschedx.explain.evidence import Evidence
-from kschedx.explain.proposers.scheduler.usual_steps import save_step, usual_steps
-from kschedx.explain.reported.agreement import AgreementStatus, gives_same_reasons
-from kschedx.explain.reported.gaps import (
+from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.explain.diagnoses.scheduler.recorded_reasons import needed_resources
+from kschedx.diagnosis.explain.diagnoses.scheduler.undecided import KindsNotRead
+from kschedx.diagnosis.explain.diagnoses.storage.claims import claims_of
+from kschedx.diagnosis.explain.diagnoses.table import diagnose
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.proposers.scheduler.usual_steps import save_step, usual_steps
+from kschedx.diagnosis.explain.reported.agreement import AgreementStatus, gives_same_reasons
+from kschedx.diagnosis.explain.reported.gaps import (
     AFFINITY,
     OTHER_NODES,
     OTHER_RULES,
@@ -31,15 +23,23 @@ from kschedx.explain.reported.gaps import (
     has_whole_nodes,
     lacking,
 )
-from kschedx.explain.reported.placement import terminating_victims
-from kschedx.explain.reported.recorded import quoted_reason
-from kschedx.explain.situation import LACKS_A_NODE
-from kschedx.fixes.edits.edit import Edit, Step
-from kschedx.fixes.edits.manual import ManualStep
-from kschedx.fixes.edits.workloads import ReduceReplicas
-from kschedx.fixes.fix import Fix, Fixes
-from kschedx.snapshot import unknown_fields as unknown
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.diagnosis.explain.reported.placement import terminating_victims
+from kschedx.diagnosis.explain.reported.recorded import quoted_reason
+from kschedx.diagnosis.explain.situation import LACKS_A_NODE
+from kschedx.diagnosis.fixes.edits.edit import Edit, Step
+from kschedx.diagnosis.fixes.edits.manual import ManualStep
+from kschedx.diagnosis.fixes.edits.workloads import ReduceReplicas
+from kschedx.diagnosis.fixes.fix import Fix, Fixes
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.quantity import CPU, MEMORY
+from kschedx.model.api.storage import CSIStorageCapacity, PersistentVolumeClaim
+from kschedx.model.cluster.events import events_of
+from kschedx.model.cluster.operators import find_object
+from kschedx.model.cluster.ownership import template_owner, workload_kind
+from kschedx.model.cluster.placement import is_hard
+from kschedx.model.snapshot import unknown_fields as unknown
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.engine.attempt import Attempt
 
 _UNDECIDED: Final = ("kinds-not-read", "nodes-not-read", "provisioning-failed", "rule-not-replayed")
 """The diagnoses that do not rest on a replay."""
@@ -139,7 +139,7 @@ def _gap_in_replay(diagnosis: Diagnosis, evidence: Evidence) -> Gap | None:
 
 def _gap_in_related(code: str, evidence: Evidence) -> Gap | None:
     """Return what the diagnosis needs to know about the pod's claims or workload, and cannot."""
-    from kschedx.explain.diagnoses.storage.provisioners import free_volume
+    from kschedx.diagnosis.explain.diagnoses.storage.provisioners import free_volume
 
     pod, snapshot = evidence.pod, evidence.snapshot
     claims = [claim for _, claim in claims_of(pod, snapshot) if claim.status.phase != "Bound"]

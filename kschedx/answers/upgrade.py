@@ -7,39 +7,39 @@ from collections.abc import Iterator, Mapping, Sequence
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.options import options_of
 from kschedx.answers.setup import Setup, control_plane_of
-from kschedx.api.meta import Object
-from kschedx.api.workloads.workload import Rollable, Workload, as_rollable
 from kschedx.base.errors import KschedxError
 from kschedx.base.parallel import ParallelMap, map_sequentially
 from kschedx.base.record import field, replace
-from kschedx.cluster.clock import Timing, format_duration
-from kschedx.cluster.mutations.addition import assumptions_on
-from kschedx.cluster.mutations.new_pod import assumption_on_webhooks
-from kschedx.cluster.ownership import (
+from kschedx.changes.safety.assess import assess
+from kschedx.changes.safety.assessed import Assessed, Depth
+from kschedx.changes.safety.assessed_rollout import AssessedRollout
+from kschedx.changes.safety.options.options import Options
+from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
+from kschedx.changes.scenarios.rollout.assumptions import assumption_on_grace, plain_assumptions
+from kschedx.changes.scenarios.rollout.change import (
+    differences,
+)
+from kschedx.changes.scenarios.rollout.deadlock import DeadlockCause
+from kschedx.changes.scenarios.rollout.description import describe
+from kschedx.changes.scenarios.rollout.policies import compare_policies
+from kschedx.diagnosis.fixes import checks
+from kschedx.diagnosis.rows.row import Row, in_label_order
+from kschedx.model.api.meta import Object
+from kschedx.model.api.workloads.workload import Rollable, Workload, as_rollable
+from kschedx.model.cluster.clock import Timing, format_duration
+from kschedx.model.cluster.mutations.addition import assumptions_on
+from kschedx.model.cluster.mutations.new_pod import assumption_on_webhooks
+from kschedx.model.cluster.ownership import (
     Owner,
     pods_of,
 )
-from kschedx.cluster.references import ObjectName
-from kschedx.fixes import checks
-from kschedx.reports.settled import OnSettled, Settled, ignore_unfinished
-from kschedx.reports.upgrade import RolloutReport
-from kschedx.rows.row import Row, in_label_order
-from kschedx.safety.assess import assess
-from kschedx.safety.assessed import Assessed, Depth
-from kschedx.safety.assessed_rollout import AssessedRollout
-from kschedx.safety.options.options import Options
-from kschedx.scenarios.rollout.analysis import RolloutAnalysis
-from kschedx.scenarios.rollout.assumptions import assumption_on_grace, plain_assumptions
-from kschedx.scenarios.rollout.change import (
-    differences,
-)
-from kschedx.scenarios.rollout.deadlock import DeadlockCause
-from kschedx.scenarios.rollout.description import describe
-from kschedx.scenarios.rollout.policies import compare_policies
-from kschedx.simulate.control_plane import ControlPlane
-from kschedx.simulate.rollout import Rollout
-from kschedx.simulate.unready_pods import Recovery
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
+from kschedx.output.reports.upgrade import RolloutReport
+from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.replay.simulate.rollout import Rollout
+from kschedx.replay.simulate.unready_pods import Recovery
 
 NO_NEW_PODS = "no other pods are created during the rollout"
 

@@ -13,45 +13,45 @@ from kschedx.answers.upgrade import (
     shared_rows,
     simulate_upgrade,
 )
-from kschedx.api.workloads.workload import Rollable
 from kschedx.base.errors import KschedxError
 from kschedx.base.parallel import map_sequentially, split_into_parts
 from kschedx.base.record import replace
 from kschedx.base.words import OnProgress, few_names, format_count, no_progress
-from kschedx.cluster.mutations.new_pod import next_pod_of
-from kschedx.cluster.ownership import (
+from kschedx.changes.risks.assessment import Assessment
+from kschedx.changes.scenarios.rollout.assumptions import NEVER_READY
+from kschedx.changes.scenarios.rollout.capacity_proof import CapacityProof
+from kschedx.changes.scenarios.rollout.change import (
+    default_change,
+    rollables,
+)
+from kschedx.changes.scenarios.rollout.description import format_requests
+from kschedx.changes.scenarios.rollout.new_pods import (
+    MAX_SIMULATED_CASES,
+    extra_pods,
+)
+from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.changes.scenarios.summary import assumption_row
+from kschedx.diagnosis.fixes.edits.added_nodes import AddNode
+from kschedx.diagnosis.fixes.new_nodes import new_nodes_by_size
+from kschedx.diagnosis.rows.row import Label, in_label_order
+from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.cluster.mutations.new_pod import next_pod_of
+from kschedx.model.cluster.ownership import (
     Owner,
     unread_owner,
     unread_workloads,
 )
-from kschedx.cluster.references import ObjectName
-from kschedx.cluster.views import ClusterView
-from kschedx.fixes.edits.added_nodes import AddNode
-from kschedx.fixes.new_nodes import new_nodes_by_size
-from kschedx.reports.simulation import is_warning
-from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
-from kschedx.risks.assessment import Assessment
-from kschedx.rows.row import Label, in_label_order
-from kschedx.scenarios.rollout.assumptions import NEVER_READY
-from kschedx.scenarios.rollout.capacity_proof import CapacityProof
-from kschedx.scenarios.rollout.change import (
-    default_change,
-    rollables,
-)
-from kschedx.scenarios.rollout.description import format_requests
-from kschedx.scenarios.rollout.new_pods import (
-    MAX_SIMULATED_CASES,
-    extra_pods,
-)
-from kschedx.scenarios.rollout.report import RolloutOutcome
-from kschedx.scenarios.summary import assumption_row
-from kschedx.simulate.controllers.facts import Basis
-from kschedx.simulate.controllers.kinds import CONTROLLERS
-from kschedx.simulate.initial_state import InitialState
-from kschedx.simulate.named_pods import has_bad_health
-from kschedx.snapshot.admission.admit import Admission
-from kschedx.snapshot.kinds import ROLLED_OUT
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.model.snapshot.kinds import ROLLED_OUT
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.simulation import is_warning
+from kschedx.output.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
+from kschedx.replay.simulate.controllers.facts import Basis
+from kschedx.replay.simulate.controllers.kinds import CONTROLLERS
+from kschedx.replay.simulate.initial_state import InitialState
+from kschedx.replay.simulate.named_pods import has_bad_health
 
 _MAX_ROLLOUTS_WITH_EXTRA_NODE = 20
 """Maximum number of stuck rollouts that are simulated again with an extra node."""

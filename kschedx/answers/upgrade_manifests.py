@@ -5,38 +5,43 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.answers.upgrade_list import not_simulated, simulate_together
-from kschedx.api.workloads.workload import Rollable, runs_to_completion
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.record import Record, replace
 from kschedx.base.words import as_sentence, join_names
-from kschedx.cluster.ownership import Owner
-from kschedx.cluster.references import ObjectName
-from kschedx.deploy.gitops.applying import apply_non_workloads
-from kschedx.deploy.gitops.delivery import (
+from kschedx.changes.deploy.gitops.applying import apply_non_workloads
+from kschedx.changes.deploy.gitops.delivery import (
     Delivery,
     ManifestChange,
     UncheckedInput,
     find_unknown_removals,
     plan_delivery,
 )
-from kschedx.deploy.gitops.targets import NEW, Target
-from kschedx.fixes.fix import Fix
-from kschedx.reports.simulation import is_warning
-from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary, unchecked_objects
-from kschedx.risks.assessment import Assessment
-from kschedx.risks.risk import Doubt, Verdict
-from kschedx.rows.row import Label, Row, in_label_order
-from kschedx.safety.manifests.refusals import (
+from kschedx.changes.deploy.gitops.targets import NEW, Target
+from kschedx.changes.risks.assessment import Assessment
+from kschedx.changes.risks.risk import Doubt, Verdict
+from kschedx.changes.safety.manifests.refusals import (
     conflict_of,
     invalid_fields,
     refusal_message,
     refusals_with_fixes,
 )
-from kschedx.safety.manifests.replicas import dropped_replicas, unsimulated_risks
-from kschedx.scenarios.rollout.report import RolloutOutcome
-from kschedx.scenarios.summary import Summary
-from kschedx.snapshot.kinds import ROLLABLE_KINDS
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.changes.safety.manifests.replicas import dropped_replicas, unsimulated_risks
+from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.changes.scenarios.summary import Summary
+from kschedx.diagnosis.fixes.fix import Fix
+from kschedx.diagnosis.rows.row import Label, Row, in_label_order
+from kschedx.model.api.workloads.workload import Rollable, runs_to_completion
+from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.snapshot.kinds import ROLLABLE_KINDS
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.simulation import is_warning
+from kschedx.output.reports.upgrade import (
+    RolloutList,
+    RolloutReport,
+    RolloutSummary,
+    unchecked_objects,
+)
 
 Answer = RolloutReport | RolloutList
 _ONE_OFF = "Jobs, hooks and bare pods are not simulated; kschedx check does that"

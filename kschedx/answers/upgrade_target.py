@@ -8,42 +8,47 @@ from kschedx.answers.targets import find_of_kind
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.answers.upgrade_list import not_simulated
 from kschedx.answers.upgrade_manifests import Selection, simulate_manifests
-from kschedx.api.json_patch import as_document
-from kschedx.api.pod import Pod, PodTemplate
-from kschedx.api.workloads.named_pods import NamedPods
-from kschedx.api.workloads.statefulset import StatefulSet
-from kschedx.api.workloads.workload import Rollable
-from kschedx.apiserver.write import Write
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import closest_names, did_you_mean
-from kschedx.cluster.operated.places import Place
-from kschedx.cluster.operated.pod_requests import raised_limits, refused_request
-from kschedx.cluster.operated.pod_sets import with_value
-from kschedx.cluster.operators import Operated, operator_of_pod
-from kschedx.cluster.ownership import labelled_owner, unread_owner, users_of_template, why_unread
-from kschedx.cluster.references import ObjectName
-from kschedx.deploy.gitops.delivery import ManifestChange
-from kschedx.deploy.operated.pod_sets import resources_in
-from kschedx.ecosystem.compared_operators import COMPARED
-from kschedx.ecosystem.custom_resources import pod_making_kind
-from kschedx.ecosystem.operators import NO_SCALE_DOWN, OWNER_KINDS, RESOURCES
-from kschedx.ecosystem.pod_replacement import PARTS, REPLACEMENTS
-from kschedx.reports.settled import Settled
-from kschedx.reports.upgrade import CANNOT_SIMULATE, RolloutList, RolloutReport
-from kschedx.safety.manifests.refusals import refusal_message
-from kschedx.scenarios.rollout.change import (
+from kschedx.changes.deploy.gitops.delivery import ManifestChange
+from kschedx.changes.deploy.operated.pod_sets import resources_in
+from kschedx.changes.safety.manifests.refusals import refusal_message
+from kschedx.changes.scenarios.rollout.change import (
     default_change,
     rollables,
     with_image,
     with_replicas,
     with_requests,
 )
-from kschedx.simulate.named_pods import MAX_SET_SIZE, named_pods
-from kschedx.snapshot.bare_names import full_name, matches_by_name
-from kschedx.snapshot.custom_resources import TYPES, CustomResource
-from kschedx.snapshot.kinds import OPERATED, ROLLABLE_KINDS, ROLLED_OUT, find_kind, parse_kind
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.model.api.json_patch import as_document
+from kschedx.model.api.pod import Pod, PodTemplate
+from kschedx.model.api.workloads.named_pods import NamedPods
+from kschedx.model.api.workloads.statefulset import StatefulSet
+from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.cluster.operated.places import Place
+from kschedx.model.cluster.operated.pod_requests import raised_limits, refused_request
+from kschedx.model.cluster.operated.pod_sets import with_value
+from kschedx.model.cluster.operators import Operated, operator_of_pod
+from kschedx.model.cluster.ownership import (
+    labelled_owner,
+    unread_owner,
+    users_of_template,
+    why_unread,
+)
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.ecosystem.compared_operators import COMPARED
+from kschedx.model.ecosystem.custom_resources import pod_making_kind
+from kschedx.model.ecosystem.operators import NO_SCALE_DOWN, OWNER_KINDS, RESOURCES
+from kschedx.model.ecosystem.pod_replacement import PARTS, REPLACEMENTS
+from kschedx.model.snapshot.bare_names import full_name, matches_by_name
+from kschedx.model.snapshot.custom_resources import TYPES, CustomResource
+from kschedx.model.snapshot.kinds import OPERATED, ROLLABLE_KINDS, ROLLED_OUT, find_kind, parse_kind
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.settled import Settled
+from kschedx.output.reports.upgrade import CANNOT_SIMULATE, RolloutList, RolloutReport
+from kschedx.replay.apiserver.write import Write
+from kschedx.replay.simulate.named_pods import MAX_SET_SIZE, named_pods
 
 
 class RequestedChange(Record):

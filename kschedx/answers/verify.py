@@ -5,21 +5,26 @@ from collections.abc import Sequence
 from typing import Final
 
 from kschedx.answers.setup import Setup
-from kschedx.api.node import Node
-from kschedx.api.pod import MIRROR, Pod
 from kschedx.base.words import OnProgress, no_progress
-from kschedx.cluster.node_view import NodeView
-from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.references import PodReference
-from kschedx.engine.causes.cause import FilterResult
-from kschedx.engine.plugin import CycleError
-from kschedx.engine.rules import Rules
-from kschedx.engine.scheduler import Ability
-from kschedx.engine.traces import PluginResult
-from kschedx.explain.rejections.blockers import causes_of
-from kschedx.explain.reported.agreement import Agreement, AgreementStatus, Replayed, compare
-from kschedx.reports.verify import Disagreement, Drift, SkippedPod, VerifyReport
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.diagnosis.explain.rejections.blockers import causes_of
+from kschedx.diagnosis.explain.reported.agreement import (
+    Agreement,
+    AgreementStatus,
+    Replayed,
+    compare,
+)
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import MIRROR, Pod
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.references import PodReference
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.verify import Disagreement, Drift, SkippedPod, VerifyReport
+from kschedx.replay.engine.causes.cause import FilterResult
+from kschedx.replay.engine.plugin import CycleError
+from kschedx.replay.engine.rules import Rules
+from kschedx.replay.engine.scheduler import Ability
+from kschedx.replay.engine.traces import PluginResult
 
 NO_NODES: Final = "no nodes were read"
 

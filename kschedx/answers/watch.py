@@ -12,29 +12,29 @@ from typing import Final
 from kschedx.answers.replay import AllReplays, Replay, map_pending, pods_in
 from kschedx.answers.setup import Setup
 from kschedx.answers.subjects import faulty_workloads
-from kschedx.api.pod import Pod
-from kschedx.api.quantity import CPU
 from kschedx.base.parallel import ParallelMap, map_sequentially
 from kschedx.base.record import replace
-from kschedx.cluster.ownership import top_controller_of
-from kschedx.cluster.placement import ZONE
-from kschedx.cluster.views import ClusterView
-from kschedx.ecosystem.taints import TEMPORARY
-from kschedx.engine.causes.cause import FilterResult
-from kschedx.engine.causes.placement import NodeCordoned, UntoleratedTaint
-from kschedx.engine.plugin import CycleError
-from kschedx.engine.scheduler import Ability
-from kschedx.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.explain.evidence import Evidence
-from kschedx.explain.explanation import Obstacles, obstacles_of
-from kschedx.explain.forecasts.what_if import PreemptionSummary, PreemptionVerdict
-from kschedx.explain.investigation import investigate
-from kschedx.explain.rejections.blockers import Blocker
-from kschedx.explain.rejections.funnel import Stage
-from kschedx.explain.situation import CAPACITY_CODES, FITS_NO_NODE, Situation
-from kschedx.fixes.edits.added_nodes import AddNode
-from kschedx.reports.watch import FaultyWorkload, PendingWorkload, WatchReport
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.explanation import Obstacles, obstacles_of
+from kschedx.diagnosis.explain.forecasts.what_if import PreemptionSummary, PreemptionVerdict
+from kschedx.diagnosis.explain.investigation import investigate
+from kschedx.diagnosis.explain.rejections.blockers import Blocker
+from kschedx.diagnosis.explain.rejections.funnel import Stage
+from kschedx.diagnosis.explain.situation import CAPACITY_CODES, FITS_NO_NODE, Situation
+from kschedx.diagnosis.fixes.edits.added_nodes import AddNode
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.quantity import CPU
+from kschedx.model.cluster.ownership import top_controller_of
+from kschedx.model.cluster.placement import ZONE
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.ecosystem.taints import TEMPORARY
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.watch import FaultyWorkload, PendingWorkload, WatchReport
+from kschedx.replay.engine.causes.cause import FilterResult
+from kschedx.replay.engine.causes.placement import NodeCordoned, UntoleratedTaint
+from kschedx.replay.engine.plugin import CycleError
+from kschedx.replay.engine.scheduler import Ability
 
 _UNKNOWN: Final = (
     Situation.NOT_CHECKED,

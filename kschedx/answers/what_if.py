@@ -9,16 +9,19 @@ from functools import partial
 from typing import Final
 
 from kschedx.answers.setup import Setup, control_plane_of
-from kschedx.api.meta import Object
-from kschedx.api.node import Node
-from kschedx.api.optional import QUEUE_LABEL
-from kschedx.api.pod import Pod, PodSchedulingGate
-from kschedx.api.workloads.workload import Workload
 from kschedx.base.record import replace
-from kschedx.cluster.names import top_workload
-from kschedx.cluster.ownership import Owner
-from kschedx.engine.scheduler import Ability
-from kschedx.simulate.change import (
+from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
+from kschedx.model.api.optional import QUEUE_LABEL
+from kschedx.model.api.pod import Pod, PodSchedulingGate
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.names import top_workload
+from kschedx.model.cluster.ownership import Owner
+from kschedx.model.snapshot.admission.defaults import apply_defaults
+from kschedx.model.snapshot.kinds import WORKLOADS
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.replay.engine.scheduler import Ability
+from kschedx.replay.simulate.change import (
     Apply,
     Change,
     DeleteWorkload,
@@ -28,12 +31,9 @@ from kschedx.simulate.change import (
     Settle,
     Step,
 )
-from kschedx.simulate.controllers.kinds import why_not_simulated
-from kschedx.simulate.run import run
-from kschedx.simulate.sampling import sample_effects
-from kschedx.snapshot.admission.defaults import apply_defaults
-from kschedx.snapshot.kinds import WORKLOADS
-from kschedx.snapshot.snapshot import Snapshot, key_of
+from kschedx.replay.simulate.controllers.kinds import why_not_simulated
+from kschedx.replay.simulate.run import run
+from kschedx.replay.simulate.sampling import sample_effects
 
 _GATE: Final = PodSchedulingGate("kschedx.io/what-if")
 _NOT_SIMULATED: Final = "how controllers react to your changes was not simulated"

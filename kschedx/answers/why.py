@@ -24,25 +24,11 @@ from kschedx.answers.subjects import (
     with_tested_fixes,
 )
 from kschedx.answers.targets import find_node, find_target, means_all_pods, with_kind
-from kschedx.api.core import Namespace
-from kschedx.api.meta import Object
-from kschedx.api.node import Node
-from kschedx.api.optional import QUEUE_LABEL
-from kschedx.api.pod import Pod
-from kschedx.api.selectors import EVERYTHING, Selector
-from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.workloads.job import Job
-from kschedx.api.workloads.workload import PodOwner
 from kschedx.base.errors import KschedxError
 from kschedx.base.parallel import ParallelMap, map_sequentially
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import OnProgress, agree, no_progress, noun_and_names
-from kschedx.cluster.claims import claim_name
-from kschedx.cluster.dead_nodes import DeadNodes
-from kschedx.cluster.names import BARE_POD, top_workload
-from kschedx.cluster.surroundings import Surroundings
-from kschedx.cluster.workload import jobs_of
-from kschedx.explain.explanation import (
+from kschedx.diagnosis.explain.explanation import (
     Explanation,
     complete_outline,
     explain,
@@ -50,23 +36,37 @@ from kschedx.explain.explanation import (
     outline_of,
     with_summary,
 )
-from kschedx.explain.investigation import Investigation, investigate
-from kschedx.explain.replay import replay_on_node
-from kschedx.explain.reported.agreement import AgreementStatus
-from kschedx.explain.reported.placement import rejected_pods
-from kschedx.explain.situation import FITS_NO_NODE
-from kschedx.explain.template_faults import template_faults_first
-from kschedx.reports.settled import OnSettled, Settled, ignore_unfinished
-from kschedx.reports.why import WhyReport, dead_node_rows
-from kschedx.rows.row import Label, Row
-from kschedx.snapshot.bare_names import BARE_KINDS
-from kschedx.snapshot.kinds import KUEUE
-from kschedx.snapshot.other_objects import with_full_kind
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.diagnosis.explain.investigation import Investigation, investigate
+from kschedx.diagnosis.explain.replay import replay_on_node
+from kschedx.diagnosis.explain.reported.agreement import AgreementStatus
+from kschedx.diagnosis.explain.reported.placement import rejected_pods
+from kschedx.diagnosis.explain.situation import FITS_NO_NODE
+from kschedx.diagnosis.explain.template_faults import template_faults_first
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.core import Namespace
+from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
+from kschedx.model.api.optional import QUEUE_LABEL
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.selectors import EVERYTHING, Selector
+from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.api.workloads.job import Job
+from kschedx.model.api.workloads.workload import PodOwner
+from kschedx.model.cluster.claims import claim_name
+from kschedx.model.cluster.dead_nodes import DeadNodes
+from kschedx.model.cluster.names import BARE_POD, top_workload
+from kschedx.model.cluster.surroundings import Surroundings
+from kschedx.model.cluster.workload import jobs_of
+from kschedx.model.snapshot.bare_names import BARE_KINDS
+from kschedx.model.snapshot.kinds import KUEUE
+from kschedx.model.snapshot.other_objects import with_full_kind
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
+from kschedx.output.reports.why import WhyReport, dead_node_rows
 
 if TYPE_CHECKING:
     from kschedx.answers.admission import Admissions
-    from kschedx.explain.kueue.owners import Queued
+    from kschedx.diagnosis.explain.kueue.owners import Queued
 
 _UNKNOWN_RULES_NOTE: Final = (
     "a field that the input lacks, such as an affinity or a sidecar, may change the replay"

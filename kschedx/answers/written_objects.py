@@ -3,19 +3,19 @@
 from collections.abc import Iterable, Iterator, Sequence
 
 from kschedx.answers.setup import Setup, control_plane_of
-from kschedx.api.json_patch import as_document
-from kschedx.api.workloads.workload import Rollable, Workload
-from kschedx.apiserver.dry_run import with_real_pod
-from kschedx.apiserver.patches import strategically_patched
-from kschedx.apiserver.server import Server
-from kschedx.apiserver.write import Write, schema_in
-from kschedx.cluster.clock import Timing
-from kschedx.cluster.mutations.example import stored_workload
-from kschedx.deploy.gitops.delivery import ManifestChange, plan_delivery
-from kschedx.deploy.kubectl.reader import Script
-from kschedx.deploy.request import Request
-from kschedx.snapshot.admission.requirements import requirements_of
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.changes.deploy.gitops.delivery import ManifestChange, plan_delivery
+from kschedx.changes.deploy.kubectl.reader import Script
+from kschedx.changes.deploy.request import Request
+from kschedx.model.api.json_patch import as_document
+from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.cluster.clock import Timing
+from kschedx.model.cluster.mutations.example import stored_workload
+from kschedx.model.snapshot.admission.requirements import requirements_of
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.dry_run import with_real_pod
+from kschedx.replay.apiserver.patches import strategically_patched
+from kschedx.replay.apiserver.server import Server
+from kschedx.replay.apiserver.write import Write, schema_in
 
 
 def writes_of_script(snapshot: Snapshot, script: Script, setup: Setup) -> Sequence[Write]:
@@ -23,7 +23,7 @@ def writes_of_script(snapshot: Snapshot, script: Script, setup: Setup) -> Sequen
 
     A workload that only gets new pods, as in a drain, has a write that changes nothing.
     """
-    from kschedx.deploy.simulated import ScriptRun
+    from kschedx.changes.deploy.simulated import ScriptRun
 
     plane = control_plane_of(setup, snapshot)
     simulated = ScriptRun.of(plane, snapshot, script, Timing()).simulate()

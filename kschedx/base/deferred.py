@@ -15,7 +15,7 @@ class Deferred(Record, Generic[T], dict=True):
     """The name of a value that few clusters need, such as the controller of Argo Rollouts."""
 
     path: str
-    """The module and the name in it, such as "kschedx.api.pod.Pod"."""
+    """The module and the name in it, such as "kschedx.model.api.pod.Pod"."""
 
     @cached_property
     def value(self) -> T:

@@ -15,10 +15,10 @@ from kschedx.cli.progress import progress_bar
 from kschedx.cli.writing import style_of_stdout, write_report
 
 if TYPE_CHECKING:
-    from kschedx.render.text.page import Style
-    from kschedx.reports.cards.card import Card
-    from kschedx.reports.settled import OnSettled, Settled
-    from kschedx.snapshot.snapshot import Snapshot
+    from kschedx.model.snapshot.snapshot import Snapshot
+    from kschedx.output.render.text.page import Style
+    from kschedx.output.reports.cards.card import Card
+    from kschedx.output.reports.settled import OnSettled, Settled
 
 Report = TypeVar("Report")
 
@@ -55,9 +55,9 @@ class AnswerWriter:
 
     def on_settled(self, as_card: Callable[[Report], Card], fix: int | None) -> OnSettled[Report]:
         """Return the function that writes the beginning of a card, within `progress`."""
-        from kschedx.render.text.card import render_beginning
-        from kschedx.reports.printable import printable_report
-        from kschedx.reports.settled import Settled, ignore_unfinished
+        from kschedx.output.render.text.card import render_beginning
+        from kschedx.output.reports.printable import printable_report
+        from kschedx.output.reports.settled import Settled, ignore_unfinished
 
         def write(report: Report, settled: Settled) -> None:
             card = as_card(printable_report(add_cluster_options(report, self._sources)))

@@ -7,26 +7,17 @@ from http import HTTPStatus
 from typing import Final
 
 from kschedx.answers.written_objects import newly_required, with_more_pods
-from kschedx.api.pod import Pod
-from kschedx.api.reply import Reply
-from kschedx.api.schema import Value
-from kschedx.apiserver.documents import as_stated
-from kschedx.apiserver.dry_run import (
-    DryRunAnswer,
-    DryRunQuestion,
-    question_for_next_pod,
-    result_for_next_pod,
-)
-from kschedx.apiserver.dry_run_bodies import merge_patch_for, secrets_of, trial_claims, trial_pod
-from kschedx.apiserver.write import Write
 from kschedx.base.record import Record, replace
 from kschedx.base.words import OnProgress, printable
 from kschedx.cli.options import AskingOptions
-from kschedx.repository.masking import masked, without_dumps
-from kschedx.snapshot.custom_resources import value_at
-from kschedx.snapshot.live.access import Access
-from kschedx.snapshot.live.client import Cluster
-from kschedx.snapshot.live.single_objects import (
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.reply import Reply
+from kschedx.model.api.schema import Value
+from kschedx.model.repository.masking import masked, without_dumps
+from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.model.snapshot.live.access import Access
+from kschedx.model.snapshot.live.client import Cluster
+from kschedx.model.snapshot.live.single_objects import (
     AT_A_TIME,
     ServedKind,
     core_kind,
@@ -35,8 +26,22 @@ from kschedx.snapshot.live.single_objects import (
     read_keys,
     send,
 )
-from kschedx.snapshot.live.threads import in_parallel
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.live.threads import in_parallel
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.documents import as_stated
+from kschedx.replay.apiserver.dry_run import (
+    DryRunAnswer,
+    DryRunQuestion,
+    question_for_next_pod,
+    result_for_next_pod,
+)
+from kschedx.replay.apiserver.dry_run_bodies import (
+    merge_patch_for,
+    secrets_of,
+    trial_claims,
+    trial_pod,
+)
+from kschedx.replay.apiserver.write import Write
 
 _MAX_OBJECTS: Final = 500
 """Further objects are a doubt."""

@@ -39,9 +39,9 @@ from kschedx.cli.simulation_output import write_remarks
 from kschedx.cli.writing import write_report
 
 if TYPE_CHECKING:
-    from kschedx.check.findings import Finding
-    from kschedx.check.settings import CheckSettings
-    from kschedx.reports.check import CheckReport
+    from kschedx.changes.check.findings import Finding
+    from kschedx.changes.check.settings import CheckSettings
+    from kschedx.output.reports.check import CheckReport
 
 _NODES: Final = 3
 _OF_THIS_INPUT: Final = (
@@ -309,7 +309,7 @@ def check(
         if (text := _for_ci(report, output, run.source)) is not None:
             sys.stdout.write(text)
         else:
-            from kschedx.render.text.check import render_check
+            from kschedx.output.render.text.check import render_check
 
             write_report(
                 report,
@@ -343,8 +343,8 @@ def _with_options(report: "CheckReport", options: Sequence[str]) -> "CheckReport
 
 def _settings(path: str | None, *, ignored: bool) -> "CheckSettings":
     from kschedx.base.record import replace
-    from kschedx.check.settings import FILE, CheckSettings, settings_from
-    from kschedx.snapshot.files.yaml_values import read_value
+    from kschedx.changes.check.settings import FILE, CheckSettings, settings_from
+    from kschedx.model.snapshot.files.yaml_values import read_value
 
     if ignored and path is not None:
         raise UsageError("options-contradict", "--no-config cannot be used with --config")
@@ -359,8 +359,8 @@ def _settings(path: str | None, *, ignored: bool) -> "CheckSettings":
 
 
 def _read_baseline(path: str | None) -> "list[Finding]":
-    from kschedx.check import baseline
-    from kschedx.snapshot.files.yaml_values import read_value
+    from kschedx.changes.check import baseline
+    from kschedx.model.snapshot.files.yaml_values import read_value
 
     if path is None:
         return []
@@ -378,8 +378,8 @@ def _write_baseline(report: "CheckReport", path: str) -> "CheckReport":
     Return the report with these findings marked as accepted.
     """
     from kschedx.base.record import replace
-    from kschedx.check import baseline
-    from kschedx.snapshot.files.save import write
+    from kschedx.changes.check import baseline
+    from kschedx.model.snapshot.files.save import write
 
     accepted = json.dumps(baseline.to_document(report.findings), indent=2) + "\n"
     write([accepted.encode()], Path(path))
@@ -389,7 +389,7 @@ def _write_baseline(report: "CheckReport", path: str) -> "CheckReport":
 def _from_repository_root(report: "CheckReport") -> "CheckReport":
     """Let the paths of the findings begin at the root of their git repository, as GitHub's do."""
     from kschedx.base.record import replace
-    from kschedx.snapshot.files.sources import path_in_repository
+    from kschedx.model.snapshot.files.sources import path_in_repository
 
     def moved(finding: "Finding") -> "Finding":
         if (place := finding.points_at) is None:
@@ -403,23 +403,23 @@ def _from_repository_root(report: "CheckReport") -> "CheckReport":
 
 def _for_ci(report: "CheckReport", output: CheckFormat, source: str) -> str | None:
     """Render the report for a CI server. Return None for the formats that all commands have."""
-    from kschedx.reports.printable import printable_report
+    from kschedx.output.reports.printable import printable_report
 
     match output:
         case CheckFormat.SARIF:
-            from kschedx.render.sarif import render_sarif
+            from kschedx.output.render.sarif import render_sarif
 
             return render_sarif(printable_report(_from_repository_root(report)), __version__)
         case CheckFormat.JUNIT:
-            from kschedx.render.junit import render_junit
+            from kschedx.output.render.junit import render_junit
 
             return render_junit(printable_report(report))
         case CheckFormat.GITHUB:
-            from kschedx.render.github import render_github
+            from kschedx.output.render.github import render_github
 
             return render_github(printable_report(_from_repository_root(report)))
         case CheckFormat.MARKDOWN:
-            from kschedx.render.markdown import render_markdown
+            from kschedx.output.render.markdown import render_markdown
 
             return render_markdown(printable_report(report), printable_report(source))
     return None

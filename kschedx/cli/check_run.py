@@ -11,27 +11,27 @@ from kschedx.answers.check import check
 from kschedx.answers.setup import Setup
 from kschedx.answers.uncertain_errors import UNDEPLOYED, for_any_number_of_nodes, with_warnings
 from kschedx.answers.written_objects import writes_of_manifests
-from kschedx.api.release import Release
-from kschedx.apiserver.api_versions import not_served
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import OnProgress, join_names, printable
-from kschedx.check.assumed_cluster import assumed_cluster
-from kschedx.check.findings import Finding
-from kschedx.check.rules import RULE_OF_TOPIC
-from kschedx.check.settings import CheckSettings
+from kschedx.changes.check.assumed_cluster import assumed_cluster
+from kschedx.changes.check.findings import Finding
+from kschedx.changes.check.rules import RULE_OF_TOPIC
+from kschedx.changes.check.settings import CheckSettings
+from kschedx.changes.deploy.gitops.delivery import ManifestChange
+from kschedx.changes.risks.risk import RiskTopic
 from kschedx.cli.live_cluster import LiveCluster
 from kschedx.cli.options import AskingOptions, AutoscalerOptions, Display, RenderingOptions, Sources
 from kschedx.cli.progress import progress_bar
 from kschedx.cli.reading import max_bytes, read, reading_bar, stated_release
-from kschedx.deploy.gitops.delivery import ManifestChange
-from kschedx.fixes.commands import check_output_of
-from kschedx.reports.check import CheckReport
-from kschedx.risks.risk import RiskTopic
-from kschedx.snapshot.files.manifests import Manifests, manifest_documents, manifests_of
-from kschedx.snapshot.files.sources import STDIN_NAME, Document, documents
-from kschedx.snapshot.files.unrendered import marker_files, needs_rendering
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.model.api.release import Release
+from kschedx.model.cluster.printed_commands import check_output_of
+from kschedx.model.snapshot.files.manifests import Manifests, manifest_documents, manifests_of
+from kschedx.model.snapshot.files.sources import STDIN_NAME, Document, documents
+from kschedx.model.snapshot.files.unrendered import marker_files, needs_rendering
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.reports.check import CheckReport
+from kschedx.replay.apiserver.api_versions import not_served
 
 if TYPE_CHECKING:
     from kschedx.answers.repository_patch import RepositoryPatch
@@ -92,7 +92,7 @@ class CheckRun(Record, dict=True):
                 base = self._plain(list(read_all(self.base, is_excluded=self._is_excluded_in_base)))
         change = ManifestChange(manifests or Manifests(), base, self.prune, self.server_side)
         if manifests is None:
-            from kschedx.repository.programs import stopped_by_signals
+            from kschedx.model.repository.programs import stopped_by_signals
 
             with stopped_by_signals():
                 return self._repository_answer(found, change, rendering)
@@ -131,7 +131,7 @@ class CheckRun(Record, dict=True):
         self, found: Sequence[Document], given: ManifestChange, rendering: RenderingOptions
     ) -> "tuple[CheckReport, RepositoryPatch | None]":
         from kschedx.answers.check_repository import RenderedRepository, RepositoryQuestion
-        from kschedx.repository.repository import Repository, RepositoryOptions
+        from kschedx.model.repository.repository import Repository, RepositoryOptions
 
         values = [document for path in rendering.values or () for document in documents(path)]
         options = RepositoryOptions(

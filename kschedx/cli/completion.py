@@ -16,8 +16,8 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.cli.kubectl_options import KubectlOptions, overrides_of
 
 if TYPE_CHECKING:
-    from kschedx.api.meta import Object
-    from kschedx.snapshot.live.lister import Names
+    from kschedx.model.api.meta import Object
+    from kschedx.model.snapshot.live.lister import Names
 
 TIMEOUT_SECONDS: Final = 2.0
 _PLAIN: Final = lazy_compile(r"[A-Za-z0-9_][A-Za-z0-9@%+=:,._-]*")
@@ -34,8 +34,8 @@ def complete_target(context: typer.Context, incomplete: str) -> list[str]:
 
     If any Pending pod matches the typed text, pods that are not Pending are left out.
     """
-    from kschedx.api.pod import Pod
-    from kschedx.snapshot.kinds import find_kind
+    from kschedx.model.api.pod import Pod
+    from kschedx.model.snapshot.kinds import find_kind
 
     word, slash, _ = incomplete.partition("/")
     if slash and find_kind(word):  # a namespace can have the name of a kind
@@ -49,14 +49,14 @@ def complete_target(context: typer.Context, incomplete: str) -> list[str]:
 
 def complete_pod(context: typer.Context, incomplete: str) -> list[str]:
     """Complete POD or NAMESPACE/POD."""
-    from kschedx.api.pod import Pod
+    from kschedx.model.api.pod import Pod
 
     return _matching_names(context, _names(context, Pod), incomplete)
 
 
 def complete_workload(context: typer.Context, incomplete: str) -> list[str]:
     """Complete a workload, written as KIND/NAME."""
-    from kschedx.snapshot.kinds import OPERATED, find_kind
+    from kschedx.model.snapshot.kinds import OPERATED, find_kind
 
     word, slash, name = incomplete.partition("/")
     kind = find_kind(word) if slash else None
@@ -70,28 +70,28 @@ def complete_workload(context: typer.Context, incomplete: str) -> list[str]:
 
 def _workload_kinds(incomplete: str, *more: str) -> list[str]:
     """Return the workload prefixes, such as "deploy/", that start with the typed text."""
-    from kschedx.snapshot.kinds import WORKLOAD_WORDS
+    from kschedx.model.snapshot.kinds import WORKLOAD_WORDS
 
     return [f"{word}/" for word in (*WORKLOAD_WORDS, *more) if word.startswith(incomplete)]
 
 
 def _operated_kinds(incomplete: str) -> list[str]:
     """Return the prefixes of operators' resources, such as "kafka/", that match the typed text."""
-    from kschedx.snapshot.kinds import OPERATED
+    from kschedx.model.snapshot.kinds import OPERATED
 
     return _matching((f"{kind.kind.lower()}/" for kind in OPERATED if kind.listed), incomplete)
 
 
 def complete_node(context: typer.Context, incomplete: str) -> list[str]:
     """Complete the name of a node."""
-    from kschedx.api.node import Node
+    from kschedx.model.api.node import Node
 
     return _matching((name for _, name in _names(context, Node)), incomplete)
 
 
 def complete_tried(context: typer.Context, incomplete: str) -> list[str]:
     """Complete the command that `try` reads: kubectl, its verb, and then a node or a workload."""
-    from kschedx.deploy.kubectl.flags import VERBS
+    from kschedx.changes.deploy.kubectl.flags import VERBS
 
     typed = list(context.params.get("words") or ())
     if not typed:
@@ -111,8 +111,8 @@ def complete_namespace(context: typer.Context, incomplete: str) -> list[str]:
 
     If the input has no Namespace objects, the namespaces of its pods are offered.
     """
-    from kschedx.api.core import Namespace
-    from kschedx.api.pod import Pod
+    from kschedx.model.api.core import Namespace
+    from kschedx.model.api.pod import Pod
 
     namespaces = [name for _, name in _names(context, Namespace)]
     return _matching(namespaces or [ns for ns, _ in _names(context, Pod)], incomplete)
@@ -120,7 +120,7 @@ def complete_namespace(context: typer.Context, incomplete: str) -> list[str]:
 
 def complete_context(context: typer.Context, incomplete: str) -> list[str]:
     """Complete the name of a context in the kubeconfig."""
-    from kschedx.snapshot.live.access import ClusterOptions, context_names
+    from kschedx.model.snapshot.live.access import ClusterOptions, context_names
 
     target = ClusterOptions(kubeconfig=context.params.get("kubeconfig"))
     return _matching(with_timeout(lambda: context_names(target)), incomplete)
@@ -128,7 +128,7 @@ def complete_context(context: typer.Context, incomplete: str) -> list[str]:
 
 def complete_file(incomplete: str) -> list[str]:
     """Complete a path or the name of a bundled example."""
-    from kschedx.snapshot.files.sources import EXAMPLE, example_names
+    from kschedx.model.snapshot.files.sources import EXAMPLE, example_names
 
     examples = [f"{EXAMPLE}{name}" for name in example_names()]
     return _matching(examples, incomplete) + _paths(incomplete)
@@ -154,11 +154,11 @@ def _paths(incomplete: str) -> list[str]:
 
 def _names(context: typer.Context, kind: "type[Object]", *, pending: bool = False) -> "Names":
     """Return the names of all objects of a kind. With `pending`, return only Pending pods."""
-    from kschedx.api.pod import Pod
-    from kschedx.snapshot.files.load import read_files
-    from kschedx.snapshot.kinds import BY_TYPE
-    from kschedx.snapshot.live.access import Access, ClusterOptions
-    from kschedx.snapshot.live.lister import read_names
+    from kschedx.model.api.pod import Pod
+    from kschedx.model.snapshot.files.load import read_files
+    from kschedx.model.snapshot.kinds import BY_TYPE
+    from kschedx.model.snapshot.live.access import Access, ClusterOptions
+    from kschedx.model.snapshot.live.lister import read_names
 
     options = context.params
 

@@ -8,7 +8,7 @@ import gc
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from kschedx.snapshot.snapshot import Snapshot
+    from kschedx.model.snapshot.snapshot import Snapshot
 
 _MIN_THRESHOLD: Final = 100_000
 """Minimum number of allocations between two garbage collections.

@@ -70,7 +70,7 @@ def _with_fix_number(words: Sequence[str]) -> Iterator[str]:
 
 def _without_listing(words: Sequence[str]) -> list[str]:
     """Drop what only a list of kubectl has: a kind without a name, a format, and --watch."""
-    from kschedx.snapshot.kinds import find_kind
+    from kschedx.model.snapshot.kinds import find_kind
 
     kept = [
         word
@@ -140,8 +140,8 @@ def check_hint(error: KschedxError, base: Sequence[str], filenames: Sequence[str
 
 
 def _holds_nodes(path: str) -> bool:
-    from kschedx.api.node import Node
-    from kschedx.snapshot.files.load import read_files
+    from kschedx.model.api.node import Node
+    from kschedx.model.snapshot.files.load import read_files
 
     if not is_repeatable(path):  # a pipe can be read only once
         return False

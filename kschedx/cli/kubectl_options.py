@@ -16,7 +16,7 @@ from kschedx.base.errors import UsageError
 from kschedx.base.lazy_regex import lazy_compile
 
 if TYPE_CHECKING:
-    from kschedx.snapshot.live.kubeconfig import Overrides
+    from kschedx.model.snapshot.live.kubeconfig import Overrides
 
 hidden_option = functools.partial(typer.Option, hidden=True)
 
@@ -48,7 +48,7 @@ class KubectlOptions(NamedTuple):
 
 def overrides_of(options: KubectlOptions) -> "Overrides":
     """Convert kubectl's options into overrides of the kubeconfig. Raises UsageError."""
-    from kschedx.snapshot.live.kubeconfig import Overrides, Server, User
+    from kschedx.model.snapshot.live.kubeconfig import Overrides, Server, User
 
     extra: dict[str, tuple[str, ...]] = {}
     for text in options.as_user_extra or ():

@@ -20,14 +20,14 @@ from kschedx.cli.options import AskingOptions, Display, Sources, parse_duration
 from kschedx.cli.progress import progress_bar
 
 if TYPE_CHECKING:
-    from kschedx.api.meta import Object
-    from kschedx.api.pod import Pod
-    from kschedx.apiserver.write import Write
-    from kschedx.cluster.views import ClusterView, ViewBuilder
-    from kschedx.schedulers.choice import SchedulerChoice
-    from kschedx.snapshot.live.access import Access
-    from kschedx.snapshot.live.lister import PodListener
-    from kschedx.snapshot.snapshot import Snapshot
+    from kschedx.model.api.meta import Object
+    from kschedx.model.api.pod import Pod
+    from kschedx.model.cluster.views import ClusterView, ViewBuilder
+    from kschedx.model.snapshot.live.access import Access
+    from kschedx.model.snapshot.live.lister import PodListener
+    from kschedx.model.snapshot.snapshot import Snapshot
+    from kschedx.replay.apiserver.write import Write
+    from kschedx.replay.schedulers.choice import SchedulerChoice
 
 Report = TypeVar("Report")
 
@@ -44,7 +44,7 @@ class LiveCluster:
     @cached_property
     def access(self) -> "Access":
         """The connection settings of the cluster. Raises UsageError for an invalid option."""
-        from kschedx.snapshot.live.access import Access, ClusterOptions
+        from kschedx.model.snapshot.live.access import Access, ClusterOptions
 
         sources, timeout = self._sources, self._sources.request_timeout
         seconds = None if timeout is None else parse_duration(timeout) or math.inf
@@ -76,9 +76,9 @@ class LiveCluster:
         `EventScope`; None reads no Events.
         """
         from kschedx.base.record import replace
-        from kschedx.snapshot.live.cloud_names import cloud_names
-        from kschedx.snapshot.live.nearby import EventScope
-        from kschedx.snapshot.live.read import read_cluster
+        from kschedx.model.snapshot.live.cloud_names import cloud_names
+        from kschedx.model.snapshot.live.nearby import EventScope
+        from kschedx.model.snapshot.live.read import read_cluster
 
         cluster = self.access.connect()
         try:
@@ -136,10 +136,10 @@ def add_cluster_options(report: Report, sources: Sources) -> Report:
     if not options:
         return report
     from kschedx.base.record import replace
-    from kschedx.fixes.edits.edit import Step
-    from kschedx.fixes.shell import with_options
-    from kschedx.reports.printable import replace_parts
-    from kschedx.rows.row import Label, Row
+    from kschedx.diagnosis.fixes.edits.edit import Step
+    from kschedx.diagnosis.fixes.shell import with_options
+    from kschedx.diagnosis.rows.row import Label, Row
+    from kschedx.output.reports.printable import replace_parts
 
     def add_options(step: Step) -> Step:
         return replace(
@@ -194,7 +194,7 @@ class HeadStart:
         """Add the next part of the list. Raises KschedxError if the scheduler cannot be set up."""
         if self._builder is None:
             from kschedx.answers.setup import set_up
-            from kschedx.cluster.views import ViewBuilder
+            from kschedx.model.cluster.views import ViewBuilder
 
             self._builder = ViewBuilder(set_up(self._request, version).scheduler.accounting)
         self._builder.add(pods)

@@ -25,11 +25,14 @@ from kschedx.answers.upgrade_list import simulate_all
 from kschedx.answers.upgrade_target import RequestedChange, simulate_change, writes_of_change
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.answers.written_objects import writes_of_manifests, writes_of_script
-from kschedx.api.meta import DEFAULT_NAMESPACE
-from kschedx.api.selectors import parse_selector_text
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.base.words import printable
+from kschedx.changes.deploy.errors import UnreadableError
+from kschedx.changes.deploy.gitops.delivery import ManifestChange
+from kschedx.changes.deploy.kubectl.reader import Readers, Script
+from kschedx.changes.deploy.shell.reading import read_script
+from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.cli.live_cluster import add_cluster_options
 from kschedx.cli.mcp_server import StrictServer
 from kschedx.cli.processes import spread
@@ -38,15 +41,12 @@ from kschedx.cli.rereading import Rereader
 from kschedx.cli.script_programs import ScriptPrograms
 from kschedx.cli.simulate_drain import named_nodes
 from kschedx.cli.simulate_upgrade import parse_image, parse_requests
-from kschedx.cluster.clock import Timing
-from kschedx.deploy.errors import UnreadableError
-from kschedx.deploy.gitops.delivery import ManifestChange
-from kschedx.deploy.kubectl.reader import Readers, Script
-from kschedx.deploy.shell.reading import read_script
-from kschedx.render.brief import BriefReport, render_brief, render_proof
-from kschedx.scenarios.drain.kubectl import DrainOptions
-from kschedx.snapshot.files.manifests import parse_manifests
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.model.api.meta import DEFAULT_NAMESPACE
+from kschedx.model.api.selectors import parse_selector_text
+from kschedx.model.cluster.clock import Timing
+from kschedx.model.snapshot.files.manifests import parse_manifests
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.render.brief import BriefReport, render_brief, render_proof
 
 _MAX_SNAPSHOT_AGE_SECONDS: Final = 30
 """Seconds for which a snapshot of a live cluster is reused for further questions."""

@@ -7,7 +7,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from socketserver import TCPServer
 
 from kschedx.base.errors import KschedxError
-from kschedx.render.prometheus import CONTENT_TYPE
+from kschedx.output.render.prometheus import CONTENT_TYPE
 
 
 class MetricsServer(ThreadingHTTPServer):

@@ -61,8 +61,8 @@ def preempt(
     snapshot, setup = read(sources, display, namespace=namespace, events=Events.ASKED)
     from kschedx.answers.preempt import PreemptQuestion
     from kschedx.answers.preempt import preempt as answer
-    from kschedx.render.text.preempt import render_preempt
-    from kschedx.reports.cards.preempt import preempt_card
+    from kschedx.output.render.text.preempt import render_preempt
+    from kschedx.output.reports.cards.preempt import preempt_card
 
     writer = AnswerWriter(snapshot, sources, display, output, details=details, source=setup.source)
     question = PreemptQuestion(

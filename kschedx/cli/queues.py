@@ -33,8 +33,8 @@ def queues(
     need = Input.NOTHING if sources.filenames else Input.REPLAY
     snapshot, setup = read(sources, display, namespace=namespace, need=need, with_operators=False)
     from kschedx.answers.queues import queues as answer
-    from kschedx.api.kueue import ClusterQueue
-    from kschedx.render.text.queues import render_queues
+    from kschedx.model.api.kueue import ClusterQueue
+    from kschedx.output.render.text.queues import render_queues
 
     if not snapshot.all(ClusterQueue):  # Kueue does not look at nodes
         require_nodes(snapshot, sources)

@@ -20,13 +20,13 @@ from kschedx.cli.progress import progress_bar
 
 if TYPE_CHECKING:
     from kschedx.answers.setup import Setup
-    from kschedx.api.meta import Object
-    from kschedx.api.pod import Pod
-    from kschedx.api.release import Release
-    from kschedx.autoscalers.autoscaler import AutoscalerSettings
-    from kschedx.schedulers.choice import SchedulerChoice
-    from kschedx.snapshot.files.sources import OnRead
-    from kschedx.snapshot.snapshot import Snapshot
+    from kschedx.model.api.meta import Object
+    from kschedx.model.api.pod import Pod
+    from kschedx.model.api.release import Release
+    from kschedx.model.snapshot.files.sources import OnRead
+    from kschedx.model.snapshot.snapshot import Snapshot
+    from kschedx.replay.autoscalers.autoscaler import AutoscalerSettings
+    from kschedx.replay.schedulers.choice import SchedulerChoice
 
 
 class Input(enum.Enum):
@@ -83,11 +83,11 @@ def read(
     A command that `writes` manifests compares them with objects of any kind.
     Raises KschedxError if an option or the input cannot be used.
     """
-    from kschedx.api.pod import Pod
-    from kschedx.apiserver.what_if import apply_what_if
     from kschedx.base.record import replace
-    from kschedx.snapshot.files.load import read_files
-    from kschedx.snapshot.kinds import OPERATED, find_kind, parse_object_name
+    from kschedx.model.api.pod import Pod
+    from kschedx.model.snapshot.files.load import read_files
+    from kschedx.model.snapshot.kinds import OPERATED, find_kind, parse_object_name
+    from kschedx.replay.apiserver.what_if import apply_what_if
 
     live = live or LiveCluster(sources)
     added = sources.with_files or ()
@@ -156,10 +156,10 @@ def read_what_if(
 
     Raises KschedxError if the text or a name cannot be used.
     """
-    from kschedx.api.pod import Pod
-    from kschedx.apiserver.what_if import apply_what_if
-    from kschedx.snapshot.files.sources import Document
-    from kschedx.snapshot.kinds import parse_object_name
+    from kschedx.model.api.pod import Pod
+    from kschedx.model.snapshot.files.sources import Document
+    from kschedx.model.snapshot.kinds import parse_object_name
+    from kschedx.replay.apiserver.what_if import apply_what_if
 
     if text and not re.search(r"""\bkind["']?\s*:""", text):  # such as a path or a URL
         raise UsageError(
@@ -201,13 +201,13 @@ def _prepare(
 ) -> "tuple[Snapshot, Setup]":
     """Apply the API server's defaults and the pods' device claims, and set up the schedulers."""
     from kschedx.answers.setup import other_names, set_up
-    from kschedx.api.core import ConfigMap
-    from kschedx.api.optional import VOLCANO_MAP
-    from kschedx.api.pod import Pod
     from kschedx.base.record import replace
-    from kschedx.cluster.device_claims import create_device_claims, release_devices
-    from kschedx.schedulers.factory import release_of
-    from kschedx.snapshot.files.load import apply_server_defaults
+    from kschedx.model.api.core import ConfigMap
+    from kschedx.model.api.optional import VOLCANO_MAP
+    from kschedx.model.api.pod import Pod
+    from kschedx.model.cluster.device_claims import create_device_claims, release_devices
+    from kschedx.model.snapshot.files.load import apply_server_defaults
+    from kschedx.replay.schedulers.factory import release_of
 
     snapshot = release_devices(removed, snapshot)
     snapshot = apply_server_defaults(snapshot, release_of(request, snapshot.version))
@@ -223,7 +223,7 @@ def _candidate_namespaces(target: str | None, default: str) -> tuple[str, ...]:
 
     For example, "jobs/x" is a Job in the default namespace or a pod in the namespace "jobs".
     """
-    from kschedx.snapshot.kinds import find_kind
+    from kschedx.model.snapshot.kinds import find_kind
 
     match (target or "").split("/"):
         case [_, namespace, _]:
@@ -234,8 +234,8 @@ def _candidate_namespaces(target: str | None, default: str) -> tuple[str, ...]:
 
 
 def _required_kinds(need: Input) -> "tuple[type[Object], ...]":
-    from kschedx.api.node import Node
-    from kschedx.api.pod import Pod
+    from kschedx.model.api.node import Node
+    from kschedx.model.api.pod import Pod
 
     return {Input.NOTHING: (), Input.PODS: (Pod,), Input.REPLAY: (Pod, Node)}[need]
 
@@ -274,8 +274,8 @@ def _is_pipe(path: str) -> bool:
 
 
 def _autoscaler_settings(options: AutoscalerOptions) -> "AutoscalerSettings":
-    from kschedx.autoscalers.autoscaler import AutoscalerSettings
-    from kschedx.snapshot.instance_types import read_instance_types
+    from kschedx.model.snapshot.instance_types import read_instance_types
+    from kschedx.replay.autoscalers.autoscaler import AutoscalerSettings
 
     path = options.instance_types
     return AutoscalerSettings(
@@ -298,8 +298,8 @@ def parse_seconds(option: str, value: float) -> Fraction | int:
 
 def max_bytes(sources: Sources) -> int:
     """Return the maximum size of unpacked input. Raises UsageError if --max-size is invalid."""
-    from kschedx.api.quantity import QuantityError, whole
-    from kschedx.snapshot.files.limits import DEFAULT_MAX_BYTES
+    from kschedx.model.api.quantity import QuantityError, whole
+    from kschedx.model.snapshot.files.limits import DEFAULT_MAX_BYTES
 
     if sources.max_size is None:
         return DEFAULT_MAX_BYTES
@@ -338,7 +338,7 @@ def require_nodes(snapshot: "Snapshot", sources: Sources) -> None:
 
     A cluster that really has no nodes is not an error.
     """
-    from kschedx.api.node import Node
+    from kschedx.model.api.node import Node
 
     _require_kinds(snapshot, Input.REPLAY)
     if not snapshot.all(Node) and not snapshot.read(Node):
@@ -376,7 +376,7 @@ def _require_kinds(snapshot: "Snapshot", need: Input) -> None:
 
 def stated_release(sources: Sources) -> "Release":
     """Return the release of Kubernetes that the options select if no cluster is read."""
-    from kschedx.schedulers.factory import release_of
+    from kschedx.replay.schedulers.factory import release_of
 
     return release_of(_request(sources), None)
 
@@ -386,8 +386,8 @@ def _request(sources: Sources) -> "SchedulerChoice":
 
     Raises KschedxError if a setting is invalid or not supported.
     """
-    from kschedx.api.release import OLDEST_TYPED, parse_release
-    from kschedx.schedulers.choice import SchedulerChoice
+    from kschedx.model.api.release import OLDEST_TYPED, parse_release
+    from kschedx.replay.schedulers.choice import SchedulerChoice
 
     gates = parse_gates(sources.feature_gates or ())
     if sources.k8s_version is not None:
@@ -398,7 +398,7 @@ def _request(sources: Sources) -> "SchedulerChoice":
             raise
     path, configuration = sources.scheduler_config, None
     if path is not None:
-        from kschedx.snapshot.files.yaml_values import read_value
+        from kschedx.model.snapshot.files.yaml_values import read_value
 
         configuration = read_value(path, unique_keys=True)
     return SchedulerChoice(sources.scheduler, sources.k8s_version, gates, configuration, path or "")

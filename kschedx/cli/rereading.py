@@ -13,8 +13,8 @@ from kschedx.cli.reading import Events, Input, read
 
 if TYPE_CHECKING:
     from kschedx.answers.setup import Setup
-    from kschedx.apiserver.write import Write
-    from kschedx.snapshot.snapshot import Snapshot
+    from kschedx.model.snapshot.snapshot import Snapshot
+    from kschedx.replay.apiserver.write import Write
 
 _FileState = tuple[str, int, int]
 """A file's path, modification time in nanoseconds, and size."""

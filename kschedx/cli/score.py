@@ -41,7 +41,7 @@ def score(
     """
     snapshot, setup = read(sources, display, namespace=namespace, with_operators=False)
     from kschedx.answers.score import score as answer
-    from kschedx.render.text.score import render_score
+    from kschedx.output.render.text.score import render_score
 
     with progress_bar(sys.stderr, "replaying", quiet=display.quiet):
         report = answer(snapshot, pod, namespace, setup).top(top)

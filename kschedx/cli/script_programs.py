@@ -9,10 +9,10 @@ from kschedx.cli.kubectl_options import KubectlOptions
 from kschedx.cli.options import Sources
 
 if TYPE_CHECKING:
-    from kschedx.deploy.helm.reader import HelmReader
-    from kschedx.deploy.kubectl.reader import Script
-    from kschedx.deploy.shell import Line
-    from kschedx.repository.workstation import Workstation
+    from kschedx.changes.deploy.helm.reader import HelmReader
+    from kschedx.changes.deploy.kubectl.reader import Script
+    from kschedx.changes.deploy.shell import Line
+    from kschedx.model.repository.workstation import Workstation
 
 
 class ScriptPrograms:
@@ -24,13 +24,13 @@ class ScriptPrograms:
 
     @cached_property
     def _workstation(self) -> Workstation:
-        from kschedx.repository.workstation import Workstation
+        from kschedx.model.repository.workstation import Workstation
 
         return Workstation(may_download=self._may_download)
 
     @cached_property
     def _helm_reader(self) -> HelmReader:
-        from kschedx.deploy.helm.reader import HelmReader
+        from kschedx.changes.deploy.helm.reader import HelmReader
 
         return HelmReader(self._workstation)
 
@@ -44,9 +44,9 @@ class ScriptPrograms:
         return script
 
     def kustomization(self, folder: str) -> list[dict[str, Any]]:
-        from kschedx.api.release import DEFAULT, parse_release
-        from kschedx.deploy.errors import UnreadableError
-        from kschedx.repository.problems import NotRenderedError
+        from kschedx.changes.deploy.errors import UnreadableError
+        from kschedx.model.api.release import DEFAULT, parse_release
+        from kschedx.model.repository.problems import NotRenderedError
 
         try:
             return self._workstation.kustomization(folder, parse_release(f"1.{DEFAULT}"))

@@ -36,7 +36,7 @@ from kschedx.cli.simulation_output import (
 if TYPE_CHECKING:
     from kschedx.answers.drain import DrainPlan
     from kschedx.answers.setup import Setup
-    from kschedx.snapshot.snapshot import Snapshot
+    from kschedx.model.snapshot.snapshot import Snapshot
 
 _drain_option = functools.partial(typer.Option, rich_help_panel="Options of kubectl drain")
 
@@ -147,8 +147,8 @@ def simulate_drain(
     timing = timing_of(stop_seconds, start_seconds)
     snapshot, setup = read(sources, display, autoscaler, namespace=namespace)
     from kschedx.answers.drain import DrainPlan
-    from kschedx.api.selectors import EVERYTHING, parse_selector_text
-    from kschedx.scenarios.drain.kubectl import DrainOptions
+    from kschedx.changes.scenarios.drain.kubectl import DrainOptions
+    from kschedx.model.api.selectors import EVERYTHING, parse_selector_text
 
     plan = DrainPlan(
         DrainOptions(
@@ -171,7 +171,7 @@ def simulate_drain(
         return run_drain(snapshot, names, setup, plan, sources, output=writing)
     from kschedx.answers.each_node import EachCase
     from kschedx.cli.processes import spread
-    from kschedx.reports.cards.what_if import what_if_card
+    from kschedx.output.reports.cards.what_if import what_if_card
 
     writer = writing.writer(snapshot, sources, setup.source)
     with writer.progress("simulating") as on_progress:
@@ -199,7 +199,7 @@ def named_nodes(
     """Return the nodes with these names or labels, or else all. Raises KschedxError."""
     from kschedx.answers.drain import selected_nodes
     from kschedx.answers.targets import find_node
-    from kschedx.api.selectors import parse_selector_text
+    from kschedx.model.api.selectors import parse_selector_text
 
     if not nodes:
         return selected_nodes(snapshot, parse_selector_text(selector or ""))
@@ -218,7 +218,7 @@ def run_drain(
     """Simulate a drain with a progress bar, write the report, and return the exit code."""
     from kschedx.answers.drain import simulate_drain as simulate
     from kschedx.base.record import replace
-    from kschedx.reports.cards.drain import drain_card
+    from kschedx.output.reports.cards.drain import drain_card
 
     writer = output.writer(snapshot, sources, setup.source)
     plan = replace(plan, on_settled=writer.on_settled(drain_card, output.fix))

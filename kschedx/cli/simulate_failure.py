@@ -97,7 +97,7 @@ def simulate_failure(
     from kschedx.answers import failure
     from kschedx.answers.each_node import EachCase
     from kschedx.cli.processes import spread
-    from kschedx.reports.cards.what_if import what_if_card
+    from kschedx.output.reports.cards.what_if import what_if_card
 
     names = named_nodes(snapshot, nodes, selector)
     writer = writing.writer(snapshot, sources, setup.source)

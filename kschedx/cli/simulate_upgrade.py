@@ -40,9 +40,9 @@ from kschedx.cli.simulation_output import (
 
 if TYPE_CHECKING:
     from kschedx.answers.maximum import RequestedMaximum
-    from kschedx.cluster.clock import Timing
-    from kschedx.deploy.gitops.delivery import ManifestChange
-    from kschedx.reports.upgrade import RolloutList, RolloutReport
+    from kschedx.changes.deploy.gitops.delivery import ManifestChange
+    from kschedx.model.cluster.clock import Timing
+    from kschedx.output.reports.upgrade import RolloutList, RolloutReport
 
 MAX: Final = "max"
 _SOUGHT_REQUESTS: Final = (f"cpu={MAX}", f"memory={MAX}")
@@ -280,8 +280,8 @@ def simulate_upgrade(
     from kschedx.answers.upgrade_list import simulate_all
     from kschedx.answers.upgrade_target import RequestedChange, simulate_change, writes_of_change
     from kschedx.cli.processes import spread
-    from kschedx.reports.cards.upgrade import rollout_card
-    from kschedx.reports.settled import ignore_unfinished
+    from kschedx.output.reports.cards.upgrade import rollout_card
+    from kschedx.output.reports.settled import ignore_unfinished
 
     writer = writing.writer(snapshot, sources, setup.source)
     is_one = not every and to is None  # otherwise, the answer sums up several simulations
@@ -326,8 +326,8 @@ def _read_change(
     namespace: str | None,
     options: tuple[Sources, Display],
 ) -> "ManifestChange":
-    from kschedx.deploy.gitops.delivery import ManifestChange
-    from kschedx.snapshot.files.manifests import read_manifests
+    from kschedx.changes.deploy.gitops.delivery import ManifestChange
+    from kschedx.model.snapshot.files.manifests import read_manifests
 
     sources, display = options
     with reading_bar((to, *(base or ())), display) as on_read:
@@ -413,7 +413,7 @@ def parse_image(text: str) -> tuple[str, str]:
 
 def parse_requests(text: str) -> tuple[str, dict[str, str]]:
     """Parse "main:cpu=2,memory=4Gi" into a container name and its requests. Raises UsageError."""
-    from kschedx.api.quantity import QuantityError, milli
+    from kschedx.model.api.quantity import QuantityError, milli
 
     container, colon, rest = text.rpartition(":")
     requests = {}
@@ -445,7 +445,7 @@ def _upgrade_nodes(
     """Simulate a node upgrade, write the report, and return the exit code."""
     from kschedx.answers.drain import DrainPlan, selected_nodes
     from kschedx.answers.node_upgrades import UpgradeSettings, upgrade_plan
-    from kschedx.api.selectors import parse_selector_text
+    from kschedx.model.api.selectors import parse_selector_text
 
     if not (how.nodes and all(map(str.strip, how.nodes))):  # it would be every node
         raise UsageError(
@@ -476,7 +476,7 @@ def _parse_allocatable_changes(text: str) -> tuple[tuple[str, int], ...]:
 
     Raises UsageError.
     """
-    from kschedx.api.quantity import QuantityError, amount
+    from kschedx.model.api.quantity import QuantityError, amount
 
     changes = []
     for part in filter(None, text.split(",")):

@@ -14,12 +14,12 @@ from kschedx.cli.reading import parse_seconds
 from kschedx.cli.writing import write_fix
 
 if TYPE_CHECKING:
-    from kschedx.check.fail_on import Strictness
-    from kschedx.cluster.clock import Timing
-    from kschedx.reports.drain import DrainReport
-    from kschedx.reports.upgrade import RolloutList, RolloutReport
-    from kschedx.reports.what_if import WhatIfReport
-    from kschedx.snapshot.snapshot import Snapshot
+    from kschedx.changes.check.fail_on import Strictness
+    from kschedx.model.cluster.clock import Timing
+    from kschedx.model.snapshot.snapshot import Snapshot
+    from kschedx.output.reports.drain import DrainReport
+    from kschedx.output.reports.upgrade import RolloutList, RolloutReport
+    from kschedx.output.reports.what_if import WhatIfReport
 
 StopSeconds = Annotated[
     float | None,
@@ -47,7 +47,7 @@ NoFixes = Annotated[bool, typer.Option("--no-fixes", help="Do not search for fix
 
 def timing_of(stop_seconds: float | None, start_seconds: float) -> "Timing":
     """Return the timing that --stop-seconds and --start-seconds set. Raises UsageError."""
-    from kschedx.cluster.clock import Timing
+    from kschedx.model.cluster.clock import Timing
 
     return Timing(
         stop_seconds=None
@@ -59,8 +59,8 @@ def timing_of(stop_seconds: float | None, start_seconds: float) -> "Timing":
 
 def strictness_of(fail_on: Sequence[str] | None, accept: Sequence[str] | None) -> "Strictness":
     """Return what --fail-on and --accept set. Raises UsageError."""
-    from kschedx.check.accept import Acceptance
-    from kschedx.check.fail_on import Strictness
+    from kschedx.changes.check.accept import Acceptance
+    from kschedx.changes.check.fail_on import Strictness
 
     accepted = (Acceptance.parse(each, "--accept") for each in accept or ())
     return Strictness.of(fail_on or ()).accepting(accepted)
@@ -106,7 +106,7 @@ class SimulationOutput(NamedTuple):
         writer: AnswerWriter,
     ) -> int:
         """Write the report or one of its fixes, and return the exit code. Raises KschedxError."""
-        from kschedx.reports.upgrade import RolloutList
+        from kschedx.output.reports.upgrade import RolloutList
 
         report = add_cluster_options(report, sources)
         if self.fix is None:
@@ -126,13 +126,13 @@ class SimulationOutput(NamedTuple):
 
 
 def _text_renderer(report: object) -> Any:
-    from kschedx.render.text.drain import render_drain
-    from kschedx.render.text.upgrade import render_upgrade
-    from kschedx.reports.drain import DrainReport
-    from kschedx.reports.upgrade import RolloutList, RolloutReport
+    from kschedx.output.render.text.drain import render_drain
+    from kschedx.output.render.text.upgrade import render_upgrade
+    from kschedx.output.reports.drain import DrainReport
+    from kschedx.output.reports.upgrade import RolloutList, RolloutReport
 
     if isinstance(report, DrainReport | RolloutReport | RolloutList):
         return render_drain if isinstance(report, DrainReport) else render_upgrade
-    from kschedx.render.text.what_if import render_what_if
+    from kschedx.output.render.text.what_if import render_what_if
 
     return render_what_if

@@ -92,8 +92,8 @@ def snapshot(
     )
     from kschedx.answers.take_snapshot import take_snapshot
     from kschedx.base.record import replace
-    from kschedx.render.text.snapshot import render_snapshot
-    from kschedx.snapshot.files.save import write
+    from kschedx.model.snapshot.files.save import write
+    from kschedx.output.render.text.snapshot import render_snapshot
 
     doing = "redacting" if redact else "saving"
     with progress_bar(sys.stderr, doing, quiet=display.quiet) as on_progress:

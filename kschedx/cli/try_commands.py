@@ -38,7 +38,7 @@ from kschedx.cli.simulation_output import (
 )
 
 if TYPE_CHECKING:
-    from kschedx.deploy.kubectl.reader import Script
+    from kschedx.changes.deploy.kubectl.reader import Script
 
 
 @with_groups
@@ -120,7 +120,7 @@ def try_commands(
     from kschedx.answers.upgrade import UpgradeOptions
     from kschedx.answers.written_objects import writes_of_script
     from kschedx.base.record import replace
-    from kschedx.reports.cards.what_if import what_if_card
+    from kschedx.output.reports.cards.what_if import what_if_card
 
     snapshot = replace(snapshot, context_namespace=namespace or snapshot.context_namespace)
     snapshot = live.ask(asking, snapshot, lambda s: writes_of_script(s, script, setup), display)
@@ -137,11 +137,11 @@ def _read_script(
     words: Sequence[str], env: Sequence[str], sources: Sources, programs: ScriptPrograms
 ) -> "Script":
     """Read the command in the arguments, or the script on standard input. Raises KschedxError."""
-    from kschedx.deploy.errors import UnreadableError
-    from kschedx.deploy.kubectl.reader import Readers
-    from kschedx.deploy.shell.limits import MAX_SCRIPT_BYTES, require_size
-    from kschedx.deploy.shell.reading import given_variables, read_script
-    from kschedx.snapshot.files.sources import STDIN_NAME, documents, in_utf_8
+    from kschedx.changes.deploy.errors import UnreadableError
+    from kschedx.changes.deploy.kubectl.reader import Readers
+    from kschedx.changes.deploy.shell.limits import MAX_SCRIPT_BYTES, require_size
+    from kschedx.changes.deploy.shell.reading import given_variables, read_script
+    from kschedx.model.snapshot.files.sources import STDIN_NAME, documents, in_utf_8
 
     read_from_stdin = [*(sources.filenames or ()), *(sources.with_files or ())]
 

@@ -42,7 +42,7 @@ def verify(
         require_nodes(snapshot, sources)
     from kschedx.answers.verify import verify as answer
     from kschedx.base.record import replace
-    from kschedx.render.text.verify import render_verify
+    from kschedx.output.render.text.verify import render_verify
 
     with progress_bar(sys.stderr, "verifying", quiet=display.quiet) as on_progress:
         report = answer(snapshot, setup, namespace=namespace, on_progress=on_progress)

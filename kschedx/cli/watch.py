@@ -23,7 +23,7 @@ from kschedx.cli.reading import Events
 from kschedx.cli.rereading import Rereader
 
 if TYPE_CHECKING:
-    from kschedx.reports.watch import WatchReport
+    from kschedx.output.reports.watch import WatchReport
 
 
 @with_groups
@@ -100,7 +100,7 @@ class _Watcher:
     def refresh(self, *, quiet: bool = True) -> None:
         from kschedx.answers.watch import watch as answer
         from kschedx.cli.processes import spread
-        from kschedx.reports.watch import WatchReport
+        from kschedx.output.reports.watch import WatchReport
 
         if self._report is None or self._cluster.changed:
             now = datetime.now(UTC)  # noqa: TID251 - this layer may ask the clock
@@ -126,7 +126,7 @@ class _Watcher:
         self._problem = problem
 
     def metrics(self) -> str:
-        from kschedx.render.prometheus import render_metrics
+        from kschedx.output.render.prometheus import render_metrics
 
         assert self._report is not None  # the server starts after the first look
         return render_metrics(self._report, read_at=self._read_at, errors=self._errors)

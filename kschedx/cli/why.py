@@ -26,9 +26,9 @@ from kschedx.cli.reading import Events, Input, read
 from kschedx.cli.writing import write_fix
 
 if TYPE_CHECKING:
-    from kschedx.render.text.page import Style
-    from kschedx.reports.pod_groups import PodGroupReport, QueueReport
-    from kschedx.reports.why import WhyReport
+    from kschedx.output.render.text.page import Style
+    from kschedx.output.reports.pod_groups import PodGroupReport, QueueReport
+    from kschedx.output.reports.why import WhyReport
 
 _POD_WORDS: Final = ("pods", "pod", "po")
 
@@ -126,10 +126,10 @@ def why(
     from kschedx.answers.targets import may_name_group
     from kschedx.answers.why import WhyQuestion
     from kschedx.answers.why import why as answer
-    from kschedx.api.selectors import parse_selector_text
     from kschedx.base.record import replace
     from kschedx.cli.processes import spread
-    from kschedx.reports.cards.why import why_card
+    from kschedx.model.api.selectors import parse_selector_text
+    from kschedx.output.reports.cards.why import why_card
 
     writer = AnswerWriter(snapshot, sources, display, output, details=details, source=setup.source)
     question = WhyQuestion(
@@ -168,7 +168,7 @@ def why(
 
 def _only_answer(overview: "PodGroupReport | QueueReport | WhyReport") -> "WhyReport":
     """Return the full answer that an overview with one cause shows, with its numbered fixes."""
-    from kschedx.reports.why import WhyReport
+    from kschedx.output.reports.why import WhyReport
 
     if isinstance(overview, WhyReport) and overview.full_answer is not None:
         return overview.full_answer
@@ -185,13 +185,13 @@ def _has_fix(report: "PodGroupReport | QueueReport | WhyReport", number: int) ->
 
 
 def _as_text(report: "PodGroupReport | QueueReport | WhyReport", style: "Style") -> str:
-    from kschedx.render.text.why import render_why
-    from kschedx.reports.why import WhyReport
+    from kschedx.output.render.text.why import render_why
+    from kschedx.output.reports.why import WhyReport
 
     if isinstance(report, WhyReport):
         return render_why(report, style)
-    from kschedx.render.text.pod_groups import render_group, render_queue
-    from kschedx.reports.pod_groups import PodGroupReport
+    from kschedx.output.render.text.pod_groups import render_group, render_queue
+    from kschedx.output.reports.pod_groups import PodGroupReport
 
     if isinstance(report, PodGroupReport):
         return render_group(report, style)

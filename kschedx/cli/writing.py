@@ -12,8 +12,8 @@ from kschedx.cli.options import Display, OutputFormat, PageFormat
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from kschedx.render.text.page import Style
-    from kschedx.snapshot.snapshot import Snapshot
+    from kschedx.model.snapshot.snapshot import Snapshot
+    from kschedx.output.render.text.page import Style
 
 
 Report = TypeVar("Report")
@@ -36,21 +36,21 @@ def write_report(
     nodes. `source` says what was read, and `target` is the argument that names the object.
     """
     if output == OutputFormat.JSON:
-        from kschedx.render.json import render_json
+        from kschedx.output.render.json import render_json
 
         sys.stdout.write(render_json(report))
     elif output == OutputFormat.YAML:
-        from kschedx.render.yaml import render_yaml
+        from kschedx.output.render.yaml import render_yaml
 
         sys.stdout.write(render_yaml(report))
     elif output is PageFormat.HTML:
-        from kschedx.render.html.report import render_html
-        from kschedx.reports.printable import printable_report
+        from kschedx.output.render.html.report import render_html
+        from kschedx.output.reports.printable import printable_report
 
         sys.stdout.write(render_html(printable_report(report), source))
     else:
         from kschedx.base.record import replace
-        from kschedx.reports.printable import printable_report
+        from kschedx.output.reports.printable import printable_report
 
         style = replace(
             style_of_stdout(display, snapshot, details=details), source=source, target=target
@@ -64,12 +64,12 @@ def write_fix(report: Any, number: int, output: PageFormat, arguments: Sequence[
     Raises KschedxError if the report has no such fix.
     """
     if output is PageFormat.TEXT:
-        from kschedx.render.text.fixes import render_fix
-        from kschedx.reports.printable import printable_report
+        from kschedx.output.render.text.fixes import render_fix
+        from kschedx.output.reports.printable import printable_report
 
         sys.stdout.write(render_fix(printable_report(report).fix(number), arguments))
     else:
-        from kschedx.render.yaml import render_kustomization
+        from kschedx.output.render.yaml import render_kustomization
 
         sys.stdout.write(render_kustomization(report.fix(number)))
 
@@ -79,9 +79,9 @@ def style_of_stdout(display: Display, snapshot: "Snapshot | None", *, details: b
 
     If stdout is not a terminal, a fixed default width is used.
     """
-    from kschedx.api.node import Node
-    from kschedx.cluster.names import short_node_names
-    from kschedx.render.text.page import PIPE_WIDTH, Style
+    from kschedx.model.api.node import Node
+    from kschedx.model.cluster.names import short_node_names
+    from kschedx.output.render.text.page import PIPE_WIDTH, Style
 
     terminal = sys.stdout.isatty()
     plain = display.no_color or os.environ.get("NO_COLOR") or os.environ.get("TERM") == "dumb"

@@ -1,6 +1,6 @@
 """Nodes in zones, and operators' pods with the containers that clusters add."""
 
-from tests.simulate.clusters import node
+from tests.replay.simulate.clusters import node
 
 ZONE = "topology.kubernetes.io/zone"
 NODES = [node(name, "4", labels={ZONE: f"zone-{name}"}) for name in "ab"]

@@ -9,10 +9,10 @@ import shlex
 
 import pytest
 
-from kschedx.api.json_patch import patched
-from kschedx.explain.kueue.clauses import gap
-from kschedx.kueue.results import KueueGap, UncheckedPart
-from kschedx.snapshot.files.yaml_values import read_value
+from kschedx.diagnosis.explain.kueue.clauses import gap
+from kschedx.model.api.json_patch import patched
+from kschedx.model.snapshot.files.yaml_values import read_value
+from kschedx.replay.kueue.results import KueueGap, UncheckedPart
 from tests.case_files import KUEUE_CASES as CASES
 from tests.cases.patterns import first_lines, matched, numbered_fixes, unmatched
 from tests.questions import KUEUE, QUESTIONS, ask

@@ -4,18 +4,18 @@ import re
 
 import pytest
 
-from kschedx.autoscalers.reasons import Reason, Why
-from kschedx.autoscalers.scale_up import GroupAnswer, Obstacle, ScaleUp
-from kschedx.cluster.units import Unit
-from kschedx.engine.causes.cause import Cause
-from kschedx.engine.causes.neighbours import PodToBeApartFrom
-from kschedx.engine.causes.room import InsufficientResource
-from kschedx.explain.autoscaling.report import ScaleUpReport
-from kschedx.explain.autoscaling.rows import scale_up_rows
+from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
+from kschedx.diagnosis.explain.autoscaling.rows import scale_up_rows
+from kschedx.model.cluster.units import Unit
+from kschedx.replay.autoscalers.reasons import Reason, Why
+from kschedx.replay.autoscalers.scale_up import GroupAnswer, Obstacle, ScaleUp
+from kschedx.replay.engine.causes.cause import Cause
+from kschedx.replay.engine.causes.neighbours import PodToBeApartFrom
+from kschedx.replay.engine.causes.room import InsufficientResource
 from tests.questions import answer_to
+from tests.replay.simulate.clusters import Raw, budget, deployment, pod, stateful_set
+from tests.replay.simulate.drains import ZONE, answer, pool, with_volumes
 from tests.screens import Screen
-from tests.simulate.clusters import Raw, budget, deployment, pod, stateful_set
-from tests.simulate.drains import ZONE, answer, pool, with_volumes
 
 pytestmark = pytest.mark.sampled
 

@@ -6,8 +6,8 @@ import re
 import pytest
 
 from tests.questions import REPORTS, ask, ask_about
+from tests.replay.simulate.clusters import Raw, deployment, node, pod
 from tests.screens import Screen, flat
-from tests.simulate.clusters import Raw, deployment, node, pod
 from tests.storage_builders import ZONE
 
 UNREACHABLE = "node.kubernetes.io/unreachable"

@@ -1,8 +1,8 @@
 """The overview begins with the largest incident, and names its zone, pool or component."""
 
-from tests.explain.leads import incidents
-from tests.simulate.clusters import Raw, deployment, node, pod, stateful_set
-from tests.simulate.drains import HOST, ZONE, answer, with_volumes
+from tests.diagnosis.explain.leads import incidents
+from tests.replay.simulate.clusters import Raw, deployment, node, pod, stateful_set
+from tests.replay.simulate.drains import HOST, ZONE, answer, with_volumes
 
 POOL = "eks.amazonaws.com/nodegroup"
 UNREACHABLE = {"key": "node.kubernetes.io/unreachable", "effect": "NoSchedule"}

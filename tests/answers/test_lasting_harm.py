@@ -10,15 +10,15 @@ import pytest
 
 from kschedx.answers.drain import DrainPlan, simulate_drain
 from kschedx.answers.setup import control_plane_of
-from kschedx.api.pod import Pod
-from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.changes.scenarios.stopped_rollout import rollback_fix
 from kschedx.cli.main import run
-from kschedx.fixes.edits.rollback import UndoRollout
-from kschedx.fixes.outcomes import Outcomes
-from kschedx.scenarios.stopped_rollout import rollback_fix
+from kschedx.diagnosis.fixes.edits.rollback import UndoRollout
+from kschedx.diagnosis.fixes.outcomes import Outcomes
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.statefulset import StatefulSet
 from tests.questions import ask
-from tests.simulate.clusters import Raw, budget, choice, cluster, deployment, stateful_set
-from tests.simulate.drains import ZONE, Parts, answer, pool, with_volumes
+from tests.replay.simulate.clusters import Raw, budget, choice, cluster, deployment, stateful_set
+from tests.replay.simulate.drains import ZONE, Parts, answer, pool, with_volumes
 
 pytestmark = pytest.mark.sampled
 

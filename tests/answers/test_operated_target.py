@@ -4,11 +4,11 @@ import pytest
 
 from kschedx.answers.upgrade_list import simulate_all
 from kschedx.base.errors import KschedxError
-from kschedx.simulate.named_pods import named_pods
-from kschedx.snapshot.redact.redact import Redaction
-from tests.simulate import operators
-from tests.simulate.clusters import choice, cluster, deployment, node, options, pod
-from tests.simulate.operators import deleted, owned, resource, upgrade
+from kschedx.model.snapshot.redact.redact import Redaction
+from kschedx.replay.simulate.named_pods import named_pods
+from tests.replay.simulate import operators
+from tests.replay.simulate.clusters import choice, cluster, deployment, node, options, pod
+from tests.replay.simulate.operators import deleted, owned, resource, upgrade
 
 TWO = ("n1", "n1")
 OBJECTS = [

@@ -7,9 +7,9 @@ import pytest
 
 from tests.answers.operator_clusters import NODES, ZONE, specs, with_additions
 from tests.questions import ask
-from tests.simulate import operators
-from tests.simulate.clusters import pod
-from tests.simulate.operators import ECK, cloudnative_pg, resource
+from tests.replay.simulate import operators
+from tests.replay.simulate.clusters import pod
+from tests.replay.simulate.operators import ECK, cloudnative_pg, resource
 
 
 @pytest.fixture

@@ -7,8 +7,8 @@ import pytest
 
 from tests.answers.operator_clusters import NODES, specs, with_additions
 from tests.questions import ask
-from tests.simulate import operators
-from tests.simulate.operators import ECK, resource
+from tests.replay.simulate import operators
+from tests.replay.simulate.operators import ECK, resource
 
 CNPG = "postgresql.cnpg.io/v1"
 ONE_CPU = {"requests": {"cpu": "1"}, "limits": {"cpu": "1"}}

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from tests.cluster.mutations.meshes import NODES, answer, new_workload, quota, web, words
-from tests.simulate.clusters import deployment, node
+from tests.model.cluster.mutations.meshes import NODES, answer, new_workload, quota, web, words
+from tests.replay.simulate.clusters import deployment, node
 
 
 def test_overview_gives_uncreated_pods_their_own_fix(tmp_path):

@@ -7,11 +7,19 @@ from pathlib import Path
 
 import pytest
 
-from tests.explain.leads import incidents
+from tests.diagnosis.explain.leads import incidents
 from tests.form import form_faults
 from tests.questions import QUESTIONS, REPORTS, Answer, ask
+from tests.replay.simulate.clusters import (
+    Raw,
+    budget,
+    daemon_set,
+    deployment,
+    node,
+    pod,
+    stateful_set,
+)
 from tests.screens import Screen, flat
-from tests.simulate.clusters import Raw, budget, daemon_set, deployment, node, pod, stateful_set
 
 NOW, JUST_NOW, EARLIER = (f"2026-03-10T{time}Z" for time in ("09:40:00", "09:39:55", "09:00:00"))
 CRASH = {"name": "c", "restartCount": 5, "state": {"waiting": {"reason": "CrashLoopBackOff"}}}

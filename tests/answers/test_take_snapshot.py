@@ -10,10 +10,10 @@ from typing import Any
 import pytest
 
 from kschedx.answers.take_snapshot import take_snapshot
-from kschedx.api.release import parse_release
-from kschedx.schedulers.kube.configuration import KubeConfiguration, parse_configuration
-from kschedx.snapshot.redact import public_words
-from kschedx.snapshot.redact.pseudonyms import split_image
+from kschedx.model.api.release import parse_release
+from kschedx.model.snapshot.redact import public_words
+from kschedx.model.snapshot.redact.pseudonyms import split_image
+from kschedx.replay.schedulers.kube.configuration import KubeConfiguration, parse_configuration
 from tests.builders import setup as setup_of
 from tests.judges.kube_scheduler.generate.cases import cases
 from tests.judges.kube_scheduler.generate.families import FAMILIES

@@ -5,11 +5,11 @@ import pytest
 from kschedx.answers.pod_groups import why_group_or_queue
 from kschedx.answers.targets import find_node, find_pod_named, find_target
 from kschedx.answers.why import WhyQuestion, why
-from kschedx.api.meta import ObjectMeta
-from kschedx.api.workloads.deployment import Deployment
-from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.base.errors import KschedxError
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.model.api.meta import ObjectMeta
+from kschedx.model.api.workloads.deployment import Deployment
+from kschedx.model.api.workloads.statefulset import StatefulSet
+from kschedx.model.snapshot.snapshot import Snapshot
 from tests.builders import node, pod, setup, snapshot
 
 HELD = snapshot(

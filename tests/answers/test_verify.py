@@ -9,16 +9,16 @@ import pytest
 
 from kschedx.answers.setup import set_up
 from kschedx.answers.verify import verify
-from kschedx.api.meta import Object
-from kschedx.api.node import Node
-from kschedx.api.pod import MIRROR, Pod
-from kschedx.api.release import parse_release
 from kschedx.base.record import replace
-from kschedx.cluster.accounting import Accounting
-from kschedx.cluster.views import ClusterView
-from kschedx.explain.reported.agreement import AgreementStatus
-from kschedx.reports.verify import VerifyReport
-from kschedx.schedulers.kube.cycle import KubeScheduler
+from kschedx.diagnosis.explain.reported.agreement import AgreementStatus
+from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import MIRROR, Pod
+from kschedx.model.api.release import parse_release
+from kschedx.model.cluster.accounting import Accounting
+from kschedx.model.cluster.views import ClusterView
+from kschedx.output.reports.verify import VerifyReport
+from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from tests.builders import node, pod, snapshot
 from tests.builders import setup as setup_of
 from tests.judges.kube_scheduler.generate.cases import cases

@@ -5,8 +5,8 @@ import json
 import pytest
 
 from tests.questions import ask
+from tests.replay.simulate.clusters import deployment, node, pod
 from tests.screens import Screen
-from tests.simulate.clusters import deployment, node, pod
 
 NODES = [node("n1"), node("n2")]
 WEB = deployment("web", "3", "n1", "n2")

@@ -5,9 +5,9 @@ import json
 import pytest
 
 from tests.questions import ask
-from tests.simulate import operators
-from tests.simulate.clusters import node, pod
-from tests.simulate.operators import owned, resource
+from tests.replay.simulate import operators
+from tests.replay.simulate.clusters import node, pod
+from tests.replay.simulate.operators import owned, resource
 
 CLUSTER = [
     node("a", "8"),

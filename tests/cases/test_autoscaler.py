@@ -7,12 +7,12 @@ import pytest
 
 from kschedx.answers.setup import set_up
 from kschedx.answers.why import WhyQuestion, why
-from kschedx.api.pod import Pod
-from kschedx.api.release import Release
-from kschedx.render.text.page import Style
-from kschedx.render.text.why import render_why
-from kschedx.schedulers.choice import SchedulerChoice
-from kschedx.snapshot.redact.redact import Redaction
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.release import Release
+from kschedx.model.snapshot.redact.redact import Redaction
+from kschedx.output.render.text.page import Style
+from kschedx.output.render.text.why import render_why
+from kschedx.replay.schedulers.choice import SchedulerChoice
 from tests.cases.expected_autoscaler import EXPECTED
 from tests.loading import load
 from tests.screens import Screen

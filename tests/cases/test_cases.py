@@ -9,19 +9,19 @@ import pytest
 
 from kschedx.answers.preempt import PreemptQuestion, preempt
 from kschedx.answers.why import WhyQuestion, why
-from kschedx.api.release import Release
-from kschedx.render.json import render_json
-from kschedx.render.text.page import Style
-from kschedx.render.text.preempt import render_preempt
-from kschedx.render.text.why import render_why
-from kschedx.reports.why import WhyReport
+from kschedx.model.api.release import Release
+from kschedx.output.render.json import render_json
+from kschedx.output.render.text.page import Style
+from kschedx.output.render.text.preempt import render_preempt
+from kschedx.output.render.text.why import render_why
+from kschedx.output.reports.why import WhyReport
 from tests.builders import setup as setup_of
 from tests.cases.clusters import cluster_file, oracle_line, recorded_file
 from tests.cases.expected import EXPECTED
 from tests.conformance.replay import replay_line
 from tests.judges.kube_scheduler.compare import differences
 from tests.loading import load
-from tests.render.schemas import checked
+from tests.output.render.schemas import checked
 from tests.screens import Screen
 
 TRIED = [name for name, expected in EXPECTED.items() if expected.tried]

@@ -10,20 +10,20 @@ import yaml
 from kschedx.answers.pod_groups import why_group_or_queue
 from kschedx.answers.setup import set_up
 from kschedx.answers.why import WhyQuestion
-from kschedx.api.core import ConfigMap
-from kschedx.api.release import Release
-from kschedx.render.json import render_json
-from kschedx.render.text.page import Style
-from kschedx.render.text.pod_groups import render_group
-from kschedx.reports.pod_groups import PodGroupReport
-from kschedx.schedulers.choice import SchedulerChoice
+from kschedx.model.api.core import ConfigMap
+from kschedx.model.api.release import Release
+from kschedx.output.render.json import render_json
+from kschedx.output.render.text.page import Style
+from kschedx.output.render.text.pod_groups import render_group
+from kschedx.output.reports.pod_groups import PodGroupReport
+from kschedx.replay.schedulers.choice import SchedulerChoice
 from tests.cases.expected_volcano import CASES, EXPECTED
-from tests.explain.leads.incidents import Raw, containers, made, node, owned_by, save
+from tests.diagnosis.explain.leads.incidents import Raw, containers, made, node, owned_by, save
 from tests.form import form_faults
 from tests.judges.fixes.follow_volcano import follow
 from tests.loading import load
+from tests.output.render.schemas import checked
 from tests.questions import ask
-from tests.render.schemas import checked
 from tests.screens import Screen, flat
 
 SCHEDULING: Final = {"apiVersion": "scheduling.volcano.sh/v1beta1"}

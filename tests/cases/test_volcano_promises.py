@@ -6,7 +6,7 @@ import pytest
 
 from tests.form import form_faults
 from tests.questions import ask
-from tests.schedulers.volcano.objects import gang, node, queue
+from tests.replay.schedulers.volcano.objects import gang, node, queue
 from tests.screens import flat
 
 CONFIGURATION = """

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.snapshot.files.yaml_values import read_value
-from tests.check.sets import COMPLETE, node, workload
+from kschedx.model.snapshot.files.yaml_values import read_value
+from tests.changes.check.sets import COMPLETE, node, workload
 from tests.cli.action import ACTION, act
 
 OFF = "check: {failOn: never}\n"

@@ -10,7 +10,7 @@ import sys
 
 import pytest
 
-from kschedx.safety.options import search
+from kschedx.changes.safety.options import search
 from tests import questions
 from tests.questions import ask
 

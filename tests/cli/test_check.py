@@ -11,11 +11,11 @@ import jsonschema
 import pytest
 import xmlschema
 
-from kschedx.check.rules import RULES
+from kschedx.changes.check.rules import RULES
 from kschedx.cli.main import run
-from kschedx.render.github import render_github
-from kschedx.render.markdown import render_markdown
-from tests.check.sets import (
+from kschedx.output.render.github import render_github
+from kschedx.output.render.markdown import render_markdown
+from tests.changes.check.sets import (
     budget,
     cluster,
     existing_set,
@@ -25,7 +25,7 @@ from tests.check.sets import (
     running,
     workload,
 )
-from tests.render.schemas import checked
+from tests.output.render.schemas import checked
 from tests.screens import Screen, flat
 
 pytestmark = pytest.mark.sampled

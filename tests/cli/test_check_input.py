@@ -11,8 +11,16 @@ from pathlib import Path
 import pytest
 
 from kschedx.cli.main import run
-from kschedx.snapshot.files.yaml_values import read_value
-from tests.check.sets import COMPLETE, budget, document, existing_set, node, pod_spec, workload
+from kschedx.model.snapshot.files.yaml_values import read_value
+from tests.changes.check.sets import (
+    COMPLETE,
+    budget,
+    document,
+    existing_set,
+    node,
+    pod_spec,
+    workload,
+)
 from tests.screens import Screen
 
 NOWHERE = workload("Deployment", "web", 2, "1", nodeSelector={"disk": "nowhere"})
@@ -32,7 +40,7 @@ INSTALLED = Path(__file__).parents[1] / "fixtures" / "manifests" / "argocd-ha-in
 def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     (tmp_path / "cluster.yaml").write_text(COMPLETE + node("a") + node("b"))
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv("PATH", "")  # tests/repository has the programs that render
+    monkeypatch.setenv("PATH", "")  # tests/model/repository has the programs that render
     return tmp_path
 
 

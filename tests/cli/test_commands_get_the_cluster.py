@@ -4,12 +4,12 @@ import json
 
 import pytest
 
-from kschedx.snapshot.live.access import Access
+from kschedx.model.snapshot.live.access import Access
 from tests.cli.named_server import Server
+from tests.model.snapshot.live.tls_server import write_kubeconfig
 from tests.questions import ask
-from tests.simulate.clusters import budget, deployment, node, pod
-from tests.simulate.operators import owned
-from tests.snapshot.live.tls_server import write_kubeconfig
+from tests.replay.simulate.clusters import budget, deployment, node, pod
+from tests.replay.simulate.operators import owned
 
 NODES = [node("n1"), node("n2")]
 WEB = deployment("web", "1", "n1")

@@ -13,8 +13,8 @@ from kschedx.cli import completion
 from kschedx.cli.completion import complete_file
 from kschedx.cli.kubectl_plugin import kubectl_complete
 from kschedx.cli.main import COMPLETE_VARIABLE, run
-from kschedx.snapshot.files.sources import example_names
-from tests.simulate.operators import resource
+from kschedx.model.snapshot.files.sources import example_names
+from tests.replay.simulate.operators import resource
 
 EXAMPLE = "-f example:pending"
 OFFERED = {

@@ -4,7 +4,7 @@ import pytest
 import yaml
 
 from tests.questions import ask
-from tests.simulate.clusters import deployment, node
+from tests.replay.simulate.clusters import deployment, node
 
 WEB = deployment("web", "1", "n1")
 

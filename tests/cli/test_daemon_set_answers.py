@@ -5,7 +5,7 @@ import json
 import pytest
 
 from tests.questions import ask
-from tests.simulate.clusters import daemon_set, deployment, node
+from tests.replay.simulate.clusters import daemon_set, deployment, node
 
 
 @pytest.fixture

@@ -12,10 +12,10 @@ from kschedx.answers.watch import watch
 from kschedx.cli.main import run
 from kschedx.cli.options import Display, Sources
 from kschedx.cli.reading import read
-from kschedx.cluster.node_view import NodeView
-from kschedx.engine.plugin import CycleError
-from kschedx.schedulers.kube.plugins.dynamic_resources import DynamicResources
-from kschedx.schedulers.kube.plugins.node_resources_fit import NodeResourcesFit
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.replay.engine.plugin import CycleError
+from kschedx.replay.schedulers.kube.plugins.dynamic_resources import DynamicResources
+from kschedx.replay.schedulers.kube.plugins.node_resources_fit import NodeResourcesFit
 from tests.questions import shared_reading
 
 HOSTILE = Path(__file__).parents[1] / "fixtures" / "hostile"

@@ -6,11 +6,11 @@ import sys
 
 import pytest
 
-from kschedx.snapshot.live.access import Access
+from kschedx.model.snapshot.live.access import Access
 from tests.cli.named_server import Server
+from tests.model.snapshot.live.tls_server import write_kubeconfig
 from tests.questions import ask
-from tests.simulate.clusters import deployment, node, pod
-from tests.snapshot.live.tls_server import write_kubeconfig
+from tests.replay.simulate.clusters import deployment, node, pod
 
 RUNNING = [node("n1"), node("n2"), *deployment("web", "1", "n1")]
 PENDING = [*RUNNING, pod("large", "9")]

@@ -9,12 +9,12 @@ import pytest
 
 from benchmarks.clusters import large
 from kschedx.cli.main import run
-from kschedx.cluster.views import ViewBuilder
-from kschedx.snapshot.files import parts
-from kschedx.snapshot.live import lister
-from kschedx.snapshot.live.access import Access
-from kschedx.snapshot.live.client import HttpResponse
-from tests.snapshot.live.scripted_server import lost
+from kschedx.model.cluster.views import ViewBuilder
+from kschedx.model.snapshot.files import parts
+from kschedx.model.snapshot.live import lister
+from kschedx.model.snapshot.live.access import Access
+from kschedx.model.snapshot.live.client import HttpResponse
+from tests.model.snapshot.live.scripted_server import lost
 
 BLOCK = 20_000
 KUBECONFIG = {

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from kschedx.cli.main import run
-from tests.simulate.clusters import Raw, deployment, node, pod
+from tests.replay.simulate.clusters import Raw, deployment, node, pod
 
 GIB = 1 << 30
 CPU_SECONDS = 20

@@ -13,21 +13,21 @@ import kschedx
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.cli.completion import complete_pod
 from kschedx.cli.main import run
-from kschedx.fixes.commands import kubectl
-from kschedx.fixes.edits.manual import ManualStep
-from kschedx.fixes.fix import Fix, Fixes
-from kschedx.render.brief import render_brief
-from kschedx.render.text.card import render_card
-from kschedx.render.text.page import Style
-from kschedx.reports.cards.card import Card, Entry, Moment, NextQuestion, WhatToDo
-from kschedx.reports.printable import printable_report
-from kschedx.rows.row import Label, Row
+from kschedx.diagnosis.fixes.edits.manual import ManualStep
+from kschedx.diagnosis.fixes.fix import Fix, Fixes
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.output.render.brief import render_brief
+from kschedx.output.render.text.card import render_card
+from kschedx.output.render.text.page import Style
+from kschedx.output.reports.cards.card import Card, Entry, Moment, NextQuestion, WhatToDo
+from kschedx.output.reports.printable import printable_report
 from tests.builders import RELEASE, setup
 from tests.cli.hostile_text import BAD, CI_COMMAND
 from tests.loading import load
 from tests.questions import ask
+from tests.replay.simulate.clusters import Raw, node, pod, stateful_set
 from tests.screens import Screen
-from tests.simulate.clusters import Raw, node, pod, stateful_set
 
 
 @pytest.fixture
@@ -221,7 +221,7 @@ def test_completion_offers_no_name_that_a_shell_would_evaluate(cluster: str) -> 
 
 @pytest.mark.sampled
 def test_every_command_is_built_from_arguments() -> None:
-    """kschedx.fixes.commands quotes them; a command with a name must not be glued together."""
+    """printed_commands.py quotes them; a command with a name must not be glued together."""
     glued = []
     for path in Path(kschedx.__file__).parent.rglob("*.py"):
         text = path.read_text()

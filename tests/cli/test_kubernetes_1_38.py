@@ -7,8 +7,8 @@ import pytest
 
 from tests.form import form_faults
 from tests.questions import ask
+from tests.replay.simulate.clusters import Raw, node, pod, stateful_set
 from tests.screens import Screen, flat
-from tests.simulate.clusters import Raw, node, pod, stateful_set
 
 RECREATE: Raw = {"updateStrategy": {"type": "Recreate"}}
 GATE = ("--feature-gate", "StatefulSetRecreateStrategy=true")

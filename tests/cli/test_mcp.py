@@ -19,7 +19,7 @@ from kschedx.cli.mcp_tools import create_server
 from kschedx.cli.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.rereading import Rereader
 from tests.questions import REPORTS, ask
-from tests.simulate.clusters import deployment, node, stateful_set
+from tests.replay.simulate.clusters import deployment, node, stateful_set
 
 pytestmark = pytest.mark.sampled
 

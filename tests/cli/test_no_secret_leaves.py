@@ -13,18 +13,18 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kschedx.base.credentials import without_credentials
-from kschedx.cluster.revisions import TEMPLATE_FACTS
-from kschedx.ecosystem.operators import POD_SPEC, Scalar
-from kschedx.snapshot.allow_list import ANNOTATIONS
-from kschedx.snapshot.custom_resources import shape_of
-from kschedx.snapshot.kinds import OPERATED, Kind
-from kschedx.snapshot.other_objects import KIND_NAMES
+from kschedx.model.cluster.revisions import TEMPLATE_FACTS
+from kschedx.model.ecosystem.operators import POD_SPEC, Scalar
+from kschedx.model.snapshot.allow_list import ANNOTATIONS
+from kschedx.model.snapshot.custom_resources import shape_of
+from kschedx.model.snapshot.kinds import OPERATED, Kind
+from kschedx.model.snapshot.other_objects import KIND_NAMES
 from tests.case_files import GOLDENS
 from tests.cli.secrets import SHAPES, TEXTS, Secrets, _is_number, saved
 from tests.every_field import Objects, all_kinds, cluster
 from tests.laws import costly_law
+from tests.model.snapshot.rollouts import owned_rollout, stuck_rollout
 from tests.questions import ask
-from tests.snapshot.rollouts import owned_rollout, stuck_rollout
 
 pytestmark = pytest.mark.sampled
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from kschedx.cli.main import run
-from kschedx.snapshot.files.yaml_values import read_value
+from kschedx.model.snapshot.files.yaml_values import read_value
 
 CLUSTER = (
     Path(__file__).parents[1] / "fixtures" / "incidents" / "sidecar-beside-init-container.json"

@@ -10,8 +10,8 @@ import pytest
 
 from tests.form import form_faults
 from tests.questions import ask
+from tests.replay.simulate.clusters import Raw, deployment, node, pod, stateful_set
 from tests.screens import Screen, flat
-from tests.simulate.clusters import Raw, deployment, node, pod, stateful_set
 
 pytestmark = pytest.mark.sampled
 

@@ -7,8 +7,8 @@ import pytest
 
 from tests.form import form_faults, too_wide
 from tests.questions import ask
+from tests.replay.simulate.clusters import pod
 from tests.screens import Screen, flat
-from tests.simulate.clusters import pod
 
 EXAMPLE = ("-f", "example:pools")
 

@@ -7,8 +7,8 @@ import pytest
 
 from tests.form import form_faults
 from tests.questions import ask
+from tests.replay.simulate.clusters import budget, deployment, node
 from tests.screens import Screen
-from tests.simulate.clusters import budget, deployment, node
 
 EXAMPLE = ("-f", "example:pools")
 

@@ -9,7 +9,7 @@ import pytest
 
 from kschedx.cli import progress
 from kschedx.cli.main import run
-from kschedx.snapshot.files.sources import documents
+from kschedx.model.snapshot.files.sources import documents
 
 
 class Terminal(io.StringIO):

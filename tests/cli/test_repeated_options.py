@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.autoscalers.cloud_clusters import ZONE
+from tests.changes.safety.failing_clusters import ClusterFile, in_zones
 from tests.questions import ask
-from tests.safety.failing_clusters import ClusterFile, in_zones
+from tests.replay.autoscalers.cloud_clusters import ZONE
 
 
 @pytest.mark.parametrize(

@@ -17,7 +17,7 @@ from pathlib import Path
 import pytest
 
 from kschedx.cli.completion import completion_script
-from tests.simulate.clusters import Raw, node, pod
+from tests.replay.simulate.clusters import Raw, node, pod
 
 ROOT = Path(__file__).parents[2]
 HOSTILE = (

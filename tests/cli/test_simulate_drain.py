@@ -9,10 +9,10 @@ import msgspec
 import pytest
 
 from kschedx.cli.main import run
-from kschedx.fixes.edits.drains import RestartElsewhere
+from kschedx.diagnosis.fixes.edits.drains import RestartElsewhere
 from tests.form import form_faults
+from tests.replay.simulate.clusters import Raw, budget, daemon_set, deployment, node, pod
 from tests.screens import Screen, flat
-from tests.simulate.clusters import Raw, budget, daemon_set, deployment, node, pod
 
 pytestmark = pytest.mark.sampled
 

@@ -6,8 +6,8 @@ import pytest
 
 from tests.form import form_faults
 from tests.questions import ask
+from tests.replay.simulate.clusters import budget, deployment, node, stateful_set
 from tests.screens import Screen, flat
-from tests.simulate.clusters import budget, deployment, node, stateful_set
 
 ZONE = "topology.kubernetes.io/zone"
 NODES = [node(f"{zone}{n}", labels={ZONE: zone}) for zone in "abc" for n in (1, 2)]

@@ -12,8 +12,8 @@ import pytest
 from benchmarks.clusters import large
 from benchmarks.clusters.objects import write_list
 from kschedx import __version__
+from tests.model.snapshot.live.tls_server import empty_lists, tls_server, write_kubeconfig
 from tests.questions import ask
-from tests.snapshot.live.tls_server import empty_lists, tls_server, write_kubeconfig
 
 HEAVY = ("kubernetes", "urllib3", "yaml", "msgspec", "mcp", "socketserver")
 OPTIONAL = re.compile(r"volcano|(?<!explain\.)kueue|kueue\.(?!explanation)|\.devices|\.batch")
@@ -74,12 +74,14 @@ def test_a_small_why_loads_no_slow_library_that_it_does_not_use(tmp_path: Path) 
 
 @pytest.mark.sampled
 def test_modules_of_why_load_neither_the_fixes_of_rollouts_nor_the_code_for_manifests() -> None:
-    modules = "kschedx.answers.why, kschedx.render.text.why, kschedx.render.text.pod_groups"
+    modules = (
+        "kschedx.answers.why, kschedx.output.render.text.why, kschedx.output.render.text.pod_groups"
+    )
     command = [sys.executable, "-X", "importtime", "-c", f"import {modules}"]
     ended = subprocess.run(command, capture_output=True, text=True, check=True)
 
-    assert "kschedx.scenarios.rollout.fixes" not in ended.stderr
-    assert "kschedx.snapshot.files.manifests" not in ended.stderr
+    assert "kschedx.changes.scenarios.rollout.fixes" not in ended.stderr
+    assert "kschedx.model.snapshot.files.manifests" not in ended.stderr
 
 
 @pytest.mark.sampled
@@ -89,35 +91,35 @@ def test_an_answer_loads_no_code_for_products_that_the_cluster_lacks() -> None:
         "kschedx.answers.admission",
         "kschedx.answers.excerpt_subject",
         "kschedx.answers.pod_groups",
-        "kschedx.api.served_kinds",
-        "kschedx.apiserver.server",
-        "kschedx.autoscalers.karpenter.",
-        "kschedx.cel",
-        "kschedx.cluster.pod_groups",
-        "kschedx.ecosystem.kueue",
-        "kschedx.engine.causes.queues",
-        "kschedx.explain.diagnoses.devices",
-        "kschedx.explain.diagnoses.kubelet.containers",
-        "kschedx.explain.diagnoses.kubelet.sandbox",
-        "kschedx.explain.diagnoses.workloads",
-        "kschedx.explain.gang",
-        "kschedx.fixes.edits.queues",
-        "kschedx.fixes.resource_fields",
-        "kschedx.fixes.resource_patch",
-        "kschedx.kueue",
-        "kschedx.reports.queues",
-        "kschedx.risks",
-        "kschedx.safety",
-        "kschedx.schedulers.kube.devices",
-        "kschedx.schedulers.legacy",
-        "kschedx.schedulers.volcano",
-        "kschedx.simulate.controllers.argo_rollouts",
-        "kschedx.simulate.controllers.kruise",
-        "kschedx.simulate.controllers.leaderworkerset",
-        "kschedx.simulate.sessions",
+        "kschedx.model.api.served_kinds",
+        "kschedx.replay.apiserver.server",
+        "kschedx.replay.autoscalers.karpenter.",
+        "kschedx.model.cel",
+        "kschedx.model.cluster.pod_groups",
+        "kschedx.model.ecosystem.kueue",
+        "kschedx.replay.engine.causes.queues",
+        "kschedx.diagnosis.explain.diagnoses.devices",
+        "kschedx.diagnosis.explain.diagnoses.kubelet.containers",
+        "kschedx.diagnosis.explain.diagnoses.kubelet.sandbox",
+        "kschedx.diagnosis.explain.diagnoses.workloads",
+        "kschedx.diagnosis.explain.gang",
+        "kschedx.diagnosis.fixes.edits.queues",
+        "kschedx.diagnosis.fixes.resource_fields",
+        "kschedx.diagnosis.fixes.resource_patch",
+        "kschedx.replay.kueue",
+        "kschedx.output.reports.queues",
+        "kschedx.changes.risks",
+        "kschedx.changes.safety",
+        "kschedx.replay.schedulers.kube.devices",
+        "kschedx.replay.schedulers.legacy",
+        "kschedx.replay.schedulers.volcano",
+        "kschedx.replay.simulate.controllers.argo_rollouts",
+        "kschedx.replay.simulate.controllers.kruise",
+        "kschedx.replay.simulate.controllers.leaderworkerset",
+        "kschedx.replay.simulate.sessions",
     )
 
-    assert "kschedx.explain.diagnoses.table" in loaded
+    assert "kschedx.diagnosis.explain.diagnoses.table" in loaded
     assert [name for name in loaded if name.startswith(unneeded)] == []
 
 
@@ -137,7 +139,7 @@ def test_an_answer_loads_no_code_for_products_that_the_cluster_lacks() -> None:
 def test_no_command_loads_volcano_kueue_or_devices_for_a_cluster_without_them(question):
     loaded = modules_loaded_by(question.split())
 
-    assert "kschedx.schedulers.kube.cycle" in loaded
+    assert "kschedx.replay.schedulers.kube.cycle" in loaded
     assert list(filter(OPTIONAL.search, loaded)) == []
 
 
@@ -148,7 +150,7 @@ def test_empty_lists_of_a_live_cluster_load_none_of_them_either(tmp_path):
         path = write_kubeconfig(tmp_path / "config", trust, {"token": "t"})
         loaded = modules_loaded_by(["why", "--kubeconfig", str(path)])
 
-    assert "kschedx.render.text.why" in loaded  # so the cluster was read
+    assert "kschedx.output.render.text.why" in loaded  # so the cluster was read
     assert list(filter(OPTIONAL.search, loaded)) == []
 
 
@@ -168,13 +170,14 @@ def test_code_that_is_loaded_late_gives_the_same_answer(example):
 @pytest.mark.sampled
 def test_modules_of_a_simulation_load_neither_all_diagnoses_nor_yaml() -> None:
     modules = (
-        "kschedx.answers.upgrade, kschedx.render.text.upgrade, kschedx.schedulers.volcano.scheduler"
+        "kschedx.answers.upgrade, kschedx.output.render.text.upgrade, "
+        "kschedx.replay.schedulers.volcano.scheduler"
     )
     command = [sys.executable, "-c", f"import sys, {modules}; print(*sys.modules)"]
     loaded = subprocess.run(command, capture_output=True, text=True, check=True).stdout.split()
 
-    assert "kschedx.simulate.world" in loaded
-    assert "kschedx.explain.diagnoses.table" not in loaded
+    assert "kschedx.replay.simulate.world" in loaded
+    assert "kschedx.diagnosis.explain.diagnoses.table" not in loaded
     assert "yaml" not in loaded
 
 

@@ -8,8 +8,8 @@ import pytest
 
 from tests.form import form_faults
 from tests.questions import ask
+from tests.replay.simulate.clusters import budget, deployment, node, stateful_set
 from tests.screens import Screen, flat
-from tests.simulate.clusters import budget, deployment, node, stateful_set
 
 UPGRADE = "-f", "example:upgrade", "--complete"
 SHOP = "-f", "example:shop"

@@ -18,10 +18,10 @@ import pytest
 from kschedx.answers.watch import watch
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.cli.main import run
-from kschedx.cluster.pod_view import PodView
-from kschedx.render.prometheus import render_metrics
-from kschedx.reports.watch import PendingWorkload, WatchReport
-from kschedx.snapshot.files.yaml_values import read_value
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.snapshot.files.yaml_values import read_value
+from kschedx.output.render.prometheus import render_metrics
+from kschedx.output.reports.watch import PendingWorkload, WatchReport
 from tests.builders import RELEASE, node, pod, setup, snapshot
 from tests.loading import load
 from tests.questions import REPORTS

@@ -17,12 +17,12 @@ from kschedx.cli import main
 from kschedx.cli.mcp_tools import create_server
 from kschedx.cli.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.rereading import Rereader
-from kschedx.render.json import camel_case
-from kschedx.render.prometheus import render_metrics
-from kschedx.reports.watch import PendingWorkload, WatchReport
-from kschedx.snapshot.files.yaml_values import read_value
-from tests.engine.every_cause import EVERY_CAUSE
-from tests.render.json_schema import _schema
+from kschedx.model.snapshot.files.yaml_values import read_value
+from kschedx.output.render.json import camel_case
+from kschedx.output.render.prometheus import render_metrics
+from kschedx.output.reports.watch import PendingWorkload, WatchReport
+from tests.output.render.json_schema import _schema
+from tests.replay.engine.every_cause import EVERY_CAUSE
 
 ROOT: Final = Path(kschedx.__file__).parents[1]
 CODE: Final = re.compile(r"[a-z][a-z0-9]*(-[a-z0-9]+)*")

@@ -9,10 +9,10 @@ from typing import Any
 import msgspec
 import pytest
 
-from kschedx.api.pod import _PART_OF_READY
 from kschedx.cli.main import run
-from kschedx.snapshot.files.load import read_files
-from tests.safety.recordings import risks_of, tried
+from kschedx.model.api.pod import _PART_OF_READY
+from kschedx.model.snapshot.files.load import read_files
+from tests.changes.safety.recordings import risks_of, tried
 
 FOLDER = Path(__file__).parents[1] / "fixtures" / "compatibility"
 SNAPSHOTS = {

@@ -11,21 +11,21 @@ from typing import Any
 
 import msgspec
 
-from kschedx.api.quantity import CPU
-from kschedx.api.release import parse_release
-from kschedx.api.workloads.argo_rollout import ArgoRollout
-from kschedx.api.workloads.replicaset import ReplicaSet
-from kschedx.api.workloads.workload import ROLLOUT_HASH_LABEL, Workload
 from kschedx.base.record import replace
-from kschedx.cluster.clock import Timing
-from kschedx.cluster.ownership import Owner
-from kschedx.schedulers.kube.cycle import KubeScheduler
-from kschedx.simulate.controllers.argo_rollouts.counts import canary_counts, step_reached
-from kschedx.simulate.controllers.argo_rollouts.state import Moment, SetSize, UpdateState
-from kschedx.simulate.controllers.kinds import controller_of
-from kschedx.simulate.controllers.replicaset import replica_sets_by_age
-from kschedx.simulate.simulation import Simulation, reconcile
-from kschedx.simulate.world import World
+from kschedx.model.api.quantity import CPU
+from kschedx.model.api.release import parse_release
+from kschedx.model.api.workloads.argo_rollout import ArgoRollout
+from kschedx.model.api.workloads.replicaset import ReplicaSet
+from kschedx.model.api.workloads.workload import ROLLOUT_HASH_LABEL, Workload
+from kschedx.model.cluster.clock import Timing
+from kschedx.model.cluster.ownership import Owner
+from kschedx.replay.schedulers.kube.cycle import KubeScheduler
+from kschedx.replay.simulate.controllers.argo_rollouts.counts import canary_counts, step_reached
+from kschedx.replay.simulate.controllers.argo_rollouts.state import Moment, SetSize, UpdateState
+from kschedx.replay.simulate.controllers.kinds import controller_of
+from kschedx.replay.simulate.controllers.replicaset import replica_sets_by_age
+from kschedx.replay.simulate.simulation import Simulation, reconcile
+from kschedx.replay.simulate.world import World
 from tests.builders import control_plane
 from tests.loading import snapshot_from_objects
 

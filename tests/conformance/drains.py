@@ -15,22 +15,22 @@ from typing import Any
 
 import msgspec
 
-from kschedx.api.node import Node
-from kschedx.api.release import parse_release
-from kschedx.api.selectors import EVERYTHING, parse_selector_text
 from kschedx.base.record import replace
-from kschedx.cli.options import parse_duration
-from kschedx.cluster.clock import Timing
-from kschedx.scenarios.drain.kubectl import BlockReason, DrainOptions, UnevictedPod
-from kschedx.scenarios.drain.maintenance import (
+from kschedx.changes.scenarios.drain.kubectl import BlockReason, DrainOptions, UnevictedPod
+from kschedx.changes.scenarios.drain.maintenance import (
     Maintenance,
     NodeReturn,
     Replacement,
     SimulatedMaintenance,
 )
-from kschedx.schedulers.kube.cycle import KubeScheduler
-from kschedx.simulate.live_pod import LivePod
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.cli.options import parse_duration
+from kschedx.model.api.node import Node
+from kschedx.model.api.release import parse_release
+from kschedx.model.api.selectors import EVERYTHING, parse_selector_text
+from kschedx.model.cluster.clock import Timing
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.schedulers.kube.cycle import KubeScheduler
+from kschedx.replay.simulate.live_pod import LivePod
 from tests.builders import control_plane
 from tests.loading import snapshot_from_objects
 

@@ -10,19 +10,27 @@ from typing import Any
 
 import msgspec
 
-from kschedx.api.karpenter import InstanceType
-from kschedx.api.pod import Pod
-from kschedx.autoscalers.karpenter.machines import UNPRICED, parse_instance_type, sort_by_price
-from kschedx.autoscalers.karpenter.planned import PlannedNode
-from kschedx.autoscalers.karpenter.provisioner import KarpenterSettings, Plan, Provisioner
-from kschedx.autoscalers.karpenter.refusals import NodePoolRefusals, NoInstanceType, PassedChecks
-from kschedx.autoscalers.karpenter.requirements import (
+from kschedx.model.api.karpenter import InstanceType
+from kschedx.model.api.pod import Pod
+from kschedx.model.ecosystem.karpenter import CAPACITY_TYPE, INITIALIZED, INSTANCE_TYPE, REGISTERED
+from kschedx.replay.autoscalers.karpenter.machines import (
+    UNPRICED,
+    parse_instance_type,
+    sort_by_price,
+)
+from kschedx.replay.autoscalers.karpenter.planned import PlannedNode
+from kschedx.replay.autoscalers.karpenter.provisioner import KarpenterSettings, Plan, Provisioner
+from kschedx.replay.autoscalers.karpenter.refusals import (
+    NodePoolRefusals,
+    NoInstanceType,
+    PassedChecks,
+)
+from kschedx.replay.autoscalers.karpenter.requirements import (
     KarpenterRequirement,
     exactly,
     intersect_requirements,
 )
-from kschedx.autoscalers.karpenter.upstream_messages import refusal_text
-from kschedx.ecosystem.karpenter import CAPACITY_TYPE, INITIALIZED, INSTANCE_TYPE, REGISTERED
+from kschedx.replay.autoscalers.karpenter.upstream_messages import refusal_text
 from tests.conformance.karpenter_messages import kind_of, texts_of
 from tests.loading import read_text
 

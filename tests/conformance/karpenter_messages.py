@@ -11,12 +11,12 @@ from collections.abc import Iterable, Mapping
 from functools import reduce
 from typing import Final
 
-from kschedx.api.pod import Pod
-from kschedx.api.quantity import CPU, PODS, format_as_stored, suffix_of
-from kschedx.autoscalers.karpenter import refusals, room
-from kschedx.autoscalers.karpenter import upstream_messages as messages
-from kschedx.autoscalers.karpenter.refusals import NodePoolRefusal, NoDomain, NoInstanceType
-from kschedx.autoscalers.karpenter.upstream_messages import refusal_text, requirement_text
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.quantity import CPU, PODS, format_as_stored, suffix_of
+from kschedx.replay.autoscalers.karpenter import refusals, room
+from kschedx.replay.autoscalers.karpenter import upstream_messages as messages
+from kschedx.replay.autoscalers.karpenter.refusals import NodePoolRefusal, NoDomain, NoInstanceType
+from kschedx.replay.autoscalers.karpenter.upstream_messages import refusal_text, requirement_text
 
 _MAX_COUNTS_SHOWN: Final = 25
 _CPU_LOOKS_LIKE_A_TYPO: Final = 10**9

@@ -7,14 +7,14 @@ import json
 import sys
 from typing import Any
 
-from kschedx.api.optional import KUEUE_MAP
-from kschedx.api.quantity import exact
 from kschedx.base.record import replace
-from kschedx.cluster.clock import Calendar
-from kschedx.kueue.replay import replay_admission
-from kschedx.kueue.results import AdmissionRound, AdmissionState, WorkloadVerdict
-from kschedx.snapshot.kueue_settings import KUEUE_FILE
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.model.api.optional import KUEUE_MAP
+from kschedx.model.api.quantity import exact
+from kschedx.model.cluster.clock import Calendar
+from kschedx.model.snapshot.kueue_settings import KUEUE_FILE
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.kueue.replay import replay_admission
+from kschedx.replay.kueue.results import AdmissionRound, AdmissionState, WorkloadVerdict
 from tests.conformance import kueue_messages
 from tests.loading import read_text
 

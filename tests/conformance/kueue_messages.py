@@ -8,10 +8,10 @@ from __future__ import annotations
 import json
 from typing import Final, assert_never
 
-from kschedx.api.optional import GATED_BY, KUEUE_GROUP
-from kschedx.api.quantity import CPU, format_as_stored, unit
-from kschedx.cluster.clock import Calendar
-from kschedx.kueue.results import (
+from kschedx.model.api.optional import GATED_BY, KUEUE_GROUP
+from kschedx.model.api.quantity import CPU, format_as_stored, unit
+from kschedx.model.cluster.clock import Calendar
+from kschedx.replay.kueue.results import (
     AboveMaximum,
     AdmissionRound,
     AdmissionState,

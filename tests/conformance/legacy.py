@@ -9,17 +9,17 @@ from typing import Any
 
 import msgspec
 
-from kschedx.api.release import Release
-from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView
-from kschedx.engine.attempt import NodeScore, Preemption
-from kschedx.engine.candidates import displaced_nominees
-from kschedx.engine.causes.cause import Cause
-from kschedx.engine.causes.room import InsufficientResource, TooManyPods
-from kschedx.engine.traces import NodeTrace
-from kschedx.schedulers.legacy.cycle import LegacyScheduler, score_nodes
-from kschedx.schedulers.legacy.policy import OPTIONAL_PRIORITIES
-from kschedx.schedulers.legacy.wording import texts_of
+from kschedx.model.api.release import Release
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.attempt import NodeScore, Preemption
+from kschedx.replay.engine.candidates import displaced_nominees
+from kschedx.replay.engine.causes.cause import Cause
+from kschedx.replay.engine.causes.room import InsufficientResource, TooManyPods
+from kschedx.replay.engine.traces import NodeTrace
+from kschedx.replay.schedulers.legacy.cycle import LegacyScheduler, score_nodes
+from kschedx.replay.schedulers.legacy.policy import OPTIONAL_PRIORITIES
+from kschedx.replay.schedulers.legacy.wording import texts_of
 from tests.conformance.replay import Case
 from tests.loading import snapshot_from_objects
 

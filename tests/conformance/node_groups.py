@@ -13,13 +13,13 @@ from typing import Any
 
 import msgspec
 
-from kschedx.api.release import parse_release
-from kschedx.autoscalers.cluster_autoscaler.answers import NodeGroupAnswers
-from kschedx.autoscalers.scale_up import ScaleUp
-from kschedx.cluster.accounting import Accounting
-from kschedx.cluster.views import ClusterView
-from kschedx.schedulers.kube.configuration import KubeConfiguration, parse_configuration
-from kschedx.schedulers.kube.cycle import KubeScheduler
+from kschedx.model.api.release import parse_release
+from kschedx.model.cluster.accounting import Accounting
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.autoscalers.cluster_autoscaler.answers import NodeGroupAnswers
+from kschedx.replay.autoscalers.scale_up import ScaleUp
+from kschedx.replay.schedulers.kube.configuration import KubeConfiguration, parse_configuration
+from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from tests.judges.kube_scheduler.blank_node import BLANK
 from tests.loading import snapshot_from_objects
 

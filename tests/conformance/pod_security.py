@@ -3,18 +3,18 @@
 import json
 from typing import Any
 
-from kschedx.api.json_patch import Operation
-from kschedx.api.meta import ObjectMeta
-from kschedx.api.pod import Pod
-from kschedx.api.release import Release
-from kschedx.api.workloads.job import Job
-from kschedx.cluster.pod_creation import SecurityRefusal, refusals
-from kschedx.fixes.creation import edits_against
-from kschedx.fixes.edits.creation import CompleteSecurityContext
-from kschedx.snapshot.admission.admit import Admission
-from kschedx.snapshot.files.decode import read_document
-from kschedx.snapshot.files.manifests import ManifestBuilder
-from kschedx.snapshot.files.sources import Document
+from kschedx.diagnosis.fixes.creation import edits_against
+from kschedx.diagnosis.fixes.edits.creation import CompleteSecurityContext
+from kschedx.model.api.json_patch import Operation
+from kschedx.model.api.meta import ObjectMeta
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.release import Release
+from kschedx.model.api.workloads.job import Job
+from kschedx.model.cluster.pod_creation import SecurityRefusal, refusals
+from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.model.snapshot.files.decode import read_document
+from kschedx.model.snapshot.files.manifests import ManifestBuilder
+from kschedx.model.snapshot.files.sources import Document
 
 
 def _refusal(case: dict[str, Any]) -> tuple[SecurityRefusal | None, Admission]:

@@ -11,18 +11,18 @@ from typing import Any
 
 import msgspec
 
-from kschedx.api.release import Release, parse_release
 from kschedx.base.errors import KschedxError
-from kschedx.cluster.accounting import Accounting
-from kschedx.cluster.views import ClusterView
-from kschedx.engine.attempt import Attempt
-from kschedx.engine.causes.cause import FilterFailed, FilterResult
-from kschedx.engine.plugin import CycleError
-from kschedx.engine.traces import PluginResult
-from kschedx.schedulers.kube.configuration import KubeConfiguration, parse_configuration
-from kschedx.schedulers.kube.cycle import KubeScheduler
-from kschedx.schedulers.kube.devices.holdings import ChosenDevice
-from kschedx.schedulers.kube.wording import texts_of
+from kschedx.model.api.release import Release, parse_release
+from kschedx.model.cluster.accounting import Accounting
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.attempt import Attempt
+from kschedx.replay.engine.causes.cause import FilterFailed, FilterResult
+from kschedx.replay.engine.plugin import CycleError
+from kschedx.replay.engine.traces import PluginResult
+from kschedx.replay.schedulers.kube.configuration import KubeConfiguration, parse_configuration
+from kschedx.replay.schedulers.kube.cycle import KubeScheduler
+from kschedx.replay.schedulers.kube.devices.holdings import ChosenDevice
+from kschedx.replay.schedulers.kube.wording import texts_of
 from tests.loading import snapshot_from_objects
 
 

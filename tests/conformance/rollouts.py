@@ -18,17 +18,17 @@ from typing import Any
 
 import msgspec
 
-from kschedx.api.pod import Pod
-from kschedx.api.quantity import amount, exact
-from kschedx.api.release import parse_release
-from kschedx.api.workloads.workload import Rollable
 from kschedx.base.record import replace
-from kschedx.cluster.clock import Timing
-from kschedx.scenarios.rollout.change import rollables
-from kschedx.schedulers.kube.cycle import KubeScheduler
-from kschedx.simulate.orders import Choices
-from kschedx.simulate.rollout import Rollout, SimulatedRollout
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.changes.scenarios.rollout.change import rollables
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.quantity import amount, exact
+from kschedx.model.api.release import parse_release
+from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.cluster.clock import Timing
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.schedulers.kube.cycle import KubeScheduler
+from kschedx.replay.simulate.orders import Choices
+from kschedx.replay.simulate.rollout import Rollout, SimulatedRollout
 from tests.builders import control_plane
 from tests.case_files import FIXTURES
 from tests.loading import snapshot_from_objects

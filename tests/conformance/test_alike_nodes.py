@@ -5,13 +5,13 @@ import gzip
 import msgspec
 import pytest
 
-from kschedx.api.release import parse_release
 from kschedx.base.errors import KschedxError
-from kschedx.cluster.accounting import Accounting
-from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.cause import FilterResult
-from kschedx.engine.plugin import CycleError
-from kschedx.schedulers.kube.cycle import KubeScheduler
+from kschedx.model.api.release import parse_release
+from kschedx.model.cluster.accounting import Accounting
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.causes.cause import FilterResult
+from kschedx.replay.engine.plugin import CycleError
+from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from tests.conformance.replay import Case
 from tests.conformance.vectors import CASES
 from tests.loading import snapshot_from_objects

@@ -5,13 +5,13 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from kschedx.api.pod import PodTemplate
-from kschedx.scenarios.rollout.description import describe
-from kschedx.scenarios.rollout.report import RolloutOutcome
+from kschedx.changes.scenarios.rollout.description import describe
+from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.model.api.pod import PodTemplate
 from tests.conformance.argo_rollouts import verdict
 from tests.judges.kube_scheduler.compare import lines
-from tests.simulate.argo_clusters import rollout
-from tests.simulate.clusters import cluster, node, rolled, workload
+from tests.replay.simulate.argo_clusters import rollout
+from tests.replay.simulate.clusters import cluster, node, rolled, workload
 
 RECORDED = Path(__file__).parents[1] / "fixtures" / "conformance" / "argo-rollouts-1.10"
 FAMILIES = {"counts": 100, "canary": 60, "routed": 60, "bluegreen": 30, "second": 50, "found": 5}

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.ecosystem.pod_replacement import REPLACEMENTS
+from kschedx.model.ecosystem.pod_replacement import REPLACEMENTS
 from tests.judges.databases.compare import differences
 from tests.judges.databases.generate import KINDS
 from tests.judges.operators.record import read

@@ -13,11 +13,11 @@ import pytest
 
 from kschedx.answers.setup import set_up
 from kschedx.answers.why import WhyQuestion, why
-from kschedx.api.pod import Pod
-from kschedx.render.text.page import Style
-from kschedx.render.text.why import render_why
-from kschedx.schedulers.choice import SchedulerChoice
-from kschedx.snapshot.files.yaml_values import documents
+from kschedx.model.api.pod import Pod
+from kschedx.model.snapshot.files.yaml_values import documents
+from kschedx.output.render.text.page import Style
+from kschedx.output.render.text.why import render_why
+from kschedx.replay.schedulers.choice import SchedulerChoice
 from tests.form import form_faults
 from tests.loading import snapshot_from_objects
 

@@ -11,10 +11,10 @@ from functools import cache
 import pytest
 
 from kschedx.base.record import replace
-from kschedx.cluster.clock import Timing
-from kschedx.cluster.readiness import WorkloadReadiness
-from kschedx.scenarios.drain.description import describe
-from kschedx.scenarios.drain.maintenance import SimulatedMaintenance
+from kschedx.changes.scenarios.drain.description import describe
+from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
+from kschedx.model.cluster.clock import Timing
+from kschedx.model.cluster.readiness import WorkloadReadiness
 from tests.conformance.drains import maintenance_of, records
 
 RECORDS = {record["id"]: record for record in records("drains-1.35.jsonl.gz")}

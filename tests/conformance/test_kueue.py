@@ -5,11 +5,11 @@ from typing import Any, Final
 
 import pytest
 
-from kschedx.api.kueue import KueueWorkload
-from kschedx.kueue.replay import replay_admission
-from kschedx.snapshot.files.save import encode_snapshot, trim_snapshot
-from kschedx.snapshot.redact.redact import Redaction
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.model.api.kueue import KueueWorkload
+from kschedx.model.snapshot.files.save import encode_snapshot, trim_snapshot
+from kschedx.model.snapshot.redact.redact import Redaction
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.kueue.replay import replay_admission
 from tests.conformance.kueue import replay, snapshot_of
 from tests.judges.kueue.compare import FIELDS, differences, lines
 from tests.loading import read_text

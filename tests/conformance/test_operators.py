@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.ecosystem.compared_operators import COMPARED
+from kschedx.model.ecosystem.compared_operators import COMPARED
 from tests.judges.eck.compare import real_rounds, simulated_rounds
 from tests.judges.operators.compare import EQUAL, NOT_CHECKED, WRONG, verdicts
 from tests.judges.operators.generate import KINDS

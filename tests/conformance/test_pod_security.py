@@ -3,8 +3,8 @@
 import gzip
 import json
 
-from kschedx.api.json_patch import patched
-from kschedx.snapshot.admission.pod_security import RULES
+from kschedx.model.api.json_patch import patched
+from kschedx.model.snapshot.admission.pod_security import RULES
 from tests.conformance.pod_security import fix_patch, verdict
 from tests.questions import FIXTURES
 

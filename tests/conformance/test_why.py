@@ -9,15 +9,15 @@ import msgspec
 import pytest
 
 from kschedx.answers.why import WhyQuestion, why
-from kschedx.api.release import Release
-from kschedx.explain.reported.agreement import AgreementStatus
-from kschedx.explain.situation import Situation
-from kschedx.render.json import render_json
-from kschedx.render.text.page import Style
-from kschedx.render.text.why import render_why
+from kschedx.diagnosis.explain.reported.agreement import AgreementStatus
+from kschedx.diagnosis.explain.situation import Situation
+from kschedx.model.api.release import Release
+from kschedx.output.render.json import render_json
+from kschedx.output.render.text.page import Style
+from kschedx.output.render.text.why import render_why
 from tests.builders import setup as setup_of
 from tests.loading import snapshot_from_objects
-from tests.render.schemas import checked
+from tests.output.render.schemas import checked
 
 VECTORS = Path(__file__).parents[1] / "fixtures" / "conformance" / "kube-1.35"
 FAMILIES = ("interpod", "mix", "nominated", "preemption", "resources", "topology", "volumes")

@@ -11,20 +11,20 @@ from typing import Any
 
 import msgspec
 
-from kschedx.api.quantity import MEMORY, PODS, canonical
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
-from kschedx.cluster.accounting import Accounting
-from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.queues import ClusterOvercommitted, QueueFull
-from kschedx.engine.plugin import CycleError
-from kschedx.schedulers.volcano.closing import Closing, without_times
-from kschedx.schedulers.volcano.configuration import KUBERNETES, parse_text
-from kschedx.schedulers.volcano.jobs import HOLDING, TaskStatus
-from kschedx.schedulers.volcano.plugins.queues import QueueAccount
-from kschedx.schedulers.volcano.resources import Resources
-from kschedx.schedulers.volcano.scheduler import run
-from kschedx.schedulers.volcano.session import Session
+from kschedx.model.api.quantity import MEMORY, PODS, canonical
+from kschedx.model.cluster.accounting import Accounting
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.causes.queues import ClusterOvercommitted, QueueFull
+from kschedx.replay.engine.plugin import CycleError
+from kschedx.replay.schedulers.volcano.closing import Closing, without_times
+from kschedx.replay.schedulers.volcano.configuration import KUBERNETES, parse_text
+from kschedx.replay.schedulers.volcano.jobs import HOLDING, TaskStatus
+from kschedx.replay.schedulers.volcano.plugins.queues import QueueAccount
+from kschedx.replay.schedulers.volcano.resources import Resources
+from kschedx.replay.schedulers.volcano.scheduler import run
+from kschedx.replay.schedulers.volcano.session import Session
 from tests.loading import snapshot_from_objects
 
 NOW = "2026-09-01T00:00:00Z"

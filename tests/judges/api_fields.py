@@ -13,7 +13,7 @@ import tempfile
 import zipfile
 from pathlib import Path
 
-TABLE = Path(__file__).parents[2] / "kschedx/api/api_fields.tsv"
+TABLE = Path(__file__).parents[2] / "kschedx/model/api/api_fields.tsv"
 SCALARS = {"Quantity": "quantity", "IntOrString": "integer-or-string"}
 FORMATS = ("byte", "int32", "int64")
 

@@ -21,9 +21,9 @@ from functools import cache
 from pathlib import Path
 from typing import Final
 
-from kschedx.api.feature_gates import REFUSED, RELEVANT
+from kschedx.model.api.feature_gates import REFUSED, RELEVANT
 
-TABLE: Final = Path(__file__).parents[2] / "kschedx" / "api" / "feature_gate_table.py"
+TABLE: Final = Path(__file__).parents[2] / "kschedx" / "model" / "api" / "feature_gate_table.py"
 _LISTS: Final = {
     "kubernetes": "pkg/features",
     "apiserver": "pkg/features",
@@ -180,7 +180,7 @@ def main() -> None:
         raise SystemExit(__doc__)
     TABLE.write_text(table_of(versions))
     if gates := unclassified(versions[-1]):
-        raise SystemExit(f"classify in kschedx/api/feature_gates.py: {', '.join(gates)}")
+        raise SystemExit(f"classify in kschedx/model/api/feature_gates.py: {', '.join(gates)}")
 
 
 if __name__ == "__main__":

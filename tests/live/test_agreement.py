@@ -10,10 +10,10 @@ from typing import Final
 
 import pytest
 
-from kschedx.api.release import parse_release
-from kschedx.cluster.accounting import Accounting
-from kschedx.cluster.views import ClusterView
-from kschedx.schedulers.kube.cycle import KubeScheduler
+from kschedx.model.api.release import parse_release
+from kschedx.model.cluster.accounting import Accounting
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from tests.judges.live.control_plane import ControlPlane, Raw
 from tests.judges.live.generated import Loaded, cases
 from tests.live.namespaces import Asked

@@ -26,8 +26,8 @@ from tests.judges.live.admission import (
 from tests.judges.live.company import make_certificates
 from tests.judges.live.control_plane import Api, ControlPlane, write_kubeconfig
 from tests.judges.live.machines import Machines
+from tests.model.repository.trees import write
 from tests.questions import ask
-from tests.repository.trees import write
 from tests.screens import flat
 
 AUDIT = {"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "omitStages": ["RequestReceived"]}

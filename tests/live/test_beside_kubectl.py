@@ -18,8 +18,8 @@ import pytest
 from tests.judges.live.company import VISITOR, Desk
 from tests.judges.live.control_plane import ADMIN
 from tests.judges.live.proxies import proxy
+from tests.model.snapshot.live.tls_server import Handler, tls_server
 from tests.screens import Screen
-from tests.snapshot.live.tls_server import Handler, tls_server
 
 API: Final = "client.authentication.k8s.io/v1"
 NOWHERE: Final = {"server": "https://127.0.0.1:1"}

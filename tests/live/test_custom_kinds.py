@@ -13,13 +13,13 @@ from typing import Final
 import pytest
 import yaml
 
-from kschedx.snapshot import kinds
+from kschedx.model.snapshot import kinds
 from tests.judges.live.control_plane import MERGE, Api, ControlPlane, Raw
 from tests.live.rights import COLLECTIONS, RBAC, ROLE
 from tests.questions import ask
-from tests.simulate.argo_clusters import canary, rollout
-from tests.simulate.clusters import node, pod
-from tests.simulate.custom_workloads import advanced_set, clone_set, leader_worker_set
+from tests.replay.simulate.argo_clusters import canary, rollout
+from tests.replay.simulate.clusters import node, pod
+from tests.replay.simulate.custom_workloads import advanced_set, clone_set, leader_worker_set
 
 DEFINITIONS: Final = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 CUSTOM: Final = [kind for kind in kinds.ALL if kind.custom and ".k8s.io" not in kind.groups[0]]

@@ -9,11 +9,11 @@ from typing import Any, Final
 
 import pytest
 
-from kschedx.api.pod import Pod
 from kschedx.base.record import replace
-from kschedx.snapshot.files.save import encode_snapshot
-from kschedx.snapshot.live.access import Access, ClusterOptions
-from kschedx.snapshot.live.read import read_cluster
+from kschedx.model.api.pod import Pod
+from kschedx.model.snapshot.files.save import encode_snapshot
+from kschedx.model.snapshot.live.access import Access, ClusterOptions
+from kschedx.model.snapshot.live.read import read_cluster
 from tests.judges.live import faulty_proxy
 from tests.judges.live.control_plane import ControlPlane, write_kubeconfig
 from tests.judges.live.faulty_proxy import Fault, FaultyProxy

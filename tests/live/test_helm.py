@@ -10,8 +10,8 @@ import tempfile
 import pytest
 
 from tests.judges.live.control_plane import MERGE, ControlPlane, write_kubeconfig
+from tests.model.repository.trees import chart, write
 from tests.questions import ask
-from tests.repository.trees import chart, write
 
 pytestmark = pytest.mark.skipif(not shutil.which("helm"), reason="helm is not installed")
 PASSWORD = "correct-horse-battery"

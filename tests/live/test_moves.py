@@ -14,7 +14,7 @@ import pytest
 from tests.judges.plans.generate import Cluster, full_cluster, objects
 from tests.live.namespaces import Namespace, wait_until
 from tests.questions import ask
-from tests.simulate.clusters import budget
+from tests.replay.simulate.clusters import budget
 
 BATCH = 6
 PLANS = int(os.environ.get("KSCHEDX_LIVE_PLANS", BATCH))

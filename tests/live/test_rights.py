@@ -15,7 +15,7 @@ from typing import Any, Final
 import pytest
 import yaml
 
-from kschedx.snapshot import kinds
+from kschedx.model.snapshot import kinds
 from tests.judges.live.control_plane import Api, ControlPlane, Raw, write_kubeconfig
 from tests.live.namespaces import Asked
 from tests.live.rights import COLLECTIONS, RBAC, ROLE, ROOT

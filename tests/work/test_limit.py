@@ -9,11 +9,11 @@ import pytest
 
 from kschedx.base import work
 from kschedx.base.work import Allowance, SearchKind, WorkLimit, charge, stop_if_out_of_work
-from kschedx.schedulers.kube.decision_cache import DecisionCache
+from kschedx.replay.schedulers.kube.decision_cache import DecisionCache
+from tests.output.render.schemas import checked
 from tests.questions import ask
-from tests.render.schemas import checked
+from tests.replay.simulate.clusters import budget, deployment, node, pod
 from tests.screens import flat
-from tests.simulate.clusters import budget, deployment, node, pod
 
 ITEMS = [
     *map(node, "ab"),

@@ -7,13 +7,13 @@ import shlex
 
 import pytest
 
-from kschedx.api.json_patch import patched
-from tests.fixes.kubectl import operations_of
+from kschedx.model.api.json_patch import patched
+from tests.diagnosis.fixes.kubectl import operations_of
 from tests.form import form_faults
 from tests.questions import ask
+from tests.replay.simulate.clusters import deployment, node, pod, stateful_set
+from tests.replay.simulate.custom_workloads import advanced_set, clone_set, leader_worker_set
 from tests.screens import Screen, flat
-from tests.simulate.clusters import deployment, node, pod, stateful_set
-from tests.simulate.custom_workloads import advanced_set, clone_set, leader_worker_set
 
 pytestmark = pytest.mark.sampled
 

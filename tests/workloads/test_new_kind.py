@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 import kschedx
-from tests.simulate.clusters import node, pod
+from tests.replay.simulate.clusters import node, pod
 
 ROOT = Path(__file__).parents[2]
 TOY = Path(__file__).parent / "toy"
@@ -39,7 +39,7 @@ def add_to_table(path, start, import_line, row):
 def package_with_toy(folder, *, controller):
     package = Path(shutil.copytree(Path(kschedx.__file__).parent, folder / "kschedx"))
     shutil.copy(TOY / "toyset_type.py", package / "api/workloads/toyset.py")
-    import_type = "from kschedx.api.workloads.toyset import ToySet"
+    import_type = "from kschedx.model.api.workloads.toyset import ToySet"
     row = 'Kind(ToySet, ("apps.example.com",), "toysets", custom=True)'
     add_to_table(package / "snapshot/kinds.py", "Kind(Job,", import_type, row)
     if controller:

@@ -2,11 +2,11 @@
 
 import pytest
 
-from kschedx.api.meta import ObjectMeta, OwnerReference
-from kschedx.api.workloads.named_pods import NamedPods
-from kschedx.simulate.controllers.controller import Controller
-from kschedx.simulate.controllers.kinds import CONTROLLERS
-from kschedx.snapshot.kinds import BY_TYPE, WORKLOADS, find_kind
+from kschedx.model.api.meta import ObjectMeta, OwnerReference
+from kschedx.model.api.workloads.named_pods import NamedPods
+from kschedx.model.snapshot.kinds import BY_TYPE, WORKLOADS, find_kind
+from kschedx.replay.simulate.controllers.controller import Controller
+from kschedx.replay.simulate.controllers.kinds import CONTROLLERS
 
 
 def test_every_workload_kind_has_a_controller():

@@ -9,13 +9,13 @@ from tempfile import TemporaryDirectory
 from types import SimpleNamespace
 
 from kschedx.base.errors import KschedxError
-from kschedx.deploy.commands import Command, Report, Runner
-from kschedx.deploy.request import Request
-from kschedx.deploy.shell import Line
-from kschedx.deploy.shell.interpreter import Interpreter
-from kschedx.deploy.shell.problems import Problems
-from kschedx.deploy.shell.scanner import parse_script
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.changes.deploy.commands import Command, Report, Runner
+from kschedx.changes.deploy.request import Request
+from kschedx.changes.deploy.shell import Line
+from kschedx.changes.deploy.shell.interpreter import Interpreter
+from kschedx.changes.deploy.shell.problems import Problems
+from kschedx.changes.deploy.shell.scanner import parse_script
+from kschedx.model.snapshot.snapshot import Snapshot
 from tests.builders import node
 from tests.judges.bash.generate import VARIABLES, Scripts
 

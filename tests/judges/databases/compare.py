@@ -7,14 +7,14 @@ import shlex
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
-from kschedx.api.json_patch import patched
-from kschedx.api.release import parse_release
-from kschedx.deploy.gitops.delivery import ManifestChange, plan_delivery
-from kschedx.scenarios.rollout.description import describe
-from kschedx.scenarios.rollout.report import RolloutRun
-from kschedx.schedulers.kube.cycle import KubeScheduler
-from kschedx.simulate.rollout import Rollout
-from kschedx.snapshot.files.manifests import parse_manifests
+from kschedx.changes.deploy.gitops.delivery import ManifestChange, plan_delivery
+from kschedx.changes.scenarios.rollout.description import describe
+from kschedx.changes.scenarios.rollout.report import RolloutRun
+from kschedx.model.api.json_patch import patched
+from kschedx.model.api.release import parse_release
+from kschedx.model.snapshot.files.manifests import parse_manifests
+from kschedx.replay.schedulers.kube.cycle import KubeScheduler
+from kschedx.replay.simulate.rollout import Rollout
 from tests.builders import control_plane
 from tests.conformance.rollouts import every_order
 from tests.judges.databases.generate import NAME

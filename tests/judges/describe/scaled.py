@@ -10,7 +10,7 @@ import random
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api.quantity import amount
+from kschedx.model.api.quantity import amount
 from tests.judges.fixes.random_clusters import KINDS, enriched, scheduler
 from tests.judges.live import generated
 from tests.judges.live.control_plane import Raw

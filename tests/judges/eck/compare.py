@@ -4,10 +4,10 @@ from itertools import groupby
 from random import Random
 from typing import Final
 
-from kschedx.cluster.clock import Timing
+from kschedx.model.cluster.clock import Timing
 from tests.judges.live.control_plane import Raw
-from tests.simulate import operators
-from tests.simulate.clusters import cluster, node
+from tests.replay.simulate import operators
+from tests.replay.simulate.clusters import cluster, node
 
 _ROLES: Final = {
     "data": ["data"],

@@ -13,7 +13,7 @@ import shlex
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from kschedx.api.quantity import nano
+from kschedx.model.api.quantity import nano
 
 Object = dict[str, Any]
 Scheduler = Callable[[str, Sequence[Object]], Object]

@@ -7,12 +7,12 @@ from collections.abc import Sequence
 import msgspec
 
 from kschedx.answers.setup import set_up
-from kschedx.api.core import ConfigMap
-from kschedx.api.release import Release
-from kschedx.cluster.views import ClusterView
-from kschedx.engine.batch import Batch
-from kschedx.fixes.fix import Fix
-from kschedx.schedulers.choice import SchedulerChoice
+from kschedx.diagnosis.fixes.fix import Fix
+from kschedx.model.api.core import ConfigMap
+from kschedx.model.api.release import Release
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.batch import Batch
+from kschedx.replay.schedulers.choice import SchedulerChoice
 from tests.judges.fixes.follow import CannotFollowError, Object, World
 from tests.loading import snapshot_from_objects
 

@@ -13,8 +13,8 @@ from collections.abc import Iterator, Sequence
 import msgspec
 
 from kschedx.answers.why import WhyQuestion, why
-from kschedx.api.release import Release
-from kschedx.render.json import render_json
+from kschedx.model.api.release import Release
+from kschedx.output.render.json import render_json
 from tests.builders import setup
 from tests.conformance.replay import replay_line
 from tests.judges.fixes.follow import CannotFollowError, Object, follow

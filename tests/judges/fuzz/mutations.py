@@ -10,8 +10,8 @@ from typing import Any, Final
 
 import msgspec.inspect as types
 
-from kschedx.snapshot.files.convert import type_info
-from kschedx.snapshot.kinds import kind_of
+from kschedx.model.snapshot.files.convert import type_info
+from kschedx.model.snapshot.kinds import kind_of
 
 Json = Any
 Place = tuple[Json, Any]

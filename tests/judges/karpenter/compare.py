@@ -11,7 +11,7 @@ import sys
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.api.quantity import nano
+from kschedx.model.api.quantity import nano
 from tests.judges.kube_scheduler.compare import Difference, Object, lines
 
 SETTLED: Final = ("notSynced", "nodePools", "skippedNodePools", "notConsidered", "rejected")

@@ -18,11 +18,11 @@ import msgspec
 
 from kschedx.answers.setup import set_up
 from kschedx.answers.why import WhyQuestion, why
-from kschedx.api.karpenter import InstanceType
-from kschedx.autoscalers.autoscaler import AutoscalerSettings
 from kschedx.base.record import replace
-from kschedx.fixes.edits.autoscaler import NodePoolEdit
-from kschedx.schedulers.choice import SchedulerChoice
+from kschedx.diagnosis.fixes.edits.autoscaler import NodePoolEdit
+from kschedx.model.api.karpenter import InstanceType
+from kschedx.replay.autoscalers.autoscaler import AutoscalerSettings
+from kschedx.replay.schedulers.choice import SchedulerChoice
 from tests.judges.karpenter.generate.cluster import of_kind
 from tests.judges.karpenter.generate.families import FAMILIES, case
 from tests.judges.karpenter.generate.node_pools import template_of

@@ -3,17 +3,17 @@
 import json
 
 from kschedx.answers.setup import control_plane_of, set_up
-from kschedx.api.json_patch import as_document, operations
-from kschedx.api.node import UNSCHEDULABLE
-from kschedx.api.quantity import is_quantity, nano
 from kschedx.base.errors import KschedxError
-from kschedx.deploy.shell.reading import read_script
-from kschedx.deploy.steps import RunScript
-from kschedx.simulate.change import Change
-from kschedx.simulate.run import run
-from kschedx.snapshot.files.load import apply_server_defaults, read_files
-from kschedx.snapshot.files.sources import Document
-from kschedx.snapshot.kinds import BY_NAME
+from kschedx.changes.deploy.shell.reading import read_script
+from kschedx.changes.deploy.steps import RunScript
+from kschedx.model.api.json_patch import as_document, operations
+from kschedx.model.api.node import UNSCHEDULABLE
+from kschedx.model.api.quantity import is_quantity, nano
+from kschedx.model.snapshot.files.load import apply_server_defaults, read_files
+from kschedx.model.snapshot.files.sources import Document
+from kschedx.model.snapshot.kinds import BY_NAME
+from kschedx.replay.simulate.change import Change
+from kschedx.replay.simulate.run import run
 from tests.judges.kubectl.generate import KINDS
 
 _AMOUNTS = ("requests", "limits", "hard")

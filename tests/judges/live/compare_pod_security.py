@@ -20,7 +20,7 @@ from collections import Counter
 from pathlib import Path
 from typing import Any
 
-from kschedx.api.json_patch import patched
+from kschedx.model.api.json_patch import patched
 from tests.conformance.pod_security import fix_patch, verdict
 from tests.judges.live.control_plane import Api, ControlPlane
 

@@ -14,7 +14,7 @@ import urllib.request
 from pathlib import Path
 from typing import Any
 
-from kschedx.snapshot.kinds import kind_of
+from kschedx.model.snapshot.kinds import kind_of
 
 Json = dict[str, Any]
 CHANGES_WITH_EVERY_RUN = ("managedFields", "resourceVersion")

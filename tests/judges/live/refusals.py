@@ -15,7 +15,7 @@ import time
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from kschedx.snapshot.kinds import parse_kind
+from kschedx.model.snapshot.kinds import parse_kind
 from tests.judges.live.control_plane import MERGE, Api, ControlPlane, Raw
 from tests.judges.live.troubles import path, template, wait_for
 

@@ -22,9 +22,9 @@ from pathlib import Path
 from typing import Any, Final
 
 from kschedx.answers.drain import DrainPlan, simulate_drain
-from kschedx.api.release import parse_release
 from kschedx.base.record import replace
-from kschedx.reports.drain import DrainReport
+from kschedx.model.api.release import parse_release
+from kschedx.output.reports.drain import DrainReport
 from tests.builders import setup
 from tests.conformance.drains import maintenance_of
 from tests.judges.live import failing_webhook

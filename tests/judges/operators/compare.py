@@ -8,17 +8,17 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from kschedx.answers.why import WhyQuestion, why
-from kschedx.api.json_patch import as_document
-from kschedx.api.pod import Pod
-from kschedx.cluster.references import ObjectIdentity
-from kschedx.deploy.gitops.delivery import ManifestChange, plan_delivery
-from kschedx.ecosystem.operator_budgets import BUDGET_RULES
-from kschedx.ecosystem.operators import OWNER_KINDS, REPLICAS
-from kschedx.fixes.edits.drains import SetOperatorField
-from kschedx.fixes.edits.edit import PodEdit
-from kschedx.fixes.fix import Fix
-from kschedx.snapshot.files.manifests import Manifests, read_manifests
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.changes.deploy.gitops.delivery import ManifestChange, plan_delivery
+from kschedx.diagnosis.fixes.edits.drains import SetOperatorField
+from kschedx.diagnosis.fixes.edits.edit import PodEdit
+from kschedx.diagnosis.fixes.fix import Fix
+from kschedx.model.api.json_patch import as_document
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.references import ObjectIdentity
+from kschedx.model.ecosystem.operator_budgets import BUDGET_RULES
+from kschedx.model.ecosystem.operators import OWNER_KINDS, REPLICAS
+from kschedx.model.snapshot.files.manifests import Manifests, read_manifests
+from kschedx.model.snapshot.snapshot import Snapshot
 from tests.builders import RELEASE, setup
 from tests.builders import cluster as empty_cluster
 from tests.judges.operators.clusters import cluster, pod_name

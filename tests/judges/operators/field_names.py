@@ -1,7 +1,7 @@
 """Writes the names of the fields that the operators' CRDs define, as `check` reads them.
 
     python -m tests.judges.operators.field_names CRDS.yaml... \\
-        >kschedx/snapshot/admission/crd_fields.tsv
+        >kschedx/model/snapshot/admission/crd_fields.tsv
 
 The files are the CRDs of the versions in docs/reference/operators.md. Each row is a type of object:
 its name, then its fields. A field that holds such objects has their type after a colon. Maps,
@@ -16,10 +16,10 @@ from typing import Any
 
 from msgspec import inspect
 
-from kschedx.api.pod import PodSpec, PodTemplate
-from kschedx.ecosystem.operators import CONTAINERS, INIT_CONTAINERS, POD_SPEC
-from kschedx.snapshot.custom_resources import TYPES, shape_of
-from kschedx.snapshot.kinds import ALL
+from kschedx.model.api.pod import PodSpec, PodTemplate
+from kschedx.model.ecosystem.operators import CONTAINERS, INIT_CONTAINERS, POD_SPEC
+from kschedx.model.snapshot.custom_resources import TYPES, shape_of
+from kschedx.model.snapshot.kinds import ALL
 from tests.judges.workloads.managers import documents_in
 
 Fields = dict[str, "Fields"]

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Any, Final
 
-from kschedx.api.quantity import nano
+from kschedx.model.api.quantity import nano
 from tests.judges.operators.generate import Raw
 
 _RULES: Final = (

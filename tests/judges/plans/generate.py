@@ -3,7 +3,7 @@
 import random
 from typing import NamedTuple
 
-from tests.simulate.clusters import Raw, deployment, node, pod
+from tests.replay.simulate.clusters import Raw, deployment, node, pod
 
 RESOURCES = ("cpu", "memory", "example.com/gpu", "pods")
 UNITS = ("m", "Mi", "", "")

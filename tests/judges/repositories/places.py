@@ -19,7 +19,7 @@ from tests.judges.repositories.programs import (
     mappings_in,
     run,
 )
-from tests.repository.trees import application, as_yaml, flux_kustomization, helm_release
+from tests.model.repository.trees import application, as_yaml, flux_kustomization, helm_release
 
 Keys = tuple[str | int, ...]
 Settings = Mapping[Keys, Any]

@@ -13,11 +13,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from kschedx.api.release import Release
-from kschedx.repository.builds import Name
-from kschedx.repository.rendering import Rendering
-from kschedx.repository.repository import Repository, RepositoryOptions
-from kschedx.snapshot.files.manifests import manifest_documents
+from kschedx.model.api.release import Release
+from kschedx.model.repository.builds import Name
+from kschedx.model.repository.rendering import Rendering
+from kschedx.model.repository.repository import Repository, RepositoryOptions
+from kschedx.model.snapshot.files.manifests import manifest_documents
 from tests.judges.repositories.programs import (
     KUBERNETES,
     helm_template,

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import yaml
 
-from kschedx.api.schema import schema_of
-from kschedx.api.validation import dotted
+from kschedx.model.api.schema import schema_of
+from kschedx.model.api.validation import dotted
 
 NAMESPACE = "slips"
 _FIXED = (("apiVersion",), ("kind",), ("metadata",))

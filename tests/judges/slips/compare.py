@@ -4,11 +4,11 @@ import gzip
 import json
 from pathlib import Path
 
-from kschedx.api.release import Release
-from kschedx.apiserver.apply import Method
-from kschedx.apiserver.named import Named, kind_in
-from kschedx.apiserver.server import Server
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.model.api.release import Release
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.apply import Method
+from kschedx.replay.apiserver.named import Named, kind_in
+from kschedx.replay.apiserver.server import Server
 from tests.judges.slips.cases import NAMESPACE, cases
 from tests.judges.slips.schema_rules import url_of
 

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, Final
 
-from kschedx.api.field_paths import Path
-from kschedx.apiserver.update_rules import ANY
+from kschedx.model.api.field_paths import Path
+from kschedx.replay.apiserver.update_rules import ANY
 from tests.judges.live.control_plane import Raw
 from tests.judges.updates.server import ServedKind, read_yaml
 

@@ -9,8 +9,8 @@ from itertools import permutations
 from pathlib import Path as FilePath
 from typing import Any, Final, NamedTuple
 
-from kschedx.api.field_paths import Path
-from kschedx.apiserver.update_rules import ALL, ANY, UpdateRules, changes, is_in_state
+from kschedx.model.api.field_paths import Path
+from kschedx.replay.apiserver.update_rules import ALL, ANY, UpdateRules, changes, is_in_state
 from tests.judges.live.control_plane import MERGE, Api, Raw
 from tests.judges.updates.fields import Field
 from tests.judges.updates.server import ServedKind, resources_of

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 import yaml
 
-from kschedx.api.served_kinds import kind_with_group
+from kschedx.model.api.served_kinds import kind_with_group
 from tests.judges.live.control_plane import MERGE, Api, ControlPlane, Raw
 
 _OPTIONS: Final = (

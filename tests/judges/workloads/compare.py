@@ -12,23 +12,23 @@ from random import Random
 from typing import Any, Final
 
 from kschedx.answers.why import WhyQuestion, why
-from kschedx.api.json_patch import as_document
-from kschedx.api.pod import Pod
-from kschedx.api.quantity import nano
-from kschedx.api.release import Release, parse_release
-from kschedx.api.workloads.leaderworkerset import GROUP_KEY_LABEL, WORKER_INDEX_LABEL
 from kschedx.base.record import replace
-from kschedx.deploy.gitops.applying import Applying
-from kschedx.deploy.gitops.delivery import ManifestChange, plan_delivery
-from kschedx.fixes.edits.edit import PodEdit
-from kschedx.fixes.fix import Fix
-from kschedx.schedulers.kube.cycle import KubeScheduler
-from kschedx.simulate.orders import Choices, explore
-from kschedx.snapshot.files.manifests import parse_manifests
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.changes.deploy.gitops.applying import Applying
+from kschedx.changes.deploy.gitops.delivery import ManifestChange, plan_delivery
+from kschedx.diagnosis.fixes.edits.edit import PodEdit
+from kschedx.diagnosis.fixes.fix import Fix
+from kschedx.model.api.json_patch import as_document
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.quantity import nano
+from kschedx.model.api.release import Release, parse_release
+from kschedx.model.api.workloads.leaderworkerset import GROUP_KEY_LABEL, WORKER_INDEX_LABEL
+from kschedx.model.snapshot.files.manifests import parse_manifests
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.schedulers.kube.cycle import KubeScheduler
+from kschedx.replay.simulate.orders import Choices, explore
 from tests.builders import control_plane, setup
 from tests.conformance.rollouts import STAND_IN, end_of, every_order, rollout_of
-from tests.fixes.kubectl import operations_of
+from tests.diagnosis.fixes.kubectl import operations_of
 from tests.judges.live.compare_rollouts import differences, distance
 from tests.judges.live.control_plane import Raw
 from tests.judges.workloads.generate import EXCLUSIVE, templates_of

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from kschedx.api.workloads.toyset import ToySet
+from kschedx.model.api.workloads.toyset import ToySet
 
-from kschedx.api.workloads.workload import REVISION_LABEL
-from kschedx.simulate.controllers.revisions import RevisionController, Revisions
-from kschedx.simulate.controllers.templates import template_hash
+from kschedx.model.api.workloads.workload import REVISION_LABEL
+from kschedx.replay.simulate.controllers.revisions import RevisionController, Revisions
+from kschedx.replay.simulate.controllers.templates import template_hash
 
 
 class ToySetController(RevisionController[ToySet]):

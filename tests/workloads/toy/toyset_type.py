@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from kschedx.api.meta import LabelSelector, Struct
-from kschedx.api.numbers import Int32
-from kschedx.api.pod import PodTemplate
-from kschedx.api.workloads.workload import Rollable, Scalable
+from kschedx.model.api.meta import LabelSelector, Struct
+from kschedx.model.api.numbers import Int32
+from kschedx.model.api.pod import PodTemplate
+from kschedx.model.api.workloads.workload import Rollable, Scalable
 
 
 class ToySetSpec(Struct, frozen=True):

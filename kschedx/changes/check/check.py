@@ -1,0 +1,242 @@
+"""Turns the assessment of manifests into findings, and compares these with those of the base."""
+
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from kschedx.base.record import replace
+from kschedx.changes.check.fields import places_of, with_fields
+from kschedx.changes.check.findings import Finding, worse_than
+from kschedx.changes.check.rules import NOT_CHECKED, finding_of, findings_of, is_error
+from kschedx.changes.deploy.gitops.applying import Applied, Applying
+from kschedx.changes.deploy.gitops.delivery import (
+    Delivery,
+    ManifestChange,
+    UnknownRemovals,
+    plan_delivery,
+)
+from kschedx.changes.deploy.gitops.targets import CHANGED, workloads_of
+from kschedx.changes.risks.origin import NEXT_ROLLOUT, RiskOrigin
+from kschedx.changes.risks.risk import Doubt, RiskTopic, Verdict
+from kschedx.changes.safety.assess import assess
+from kschedx.changes.safety.assessed import Depth
+from kschedx.changes.safety.parts import applied_in
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.snapshot.files.field_path import ManifestField
+from kschedx.model.snapshot.files.manifests import Manifests
+from kschedx.model.snapshot.files.unrendered import VARIABLE
+from kschedx.model.snapshot.snapshot import key_of
+from kschedx.replay.simulate.control_plane import ControlPlane
+
+Find = Callable[..., tuple[list[Finding], Applied]]
+"""`find` with its control plane and its depth."""
+
+
+def find(
+    plane: ControlPlane, depth: Depth, delivery: Delivery, **changes: Any
+) -> tuple[list[Finding], Applied]:
+    """Assess a delivery, and return its findings and its simulation. `changes` are to `depth`."""
+    depth = replace(depth, before=delivery.before, **changes)
+    assessed = assess(Applying.of(delivery, plane), depth)
+    applied, manifests = applied_in(assessed.worst), delivery.manifests
+    assert applied is not None
+    places = places_of(delivery.base or manifests) | places_of(manifests)
+    concerns = assessed.further.concerns
+    if depth.with_fixes and any(each.objects for each in concerns):
+        from kschedx.changes.safety.options.of_manifests import (
+            with_corrected_origins,  # rarely needed
+        )
+
+        concerns = with_corrected_origins(assessed, delivery, concerns)
+    findings = [
+        _unless_field_is_kept(replace(f, place=f.place or places.get(f.object)), manifests)
+        for f in findings_of(concerns)
+    ]
+    findings = _with_variables_doubted(findings, manifests, _is_about_value)
+    return _with_variables_doubted(findings, delivery.base, _is_refused_change), applied
+
+
+def _is_refused_change(finding: Finding) -> bool:
+    return finding.topic is RiskTopic.IMMUTABLE_FIELD
+
+
+def _unless_field_is_kept(finding: Finding, manifests: Manifests) -> Finding:
+    """Turn a refused change into a doubt, if the deploy tool may leave that field as it is."""
+    name = finding.object
+    kept = manifests.deployer(name.parts).kept_fields if _is_refused_change(finding) else ()
+    if not any(not path or f"{finding.about}.".startswith(f"{path}.") for path in kept):
+        return finding
+    doubt = Row(Label.UNSURE, "whether Argo CD applies that field: ignoreDifferences may have it")
+    headline = f"the API server may refuse {name}"
+    return finding_of(Doubt.of(replace(finding, headline=headline, rows=(doubt,), fixes=())))
+
+
+def _is_about_value(finding: Finding) -> bool:
+    return finding.topic.stops_pods or _is_refused_change(finding)
+
+
+def _with_variables_doubted(
+    findings: list[Finding], manifests: Manifests | None, applies: Callable[[Finding], bool]
+) -> list[Finding]:
+    """Turn the errors whose field at fault holds a variable of Flux into doubts."""
+    if manifests is None or not any(map(applies, findings)):
+        return findings
+    as_read = manifests.as_read or manifests
+    if not any(b"${" in text for text in (*as_read.texts.values(), *as_read.rendered.values())):
+        return findings  # finding the fields takes a YAML parser
+    return [
+        _unless_variable(finding, located.field) if applies(finding) else finding
+        for finding, located in zip(findings, with_fields(findings, manifests), strict=True)
+    ]
+
+
+def _unless_variable(finding: Finding, field: ManifestField | None) -> Finding:
+    # Names that derive from the object's own name match each other, whatever its value is.
+    variable = field and VARIABLE.search(field.value.replace(finding.object.name, ""))
+    if not variable:
+        return finding
+    name, why = finding.object, f"it depends on {variable[0]}, whose value is not known"
+    headline = f"{name} is not checked"
+    return finding_of(
+        Doubt.of(RiskOrigin(name, headline, why, about="variable", place=finding.place))
+    )
+
+
+def merge_both_cases(
+    keeping: Sequence[Finding], removing: Sequence[Finding], removals: UnknownRemovals
+) -> list[Finding]:
+    """Merge the findings of two checks that make opposite assumptions about removals.
+
+    It can be unknown what happens to fields and objects that the manifests lack. `keeping` has the
+    findings if they stay in the cluster, and `removing` if they are removed. An error that only one
+    check finds is reported as "not-checked". It remains an error if the other check finds a
+    different error for the same object.
+    """
+    removing = [finding for finding in removing if not finding.about_input]
+    merged = {f.key: f for f in removing if f.rule == NOT_CHECKED}
+    merged |= {f.key: f for f in keeping if not is_error(f)}
+    ways = zip(removals.conditions, (keeping, removing), (removing, keeping), strict=True)
+    for condition, this, other in ways:
+        errors = [finding for finding in other if is_error(finding)]
+        keys = {finding.key for finding in errors}
+        failing = {finding.object for finding in errors if finding.about != NEXT_ROLLOUT}
+        for finding in filter(is_error, this):
+            headline = f"{condition}, {finding.headline}"
+            if finding.key in keys:
+                reported = finding
+            elif finding.object in failing and finding.about != NEXT_ROLLOUT:
+                reported = replace(finding, headline=headline, cause=())
+            else:
+                origin = RiskOrigin(
+                    finding.object,
+                    headline,
+                    finding.label,
+                    (*(row.as_detail() for row in finding.rows), *removals.rows),
+                    fixes=finding.fixes if _is_refused_change(finding) else (),
+                    suspects=finding.suspects,
+                    about="removals",
+                    place=finding.place,
+                )
+                reported = finding_of(Doubt.of(origin))
+            merged.setdefault(reported.key, reported)
+    said = {finding.key for finding in keeping}
+    for finding in (each for each in removing if each.key not in said and not is_error(each)):
+        if finding.assessment.verdict is Verdict.UNSAFE:
+            headline = f"{removals.conditions[1]}, {finding.headline}"
+            origin = RiskOrigin(finding.object, headline, finding.label, tuple(removals.rows))
+            doubt = Doubt.of(replace(origin, about="unsafe removals"), is_about_outcome=False)
+            reported = replace(finding_of(doubt), place=finding.place)
+            merged.setdefault(reported.key, reported)
+    return list(merged.values())
+
+
+def compare_with_base(
+    findings: Sequence[Finding], change: ManifestChange, delivery: Delivery, find: Find
+) -> tuple[list[Finding], list[Finding]]:
+    """Split the findings into (new or worse, already known).
+
+    `change.base` holds the manifests that were applied last. A finding is already known if checking
+    them gives the same finding, with at least the same `amount`.
+    """
+    if change.base is None:
+        return list(findings), []
+    last = ManifestChange(change.base, server_side=change.server_side)
+    base = plan_delivery(last, delivery.before, delivery.sync.release)
+    blocking = {finding.object for finding in findings if finding.topic is RiskTopic.BLOCKS_DRAIN}
+    of_base, with_base = find(
+        base, with_fixes=False, suspected=blocking, tests_possible_rollouts=False
+    )
+    of_base = [finding for finding in of_base if not finding.about_input]
+    old_errors = {(f.key, f.label, f.amount) for f in of_base if is_error(f)}
+    # A snapshot may be older than the base. Any other refusal recurs with each change.
+    workloads = {target.shown for target in base.targets}
+    refusals = {(f.object, f.label) for f in findings if f.object in workloads}
+    of_base = [f for f in of_base if not _is_refused_change(f) or (f.object, f.label) in refusals]
+    new = worse_than(findings, _hiding_findings(of_base, base, delivery.manifests))
+    excused = [finding for finding in findings if finding not in new]
+    if change.is_since_commit:
+        note = "the base has this error too, and it stops every change"
+        new = [f.as_warning(note) if (f.key, f.label, f.amount) in old_errors else f for f in new]
+    return [*new, *_on_top_of_base(change, with_base, [*of_base, *new], find)], excused
+
+
+def _hiding_findings(
+    findings: Sequence[Finding], base: Delivery, manifests: Manifests
+) -> list[Finding]:
+    """Return the findings of the base manifests that can count as already known.
+
+    A known finding hides the same finding in the new manifests. Three kinds of findings are left
+    out. The first recur with every change: errors of hooks and of workloads that overwrite another
+    field manager's fields, and replicas that an apply resets. The second are doubts about an object
+    whose manifest has changed. The third are the workloads that are already failing.
+    """
+    recurring = {ObjectName.of(hook.item) for hook in manifests.hooks}
+    recurring |= {target.shown for target in base.targets if target.overwrites}
+    last = base.manifests.written
+    changed = {
+        ObjectName.of(item)
+        for item in manifests.items
+        if item != last.get(type(item), key_of(item))
+    }
+    return [
+        finding
+        for finding in findings
+        if finding.topic not in (RiskTopic.ALREADY_FAILING, RiskTopic.RESET_REPLICAS)
+        and not (finding.object in recurring and is_error(finding))
+        and not (finding.object in changed and finding.assessment.doubts)
+    ]
+
+
+def _on_top_of_base(
+    change: ManifestChange,
+    with_base: Applied,
+    findings: Sequence[Finding],
+    find: Find,
+) -> list[Finding]:
+    """Check updates of workloads that are in the base manifests but not in the cluster.
+
+    These workloads are first created from the base manifests. The change is then applied on top.
+    Return the errors that are not already in `findings`. Of a workload whose pods do not run, only
+    refused changes count.
+    """
+    stuck = {finding.object for finding in findings if finding.topic.stops_pods}
+    created = {t.shown: t for t in with_base.targets if t.before is None and t.replaces is None}
+    if not created:
+        return []
+    # The simulation leaves out a workload whose pods are refused.
+    left_out = (target for name, target in created.items() if name in with_base.scenario.refused)
+    cluster = with_base.after.with_objects(workloads_of(left_out))
+    delivery = plan_delivery(change, cluster, with_base.control_plane.server, assume_removal=True)
+    if not any(
+        t.shown in created and (t.refused or (t.change == CHANGED and t.shown not in stuck))
+        for t in delivery.targets
+    ):
+        return []
+    keys = {finding.key for finding in findings}
+    note = Row(Label.NOTE, "the cluster lacks it, so it is created from the base first")
+    return [
+        finding.with_rows(note)
+        for finding in find(delivery)[0]
+        if finding.object in created and finding.key not in keys and is_error(finding)
+        if finding.object not in stuck or _is_refused_change(finding)
+    ]

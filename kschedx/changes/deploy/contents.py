@@ -1,0 +1,71 @@
+"""The keys that a manifest or a patch leaves in a ConfigMap or a Secret. No value is kept."""
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+from kschedx.base.record import replace
+from kschedx.model.snapshot.admission.requirements import DATA_FIELDS, keys_in
+from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.model.snapshot.snapshot import Contents
+from kschedx.replay.apiserver.documents import metadata_of
+from kschedx.replay.apiserver.write import Write
+
+_OF_TOOLS: Final = ("meta.helm.sh/", "helm.sh/", "argocd.argoproj.io/", "kschedx.io/")
+
+
+def contents_after(write: Write, before: Contents | None, *, replaces: bool) -> Contents:
+    """Return the contents after `apply`, or after `create` or `replace` with `replaces`."""
+    found = _with_written_keys(write, before, replaces=replaces)
+    # A volume can use a binary key, and a variable cannot.
+    was, now = (keys_in({"data": value_at(e, "binaryData")}) for e in (write.before, write.after))
+    moved = set(now).difference(was) if write.before or replaces else ()
+    keys = {key: exists for key, exists in found.keys.items() if key not in moved}
+    return replace(found, keys=keys, others=None) if moved else found
+
+
+def _with_written_keys(write: Write, before: Contents | None, *, replaces: bool) -> Contents:
+    if write.is_compared and not replaces:
+        before = before or Contents()
+        gone = dict.fromkeys(keys_in(write.before), False)
+        return replace(before, keys=before.keys | gone | dict.fromkeys(keys_in(write.after), True))
+    manifest = write.named and write.named.manifest
+    keys = dict.fromkeys(keys_in(manifest), True)
+    is_whole = replaces or (before is not None and not before.exists)
+    # An apply removes the keys of the last apply, which are not known. Nor are those of a folder.
+    is_closed = is_whole and "" not in keys and not _may_be_filled_in(manifest)
+    return Contents(keys=keys, others=False if is_closed else None)
+
+
+def _may_be_filled_in(manifest: Any) -> bool:
+    """Return whether it asks a controller for keys: it has none, or has an annotation for one."""
+    marks = metadata_of(manifest).metadata.annotations
+    return not keys_in(manifest) or any(not key.startswith(_OF_TOOLS) for key in marks)
+
+
+def contents_after_patch(patch: Any, before: Contents) -> Contents:
+    """Return the contents after a patch of any type."""
+    keys = dict(before.keys)
+    others = before.others
+    for key, value in _written_keys(patch):
+        if key:
+            keys[key] = value is not None
+        else:
+            keys = dict.fromkeys(value if isinstance(value, dict) else (), True)
+            others = False
+    return Contents(keys=keys, others=others)
+
+
+def _written_keys(patch: Any) -> Iterator[tuple[str, Any]]:
+    """Yield each key with its value, or None if it is removed. An empty key is the whole map."""
+    if isinstance(patch, dict):
+        for name in (name for name in DATA_FIELDS if name in patch):
+            yield from patch[name].items() if isinstance(patch[name], dict) else [("", None)]
+        return
+    for operation in patch or ():
+        verb = value_at(operation, "op")
+        places = [("from", None)] if verb == "move" else []
+        value = None if verb == "remove" else value_at(operation, "value") or ""
+        for place, written in (*places, ("path", value)):
+            name, _, key = str(value_at(operation, place)).lstrip("/").partition("/")
+            if name in DATA_FIELDS and verb != "test":
+                yield key, written

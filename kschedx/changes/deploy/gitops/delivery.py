@@ -1,0 +1,530 @@
+"""The objects that a change of manifests writes to a cluster and deletes from it."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Final, Self
+
+from kschedx.base.record import Record, cached_property, field, replace
+from kschedx.base.words import agree, join_names
+from kschedx.changes.deploy.accounting import made_secrets, may_make_objects
+from kschedx.changes.deploy.contents import contents_after
+from kschedx.changes.deploy.gitops.scaling import stored_scalers
+from kschedx.changes.deploy.gitops.sync import Sync, as_named
+from kschedx.changes.deploy.gitops.targets import SAME, Target, targets
+from kschedx.changes.deploy.helm.release_objects import UNSEEN_IN_RELEASES, objects_of_release
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.core import Namespace, Service
+from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
+from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.policy import LimitRange, ResourceQuota
+from kschedx.model.api.release import Release
+from kschedx.model.api.storage import PersistentVolume, StorageClass
+from kschedx.model.api.workloads.kruise import IN_PLACE
+from kschedx.model.api.workloads.replicaset import ReplicaSet
+from kschedx.model.api.workloads.revision import ControllerRevision
+from kschedx.model.api.workloads.workload import Scalable, Workload
+from kschedx.model.cluster.clock import Calendar
+from kschedx.model.cluster.ownership import Owner, owner_of, replicas_of
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.ecosystem.deploy_tools import (
+    ARGO_CD,
+    ARGO_CD_HOOK,
+    UNKNOWN,
+    has_option,
+    release_of,
+)
+from kschedx.model.snapshot.admission.field_owners import FieldOwners, field_owners
+from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
+from kschedx.model.snapshot.admission.unread_fields import unknown_fields_of
+from kschedx.model.snapshot.files.hooks import Hook, HookRules
+from kschedx.model.snapshot.files.manifests import Manifests, Unread
+from kschedx.model.snapshot.files.other_resources import OtherResource
+from kschedx.model.snapshot.files.unrendered import Unrendered
+from kschedx.model.snapshot.kinds import APPLIED, OPERATED, ROLLED_OUT
+from kschedx.model.snapshot.snapshot import Contents, Snapshot, key_of
+from kschedx.replay.apiserver.apply import Method
+from kschedx.replay.apiserver.corrections import Correction, corrected
+from kschedx.replay.apiserver.write import Write
+from kschedx.replay.simulate.controllers.statefulset_claims import claims_deleted_with
+
+if TYPE_CHECKING:
+    from kschedx.changes.deploy.operated.resource_change import ResourceChange
+
+MUST_BE_RENDERED: Final = "the manifests must be rendered first"
+_OUTLIVE_DELETION: Final = (Namespace, Node, PersistentVolume)
+"""The kinds whose deletion is not simulated."""
+_ALWAYS: Final = ("", "default", "kube-node-lease", "kube-public", "kube-system")
+"""The namespaces that every cluster has, and that of objects without one."""
+
+
+class ManifestChange(Record):
+    """The manifests that the user is about to apply, and the ones that they replace."""
+
+    manifests: Manifests
+    base: Manifests | None = None
+    """The manifests that were applied last."""
+    prune: bool | None = None
+    """Whether objects are deleted from the cluster if the manifests no longer have them.
+
+    None means that it depends on the deployment tool, such as Helm or Argo CD.
+    """
+    server_side: bool | None = None
+    """Whether the manifests are applied server-side; None if they are applied as the last time."""
+    release: str = ""
+    """The Helm release of which the manifests are the whole, if there is no base."""
+    is_since_commit: bool = False
+    """Whether the base is that of --base-ref, none of whose errors may fail the change."""
+    writes: Mapping[ObjectName, Write] | None = None
+    """The server's answers, if a script has sent the manifests already."""
+
+
+def unseen_deletions(change: ManifestChange, cluster: Snapshot) -> Iterator[str]:
+    """Yield a note on what the upgrade of a release may delete besides the known objects."""
+    if change.release and _applied_last(change, cluster):
+        yield f"{UNSEEN_IN_RELEASES}: kschedx try helm upgrade reads the installed release"
+    elif change.release:
+        yield f"no object of release {change.release} was found, so none is known to be deleted"
+
+
+class UncheckedInput(Record):
+    """Input that would create pods but cannot be checked, such as unrendered Helm charts."""
+
+    unrendered: Sequence[Unrendered] = ()
+    """The kustomizations and Helm charts, which must be rendered before they can be checked."""
+    skipped: Sequence[Unread] = ()
+    """The patches and templates that --skip-other-files has skipped."""
+    custom_resources: Sequence[OtherResource] = ()
+    """The custom resources that create pods.
+
+    Those that are identical in the --base manifests are left out.
+    """
+    unrendered_base: Sequence[Unrendered] = ()
+    """The kustomizations and Helm charts in --base, unless the new manifests have some too."""
+
+    @classmethod
+    def of(cls, change: ManifestChange) -> Self:
+        manifests = change.manifests
+        in_base = [] if change.base is None else [item.value for item in change.base.custom]
+        custom = [
+            item for item in manifests.custom if item.makes_pods and item.value not in in_base
+        ]
+        base = () if change.base is None or manifests.unrendered else change.base.unrendered
+        return cls(manifests.unrendered, manifests.unread, custom, base)
+
+
+class Delivery(Record, dict=True):
+    """The writes and deletions with which a tool such as Helm or kubectl applies a change."""
+
+    before: Snapshot
+    manifests: Manifests
+    sync: Sync
+    targets: tuple[Target, ...]
+    pruned: tuple[Object, ...] = ()
+    """The objects in the cluster that are deleted because the manifests no longer have them."""
+    release: FieldOwners = field(default_factory=FieldOwners)
+    """The tool that last applied these workloads, and whether it used server-side apply."""
+    resources: tuple[ResourceChange, ...] = ()
+    """The changes of operators' custom resources. Their workloads are among `targets`."""
+    base: Manifests | None = None
+    """The manifests that were applied last, if they are known."""
+    unchecked: UncheckedInput = UncheckedInput()
+    pruned_unread: tuple[Write, ...] = ()
+    """The deletions of objects that only the base shows, such as Secrets and routes."""
+
+    def corrected(self, corrections: Sequence[Correction]) -> Delivery:
+        """Return the delivery with other values in some manifests, and without some deletions."""
+        documents, kept = self.manifests.documents, {c.name for c in corrections if not c.path}
+        names = {each.name for each in corrections if each.path}
+        manifests = self.manifests.with_values(
+            {
+                name.parts: corrected(documents[name.parts].value, name, corrections)
+                for name in names
+            }
+        )
+        pruned = tuple(item for item in self.pruned if ObjectName.of(item) not in kept)
+        sync = replace(self.sync, manifests=manifests, pruned=pruned)
+        sync = replace(sync, answered={**self.sync.writes, **sync.written_again(names)})
+        operated = filter(None, (resource.target for resource in self.resources))
+        return replace(
+            self,
+            manifests=manifests,
+            sync=sync,
+            targets=targets(sync, operated),
+            pruned=pruned,
+            pruned_unread=tuple(each for each in self.pruned_unread if each.name not in kept),
+        )
+
+    @property
+    def without_new_pods(self) -> list[Target]:
+        """The workloads whose change needs no new pod, such as one to fewer replicas."""
+        return [t for t in self.targets if t.change == SAME and t.item is not t.before]
+
+    @property
+    def rewritten(self) -> dict[tuple[str, str, str], Contents]:
+        """What the change leaves of ConfigMaps and Secrets, for `Snapshot.rewritten`."""
+        gone = (each.name for each in self.pruned_unread if each.name.kind in CONFIG_KINDS)
+        found = {name.parts: Contents(exists=False) for name in gone}
+        for name, write in self.sync.writes.items():
+            if name.kind in CONFIG_KINDS and not write.refusals:
+                found[name.parts] = contents_after(write, None, replaces=False)
+            found |= {each.parts: Contents(is_assumed=True) for each in made_secrets(write)}
+        return {**self.before.rewritten, **found}
+
+    @property
+    def may_gain_objects(self) -> frozenset[str]:
+        """Its value of `Snapshot.may_gain_objects`."""
+        makers = (name for name, write in self.sync.writes.items() if may_make_objects(write))
+        return self.before.may_gain_objects | {name.namespace for name in makers}
+
+    @cached_property
+    def cluster(self) -> Snapshot:
+        """The cluster right after the change's deletions, while their pods are terminating."""
+        recreated = (target.replaces for target in self.targets if target.replaces is not None)
+        gone = *self.pruned, *recreated
+        claims = (claim for item in gone for claim in claims_deleted_with(item, self.before))
+        removed = (item for change in self.resources for item in change.deleted)
+        return delete_objects(self.before, (*gone, *claims, *removed))
+
+    @property
+    def unknown_fields(self) -> Iterator[tuple[ObjectName, str]]:
+        """The resources that have or lose fields unknown to kschedx, each with the reason."""
+        base = self.sync.last
+        for item in self.manifests.items:
+            last = base.get(type(item), key_of(item))
+            if paths := unknown_fields_of(item) or unknown_fields_of(last):
+                yield ObjectName.of(item), f"the effect of {paths} is unknown to kschedx"
+
+    @cached_property
+    def with_policies(self) -> Snapshot:
+        """The cluster with the classes, quotas and limits of the manifests, which come first."""
+        kinds = StorageClass, ResourceQuota, LimitRange
+        items = (item for kind in kinds for item in self.manifests.objects.all(kind).values())
+        return self.cluster.with_objects(items)
+
+    def limits(self, failing: Collection[ObjectName] = ()) -> tuple[str, ...]:
+        """Return notes on incomplete input, and on what is not covered of custom resources."""
+        base = self.sync.last
+        notes = (*self.manifests.written.warnings, *base.warnings, *self._new_namespaces())
+        notes += tuple(self._unread_scalers())
+        if not self.resources:
+            return notes
+        from kschedx.changes.deploy.operated.resource_change import limits
+
+        return (*notes, *limits(self.resources, failing))
+
+    def _unread_scalers(self) -> Iterator[str]:
+        """Yield a note on workloads that lose replicas, if their autoscalers would not be seen."""
+        names = [
+            str(target.shown)
+            for target in self.targets
+            if isinstance(target.before, Scalable) and target.scaling is None
+            if 0 < replicas_of(target.item) < target.before.replicas
+        ]
+        if names and not self.before.read(HorizontalPodAutoscaler):
+            yield (
+                "HorizontalPodAutoscalers were not read, so none is assumed to scale "
+                f"{join_names(names)} up again"
+            )
+
+    @cached_property
+    def _missing_namespaces(self) -> set[str]:
+        if not self.before.read(Namespace) or self.before.assumed_nodes:
+            return set()
+        known = (*self.before.all(Namespace), *self.manifests.written.all(Namespace))
+        missing = {item.namespace for item in self.manifests.items}.difference(known, _ALWAYS)
+        return missing if self.before.all(Namespace) else set()
+
+    @property
+    def without_namespace(self) -> list[ObjectName]:
+        """The workloads whose namespace is missing, and which a tool deploys that creates none."""
+        names = (t.shown for t in self.targets if t.shown.namespace in self._missing_namespaces)
+        return [name for name in names if not self.manifests.deployer(name.parts).creates_namespace]
+
+    def _new_namespaces(self) -> Iterator[str]:
+        """Yield a note on namespaces that only an option such as Helm's would create."""
+        if missing := self._missing_namespaces - {n.namespace for n in self.without_namespace}:
+            yield (
+                f"namespace {join_names(sorted(missing))} {agree(len(missing), 'does', 'do')} not "
+                "exist, and the check assumes that an option such as --create-namespace is given"
+            )
+
+    @property
+    def seem_unchanged(self) -> tuple[ObjectName, ...]:
+        """The workloads that look unchanged, but cannot be fully compared with their manifests.
+
+        The snapshot omits their commands and environment variables, and the base manifests do not
+        include them.
+        """
+        return tuple(target.shown for target in self._partly_known if target.change == SAME)
+
+    @property
+    def _partly_known(self) -> Iterator[Target]:
+        base = self.sync.last
+        return (
+            target
+            for target in self.targets
+            if isinstance(target.before, ROLLED_OUT)
+            and not self.before.has_all_fields(target.before)
+            and base.get(type(target.before), key_of(target.before)) is None
+        )
+
+    def earlier_run(self, hook: Hook) -> Workload | None:
+        """Return the finished Job that is left from an earlier run of the hook.
+
+        Return None if there is no such Job, or if the hook's delete policy removes it.
+        """
+        job = self.before.get(type(hook.item), key_of(hook.item))
+        if not hook.keeps_earlier_run or not isinstance(job, Workload) or job.run_counts.active:
+            return None
+        return job if job.run_counts.succeeded or job.run_counts.failed else None
+
+    def notes(self) -> Iterator[str]:
+        """Yield notes on the deleted objects and on workloads that are assumed to be unchanged."""
+        yield from deletions(sorted(map(ObjectName.of, self.pruned)))
+        if names := list(map(str, self.seem_unchanged)):
+            yield (
+                f"{join_names(names)} {agree(len(names), 'does', 'do')} not roll out: kschedx "
+                "keeps no environment variables, commands or probes, so only --base shows a change "
+                "of them"
+            )
+        for target in self._partly_known:
+            policy = target.workload.pod_update_policy if target.workload else ""
+            if policy in IN_PLACE and target.change != SAME:
+                yield (
+                    f"only --base shows whether the environment or commands of {target.shown} "
+                    "change, which rules out an update in place"
+                )
+
+
+def plan_delivery(
+    change: ManifestChange, cluster: Snapshot, server: Release, *, assume_removal: bool = False
+) -> Delivery:
+    """Work out which objects the change writes to the cluster, and which it deletes.
+
+    Sometimes it is unknown what happens to a field or object that the manifests lack. Set
+    `assume_removal` to treat it as removed. Otherwise it is assumed to stay.
+    """
+    last = _applied_last(change, cluster)
+    stored = [
+        before
+        for item in (*change.manifests.items, *last)
+        if isinstance(item, APPLIED)
+        and (before := cluster.get(type(item), key_of(item))) is not None
+    ]
+    owners = [field_owners(item, cluster) for item in stored]
+    release = next((owner for owner in owners if owner.deploy_tool is not UNKNOWN), FieldOwners())
+    server_side = change.server_side
+    if server_side is None and _has_left_server_side(stored, owners):
+        server_side = False
+    if server_side is not None:
+        release = replace(release, server_side=server_side)
+    deploy_tool = release.deploy_tool
+    if deploy_tool is UNKNOWN and any(
+        ARGO_CD_HOOK in item.metadata.annotations for item in change.manifests.items
+    ):
+        deploy_tool = ARGO_CD
+    rules = HookRules(deploy_tool, upgrades=bool(stored))
+    manifests = replace(change.manifests, hook_rules=rules)
+    method = Method(
+        server_side=server_side, removes_if_owner_unknown=assume_removal, may_fill_in=True
+    )
+    sync = Sync(cluster, manifests, server, change.base, method, release.deploy_tool, change.writes)
+    delivery = Delivery(cluster, manifests, sync, (), (), release, (), change.base)
+    pruned = tuple(
+        _pruned_objects(change, (*last, *_dropped_scalers(change, last, cluster)), delivery)
+    )
+    sync = replace(sync, pruned=pruned)
+    resources: tuple[ResourceChange, ...] = ()
+    if any(manifests.objects.all(kind.type) for kind in OPERATED):
+        from kschedx.changes.deploy.operated.changes import resource_changes
+
+        resources = resource_changes(sync)
+    operated = filter(None, (resource.target for resource in resources))
+    return replace(
+        delivery,
+        sync=sync,
+        pruned=pruned,
+        resources=resources,
+        targets=targets(sync, operated),
+        unchecked=UncheckedInput.of(change),
+        pruned_unread=tuple(_pruned_unread(change, delivery)),
+    )
+
+
+def _has_left_server_side(stored: Sequence[Object], owners: Sequence[FieldOwners]) -> bool:
+    """Return whether a Helm release that was applied server-side is now applied client-side.
+
+    Only the objects that have changed since then show it, whereas a server-side apply marks all.
+    """
+    is_one_release = len({release_of(item, item) for item in stored} - {""}) == 1
+    modes = {owner.server_side for owner in owners if owner.deploy_tool.keeps_releases}
+    return is_one_release and modes >= {True, False}
+
+
+def _applied_last(change: ManifestChange, cluster: Snapshot) -> list[Object]:
+    """Return the objects that were applied last.
+
+    These are the base manifests, if the user gave any. Otherwise they are the objects in the
+    cluster that belong to the same Helm release.
+    """
+    if change.base is not None:
+        return [*change.base.items, *change.base.service_accounts]
+    releases = {
+        (item.namespace, name)
+        for item in change.manifests.items
+        if (name := change.release or release_of(item, cluster.get(type(item), key_of(item))))
+    }
+    stored = (
+        item for release in sorted(releases) for item in objects_of_release(cluster, *release)
+    )
+    # An autoscaler may stand for a ScaledObject, so _dropped_scalers decides about those.
+    return [item for item in stored if not isinstance(item, HorizontalPodAutoscaler)]
+
+
+def _dropped_scalers(
+    change: ManifestChange, last: Sequence[Object], cluster: Snapshot
+) -> Iterator[Object]:
+    """Yield the HPAs that `last` lacks, and whose own or whose ScaledObject's manifest is gone."""
+    kept = {limits.key for limits in change.manifests.replica_ranges}
+    in_base = {limits.key for limits in change.base.replica_ranges} if change.base else set()
+    releases = set() if change.base else {(item.namespace, release_of(item, item)) for item in last}
+    listed = {key_of(item) for item in last if isinstance(item, HorizontalPodAutoscaler)}
+    for item, limits in stored_scalers(cluster):
+        # KEDA copies the annotations of a ScaledObject to its HPA.
+        was_applied = limits.key in in_base or (item.namespace, release_of(item, item)) in releases
+        if was_applied and limits.key not in kept and key_of(item) not in listed:
+            yield item
+
+
+def _pruned_objects(
+    change: ManifestChange, last: Sequence[Object], delivery: Delivery
+) -> Iterator[Object]:
+    for item in last:
+        kind, key = type(item), key_of(item)
+        stored = delivery.before.get(kind, key)
+        if (
+            stored is None
+            or isinstance(stored, _OUTLIVE_DELETION)
+            or ObjectName.of(item).parts in change.manifests.documents
+            or delivery.manifests.hook_rules.events(item)
+        ):
+            continue
+        owners = field_owners(stored, delivery.before)
+        deploy_tool = (owners if isinstance(stored, APPLIED) else delivery.release).deploy_tool
+        # Without a base, the manifests may be only a part of their release.
+        is_whole = change.release and release_of(stored, stored) == change.release
+        certain = is_whole or (deploy_tool.keeps_releases and change.base is not None)
+        by_default = certain or delivery.sync.method.removes_if_owner_unknown
+        kept = owners.kept or has_option(item, *deploy_tool.keep)
+        if not kept and (by_default if change.prune is None else change.prune):
+            yield stored
+
+
+def _pruned_unread(change: ManifestChange, delivery: Delivery) -> Iterator[Write]:
+    tool, rules = delivery.release.deploy_tool, delivery.manifests.hook_rules
+    prunes = tool.keeps_releases if change.prune is None else change.prune
+    for key, last in change.base.documents.items() if change.base and prunes else ():
+        is_kept = has_option(last.item, *tool.keep) or rules.events(last.item)
+        if key not in change.manifests.documents and not is_kept:
+            named = as_named(last)
+            if named.type in (None, Service) or key[0] in CONFIG_KINDS:
+                yield Write(None, None, named, last.value)
+
+
+class UnknownRemovals(Record):
+    """A change for which it is unknown whether fields or objects are removed from the cluster."""
+
+    removing: Delivery
+    """The planned writes and deletions, assuming that every uncertain removal happens."""
+    rows: Sequence[Row]
+    """The rows that say what is unknown, and how the user can provide it."""
+    conditions: tuple[str, str] = (
+        "if the cluster keeps what the manifests leave out",
+        "if the cluster drops what the manifests leave out",
+    )
+    """The clauses that name the case without the removals, and the case with them."""
+
+
+def find_unknown_removals(keeping: Delivery, change: ManifestChange) -> UnknownRemovals | None:
+    """Find the fields and objects that the change may or may not remove from the cluster.
+
+    `keeping` is the plan that assumes they all stay. Return None if no removal is uncertain.
+    """
+    removing = plan_delivery(change, keeping.before, keeping.sync.release, assume_removal=True)
+    pairs = zip(keeping.targets, removing.targets, strict=False)
+    changed = [str(one.shown) for one, other in pairs if _differ_in_fields(one, other)]
+    pruned = [str(ObjectName.of(item)) for item in removing.pruned if item not in keeping.pruned]
+    rows = []
+    if changed and not pruned and keeping.before.assumed_nodes:  # the base shows all else
+        doubt = (
+            "Helm 4 installs server-side, and Helm 3 does not: add --server-side or --client-side"
+        )
+        conditions = "with a server-side apply", "with a client-side apply"
+        return UnknownRemovals(removing, [Row(Label.UNSURE, doubt)], conditions)
+    if changed:
+        proof = "a new snapshot or the live cluster" if change.base else "--base"
+        if change.base and change.server_side is None:
+            proof = "--server-side, --client-side or a new snapshot"
+        doubt = f"which fields of {join_names(changed)} were applied last, and how"
+        rows.append(Row(Label.UNSURE, f"{doubt}: use {proof}"))
+    if pruned:
+        doubt = (
+            f"whether {keeping.release.deploy_tool.name} deletes {join_names(pruned)}, "
+            "which the manifests no longer have"
+        )
+        options = f"{'' if change.base else '--base, '}--prune or --no-prune"
+        rows.append(Row(Label.UNSURE, f"{doubt}: use {options}"))
+    return UnknownRemovals(removing, rows) if rows else None
+
+
+def _differ_in_fields(one: Target, other: Target) -> bool:
+    """Return whether two results of an apply differ, and not because an autoscaler is deleted."""
+    if one.scaling and other.scaling and one.scaling.applied == other.scaling.applied:
+        return one != other and one.scaling.why_off == other.scaling.why_off
+    return one != other
+
+
+def delete_objects(cluster: Snapshot, items: Sequence[Object]) -> Snapshot:
+    """Return the cluster after deleting these objects and the objects that they own.
+
+    Their pods remain as terminating pods. A pod without a controller is removed at once, so that a
+    new pod can take its name.
+    """
+    if not items:
+        return cluster
+    objects = dict(cluster.objects)
+    kinds: set[type[Object]] = {type(item) for item in items}
+    for kind in kinds:
+        keys = {key_of(item) for item in items if type(item) is kind}
+        objects[kind] = {key: item for key, item in cluster.all(kind).items() if key not in keys}
+    owners = set(map(Owner.of, items))
+    for kind in (ReplicaSet, ControllerRevision):
+        of_kind = objects.get(kind, {})
+        owned = {key for key, item in of_kind.items() if owner_of(item.metadata) in owners}
+        owners |= {Owner.of(of_kind[key]) for key in owned}
+        objects[kind] = {key: item for key, item in of_kind.items() if key not in owned}
+    now = Calendar.of(cluster).timestamp(0)
+    pods: dict[str, Object] = {}
+    for key, pod in objects.get(Pod, {}).items():
+        assert isinstance(pod, Pod)
+        if owner_of(pod.metadata) not in owners:
+            pods[key] = pod
+        elif pod.spec.node_name and not pod.terminal:
+            metadata = replace(pod.metadata, deletion_timestamp=now, finalizers=())
+            pods[key] = pod if pod.terminating else replace(pod, metadata=metadata)
+    return replace(cluster, objects={**objects, Pod: pods})
+
+
+def deletions(names: Sequence[ObjectName]) -> tuple[str, ...]:
+    """Return a sentence that names the objects which a change deletes, if there are any."""
+    return (f"the change deletes {join_names(list(map(str, names)))}",) if names else ()
+
+
+def without_pods_of(items: Sequence[Object], cluster: Snapshot) -> Snapshot:
+    """Return the cluster once the pods of these workloads are gone."""
+    left = delete_objects(cluster, items).all(Pod)
+    pods = {key: pod for key, pod in cluster.all(Pod).items() if left.get(key) is pod}
+    return replace(cluster, objects={**cluster.objects, Pod: pods}) if items else cluster

@@ -1,0 +1,134 @@
+"""Sync: the requests with which a deploy tool writes manifests, and the server's answers."""
+
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import suppress
+from typing import Final
+
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.model.api.core import Service
+from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
+from kschedx.model.api.policy import LimitRange, ResourceQuota
+from kschedx.model.api.release import Release
+from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass
+from kschedx.model.api.validation import Fault
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.ecosystem.deploy_tools import UNKNOWN, DeployTool, has_option
+from kschedx.model.snapshot.admission.field_owners import FieldOwners, deployer_of, field_owners
+from kschedx.model.snapshot.files.manifest import Manifest
+from kschedx.model.snapshot.files.manifests import Manifests
+from kschedx.model.snapshot.kinds import APPLIED
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.replay.apiserver.apply import Method
+from kschedx.replay.apiserver.errors import RefusedError
+from kschedx.replay.apiserver.named import Named, kind_in
+from kschedx.replay.apiserver.server import Server
+from kschedx.replay.apiserver.write import Write
+
+_POLICIES: Final = tuple(kind.kind_name for kind in (LimitRange, ResourceQuota, StorageClass))
+"""The kinds that admission reads for others. Every tool writes them early."""
+
+
+class Sync(Record, dict=True):
+    """Manifests, and the cluster that a tool such as Helm, Argo CD or Flux writes them to."""
+
+    stored: Snapshot
+    manifests: Manifests
+    release: Release
+    base: Manifests | None = None
+    """The manifests that were applied last, if they are known."""
+    method: Method = Method(may_fill_in=True)
+    tool: DeployTool = UNKNOWN
+    """The tool that has deployed the workloads."""
+    answered: Mapping[ObjectName, Write] | None = None
+    """The writes, if the server has made them already."""
+    pruned: Collection[Object] = ()
+
+    @property
+    def last(self) -> Snapshot:
+        """The objects of the base; none if there is no base."""
+        return self.base.written if self.base else Snapshot()
+
+    def owners(self, item: Object) -> FieldOwners:
+        """Return the owners of a stored object's fields, with the kind of apply that comes next."""
+        owners, server_side = field_owners(item, self.stored), self.method.server_side
+        return owners if server_side is None else replace(owners, server_side=server_side)
+
+    def write_of(self, item: Object) -> Write | None:
+        """Return the write of a manifest; None if the tool leaves the object as it is."""
+        return self.writes.get(ObjectName.of(item))
+
+    @cached_property
+    def writes(self) -> Mapping[ObjectName, Write]:
+        """The write of each manifest, also if it is refused. A recreated object has no `old`."""
+        if self.answered is not None:
+            return self.answered
+        server, documents = self._server(), self.manifests.documents.values()
+        due = (each for each in documents if self.manifests.hook_rules.runs(each.item))
+        in_order = sorted(due, key=lambda each: each.kind not in _POLICIES)
+        writes = dict(self._written(in_order, server))
+        # A later write may have freed a node port, and the tools try again.
+        refused = (each for each in in_order if each.kind == Service.kind_name)
+        again = [each for each in refused if _is_refused(writes.get(ObjectName(*each.key)))]
+        return writes | dict(self._written(again, server))
+
+    def written_again(self, names: Collection[ObjectName]) -> dict[ObjectName, Write]:
+        """Return the writes of some manifests alone."""
+        documents = [self.manifests.documents[name.parts] for name in sorted(names)]
+        return dict(self._written(documents, self._server()))
+
+    def _server(self) -> Server:
+        """Return the server. Helm deletes after it has applied, and other tools may do so first."""
+        cluster = self.stored
+        for item in self.pruned:
+            if not isinstance(item, Service):
+                cluster = cluster.without_object(type(item), key_of(item))
+        server = Server(cluster, self.release)
+        server.leaving = () if self.tool.keeps_releases else set(map(ObjectName.of, self.pruned))
+        # A tool creates definitions first, wherever they are in the files.
+        keys = (key for key in self.manifests.documents if key[0] == "CustomResourceDefinition")
+        server.touched = {*map(ObjectName.of, self.pruned), *(ObjectName(*key) for key in keys)}
+        return server
+
+    def _written(
+        self, manifests: Collection[Manifest], server: Server
+    ) -> Iterator[tuple[ObjectName, Write]]:
+        for manifest in manifests:
+            if (write := self._write(manifest, server)) is not None:
+                yield write.name, write
+
+    def _write(self, manifest: Manifest, server: Server) -> Write | None:
+        named, item = as_named(manifest), manifest.item
+        old = server.stored(named)
+        tool = deployer_of(old, self.stored).deploy_tool if isinstance(old, APPLIED) else self.tool
+        last = self.base.documents.get(manifest.key) if self.base else None
+        is_left_alone = has_option(item, *tool.ignore, tool.create_only)
+        if (is_left_alone and (old or last)) or (old and has_option(old, *tool.ignore)):
+            return None
+        method = replace(
+            self.method,
+            replaces=has_option(item, tool.replace),
+            is_strict=bool(self.method.server_side)
+            or self.manifests.deployer(manifest.key).is_server_side,
+        )
+        if not self.manifests.hook_rules.deletes_first(item):
+            write = server.apply(named, method, last.value if last else None)
+            is_forced = has_option(item, tool.force) and named.type is not PersistentVolumeClaim
+            is_fixed = any(each.fault is Fault.COMBINATION for each in write.refusals)
+            if not (is_forced and (is_fixed or method.replaces)):
+                return write
+        with suppress(RefusedError):  # such as the namespace default
+            server.delete(named)
+        return server.apply(named, method)
+
+
+def as_named(manifest: Manifest) -> Named:
+    """Return a manifest as a request names it."""
+    kind, value = kind_in(manifest.api_version, manifest.kind), manifest.value
+    if kind.name == Node.kind_name:  # otherwise a manifest could add a node with any capacity
+        value = {key: part for key, part in value.items() if key != "status"}
+    return Named(kind, manifest.item.name, manifest.item.namespace, value)
+
+
+def _is_refused(write: Write | None) -> bool:
+    return write is not None and bool(write.refusals)

@@ -1,0 +1,94 @@
+"""Reads the Helm commands of one script."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from functools import cache
+from typing import Any, Final
+
+from kschedx.base.record import replace
+from kschedx.changes.deploy.commands import Command
+from kschedx.changes.deploy.errors import UnreadableError
+from kschedx.changes.deploy.helm.commands import HelmCommand
+from kschedx.changes.deploy.helm.flags import CHANGING_VERBS, parse_helm
+from kschedx.changes.deploy.helm.rendering import Renderer
+from kschedx.changes.deploy.helm.revisions import History, InstalledRevision, ReleaseName
+from kschedx.changes.deploy.kubectl.flags import Call
+from kschedx.changes.deploy.kubectl.reader import Script, seconds_in
+from kschedx.changes.deploy.shell import Line
+from kschedx.model.repository.workstation import Workstation
+
+_DEFAULT_TIMEOUT: Final = "5m"
+_FLAG_OF_VARIABLE: Final = {"HELM_NAMESPACE": "namespace", "HELM_KUBECONTEXT": "kube-context"}
+
+
+class HelmReader:
+    """Reads words only. Charts and releases are read when a simulation first needs them."""
+
+    def __init__(self, workstation: Workstation) -> None:
+        self._workstation = workstation
+        self._repositories: dict[str, str] = {}
+        self._installed = cache(self._read_history)
+        self._renderer = cache(self._new_renderer)
+
+    def read(self, line: Line) -> Script:
+        """Return the commands of a line. Raises UnreadableError."""
+        call = parse_helm(line.words[1:])
+        return Script(
+            tuple(self._commands(call, line)), call.text("kube-context"), call.text("kubeconfig")
+        )
+
+    def _commands(self, call: Call, line: Line) -> Iterator[Command]:
+        place: dict[str, Any] = {"line": line.number, "program": "helm", "verb": call.verb}
+        match call.verb, call.arguments:
+            case "repo", ["add", name, url]:
+                self._repositories[name] = url
+            case "rollback", [_, revision] if not re.fullmatch("[0-9]{1,9}", revision):
+                raise UnreadableError("the revision must be a number")
+        if call.verb not in CHANGING_VERBS:
+            yield Command(**place, without_effect="it changes nothing in the cluster")
+        elif call.text("dry-run", "none") not in ("none", "false"):
+            yield Command(**place, without_effect="it is a dry run")
+        else:
+            self._refuse_variables(call)
+            timeout = seconds_in(call.text("timeout", _DEFAULT_TIMEOUT), "--timeout")
+            renderer = self._renderer(line.words, line.stdin)
+            for release in call.arguments if call.verb == "uninstall" else call.arguments[:1]:
+                yield HelmCommand(
+                    **place,
+                    call=call,
+                    release=release,
+                    timeout=timeout,
+                    renderer=renderer,
+                    installed=self._installed,
+                )
+
+    def _refuse_variables(self, call: Call) -> None:
+        """Raise UnreadableError if the environment would lead the real helm to another release."""
+        for variable, flag in _FLAG_OF_VARIABLE.items():
+            if self._workstation.has_variable(variable) and not call.text(flag):
+                raise UnreadableError(
+                    f"kschedx does not follow ${variable}", f"add --{flag} to the command"
+                )
+        if self._workstation.has_variable("HELM_KUBEAPISERVER"):
+            raise UnreadableError("kschedx does not follow $HELM_KUBEAPISERVER", "use a kubeconfig")
+
+    def _new_renderer(self, words: tuple[str, ...], stdin: str | None) -> Renderer:
+        call = parse_helm(words[1:])
+        repository, _, chart = call.arguments[-1].partition("/")
+        if chart and repository in self._repositories:  # the script has added it
+            flags = {**call.flags, "repo": (self._repositories[repository],)}
+            call = replace(call, arguments=(call.arguments[0], chart), flags=flags)
+        return Renderer(call, stdin, self._workstation)
+
+    def _read_history(self, release: ReleaseName) -> History | None:
+        if self._workstation.cluster_options is None:
+            return None
+        statuses = self._workstation.history(release.namespace, release.name).items()
+        return History(
+            {
+                n: (InstalledRevision(release, n, self._workstation), status)
+                for n, status in statuses
+            }
+        )

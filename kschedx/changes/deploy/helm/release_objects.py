@@ -1,0 +1,51 @@
+"""The objects of a snapshot that belong to a Helm release."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from kschedx.model.api.core import Service
+from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
+from kschedx.model.api.meta import Object
+from kschedx.model.api.policy import LimitRange, PodDisruptionBudget, ResourceQuota
+from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.api.workloads.job import CronJob
+from kschedx.model.ecosystem.deploy_tools import (
+    RELEASE_NAMESPACE,
+    release_of,
+)
+from kschedx.model.snapshot.kinds import APPLIED
+from kschedx.model.snapshot.snapshot import Snapshot
+
+IN_RELEASES: Final[tuple[type[Object], ...]] = (
+    *APPLIED,
+    CronJob,
+    HorizontalPodAutoscaler,
+    PersistentVolumeClaim,
+    Service,
+    LimitRange,
+    PodDisruptionBudget,
+    ResourceQuota,
+)
+"""The kinds of objects to search when looking for the objects of a Helm release.
+
+Other kinds are skipped, because a controller may have copied the release's name onto them.
+"""
+UNSEEN_IN_RELEASES: Final = (
+    "whether Helm deletes ConfigMaps, Secrets, rights or custom resources is not known"
+)
+
+
+def objects_of_release(cluster: Snapshot, namespace: str, name: str) -> Iterator[Object]:
+    """Yield the objects whose annotations show that they belong to a Helm release."""
+    stored = (item for kind in IN_RELEASES for item in cluster.all(kind).values())
+    return (
+        item
+        for item in stored
+        if is_in_release(item, namespace, name) and not item.metadata.controller
+    )
+
+
+def is_in_release(item: Object, namespace: str, name: str) -> bool:
+    """Return whether an object has the annotations of a release."""
+    home = item.metadata.annotations.get(RELEASE_NAMESPACE)
+    return release_of(item, item) == name and namespace in (home, item.namespace)

@@ -1,0 +1,110 @@
+"""Query: a `kubectl get` whose output a script uses, answered from the simulated cluster."""
+
+from collections.abc import Sequence
+from typing import Final
+
+from kschedx.base.record import Record
+from kschedx.changes.deploy.errors import UnreadableError
+from kschedx.changes.deploy.kind_roles import KindRole, role_of
+from kschedx.changes.deploy.kubectl.flags import GLOBAL_FLAGS, Call, flags_in
+from kschedx.changes.deploy.kubectl.json_path import JsonPath, parse_json_path
+from kschedx.changes.deploy.selection import Selection, selection_of
+from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object
+from kschedx.model.api.pod import Pod
+from kschedx.model.snapshot.kinds import BY_TYPE, Kind
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.model.snapshot.unknown_fields import LABELS
+from kschedx.replay.apiserver.errors import RefusedError
+from kschedx.replay.apiserver.named import Named
+
+STAND_IN: Final = "1999999937"
+"""What a query prints before the cluster is known. It is valid as a name and as a number."""
+
+_FLAGS: Final = f"{GLOBAL_FLAGS} output,o= selector,l= field-selector= all-namespaces,A no-headers"
+_WRITE_OUT: Final = "write out the value, or give it with --env NAME=VALUE"
+
+
+class Query(Record):
+    """The objects that `kubectl get` looks up, and what it prints of them."""
+
+    selection: Selection
+    path: JsonPath | None
+    """None for -o name."""
+
+    def sample(self) -> str:
+        """Return an output of the right form, with which the later commands can be read."""
+        if self.path is not None:
+            return self.path.sample(STAND_IN)
+        return _name_line(_held_kind(self.selection.named[0]), STAND_IN)
+
+    def answer(self, snapshot: Snapshot) -> tuple[str, list[RefusedError]]:
+        """Return the output and kubectl's errors. Raises UnreadableError if it is not known."""
+        items: list[Object] = []
+        errors: list[RefusedError] = []
+        for named in self.selection.named:
+            try:
+                items += self._find(named, snapshot)
+            except RefusedError as error:
+                errors.append(error)
+        if self.path is None:
+            return "".join(_name_line(BY_TYPE[type(item)], item.name) for item in items), errors
+        try:
+            return self.path.text(items), errors
+        except RefusedError as error:
+            return "", errors or [error]
+
+    def _find(self, named: Named, snapshot: Snapshot) -> list[Object]:
+        kind = _held_kind(named)
+        default = snapshot.context_namespace or DEFAULT_NAMESPACE
+        namespace = self.selection.namespace_of(named, default)
+        place = namespace if kind.namespaced and not self.selection.everywhere else None
+        exists = kind.key(named.name, namespace) in snapshot.all(kind.type)
+        if not (exists or _has_all(snapshot, kind, place)):
+            hint = "add them to the input, or write out the names"
+            raise UnreadableError(f"the {kind.plural} for kubectl get were not all read", hint)
+        for item in snapshot.all(kind.type).values() if snapshot.unknown else ():
+            if self._used_fields & snapshot.unknown.get((kind.type, key_of(item)), frozenset()):
+                raise UnreadableError("the input lacks a field for kubectl get", _WRITE_OUT)
+        return self.selection.find(named, kind, snapshot, default)
+
+    @property
+    def _used_fields(self) -> set[str]:
+        fields = {path for path, _, _ in self.selection.fields}
+        fields.update(self.path.fields if self.path else ())
+        return fields | {LABELS} if self.selection.labels.requirements else fields
+
+
+def parse_query(arguments: Sequence[str]) -> Query:
+    """Parse the words after "kubectl", whose verb is get. Raises UsageError."""
+    flags = flags_in(arguments, _FLAGS, strict=True)
+    call = Call("get", flags.pop("")[1:], flags)
+    selection = selection_of(call, call.arguments, (), needs_all=False)
+    kinds = [_held_kind(named) for named in selection.named]
+    form, _, template = call.text("output").partition("=")
+    if form == "name":
+        return Query(selection, None)
+    if form != "jsonpath":
+        hint = "use -o name or -o jsonpath='{.items[*].metadata.name}'"
+        raise UnreadableError("kschedx cannot pass on this output of kubectl get", hint)
+    is_list = len(selection.named) > 1 or not selection.named[0].name
+    return Query(selection, parse_json_path(template, kinds, is_list=is_list))
+
+
+def _held_kind(named: Named) -> Kind:
+    kind = named.kind
+    if not isinstance(kind, Kind) or role_of(kind, named.name) is not KindRole.SIMULATED:
+        raise UnreadableError(f"a simulation does not hold the {kind.name} objects", _WRITE_OUT)
+    return kind
+
+
+def _has_all(snapshot: Snapshot, kind: Kind, namespace: str | None) -> bool:
+    if kind.namespaced and snapshot.only_namespace not in (None, namespace):
+        return False
+    if kind.type is Pod and snapshot.lacks_pods:
+        return False
+    return snapshot.read(kind.type, namespace)
+
+
+def _name_line(kind: Kind, name: str) -> str:
+    resource = f"{kind.kind.lower()}.{kind.groups[0]}".rstrip(".")
+    return f"{resource}/{name}\n"

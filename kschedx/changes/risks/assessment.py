@@ -1,0 +1,172 @@
+"""Assessment: the risks and doubts of a change, and the one verdict that follows from them."""
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final, Self
+
+from kschedx.base.published import published
+from kschedx.base.record import Record, replace
+from kschedx.base.words import agree, as_sentence, begin_sentence, format_count, join_all
+from kschedx.changes.risks.assumption import Assumption, assumption_rows
+from kschedx.changes.risks.risk import Concern, Doubt, Risk, RiskCode, Verdict
+from kschedx.diagnosis.rows.effects import EffectTable, table_of
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.ownership import Owner
+from kschedx.replay.simulate.effect import Effect
+
+_MAX_ROWS: Final = 3
+"""Further risks and doubts are left to --details."""
+_STOPPING: Final = (Verdict.REFUSED, Verdict.STUCK)
+_LASTING: Final = (RiskCode.LOSS, RiskCode.NO_RESTART)
+
+
+class Assessment(Record):
+    """Whether a change is safe."""
+
+    risks: tuple[Risk, ...] = ()
+    """What the change would or may harm, the worst first. A workload can have several risks."""
+    doubts: tuple[Doubt, ...] = ()
+    """What is not known, and could hide a risk."""
+    assumptions: tuple[Assumption, ...] = ()
+    """What no simulation can show, such as that a new image works."""
+
+    @classmethod
+    def of(cls, risks: Iterable[Risk], doubts: Iterable[Doubt] = ()) -> Self:
+        """Order the risks, and drop repetitions."""
+        by_key: dict[object, Risk] = {}
+        for risk in sorted(risks, key=lambda each: each.order):
+            by_key.setdefault(risk.key, risk)
+        by_message: dict[str, Doubt] = {}
+        for doubt in sorted(doubts, key=lambda each: not each.is_about_outcome):
+            by_message.setdefault(doubt.message, doubt)
+        return cls(tuple(by_key.values()), tuple(by_message.values()))
+
+    @classmethod
+    def across(cls, parts: Sequence[Self]) -> Self:
+        """Combine the assessments of several changes."""
+        risks = (risk for part in parts for risk in part.risks)
+        found = cls.of(risks, (doubt for part in parts for doubt in part.doubts))
+        assumed = dict.fromkeys(each for part in parts for each in part.assumptions)
+        return replace(found, assumptions=tuple(assumed))
+
+    @published
+    def verdict(self) -> Verdict:
+        """That of the worst risk. Without a risk, it is `not-checked` if there is a doubt."""
+        if self.risks:
+            return self.risks[0].verdict
+        return Verdict.NOT_CHECKED if self.doubts else Verdict.OK
+
+    @property
+    def concerns(self) -> tuple[Concern, ...]:
+        return *self.risks, *self.doubts
+
+    @property
+    def reason(self) -> str:
+        """A clause on the worst risk, or else on the first doubt; empty if the change is OK."""
+        return self.concerns[0].message if self.concerns else ""
+
+    def text(self, if_ok: str) -> str:
+        """Return the verdict in one or two sentences. `if_ok` says what a safe change does."""
+        word = self.verdict.word
+        if not self.risks:
+            clause = (
+                _with_line(self.doubts[0].message, self.doubts[0].line) if self.doubts else if_ok
+            )
+            return f"{word}: {clause}."
+        worst = self.risks[0]
+        first = f"{word}: {_with_line(worst.clause, worst.line)}."
+        cause = begin_sentence(worst.cause) if worst.cause else ""
+        return " ".join(filter(None, (first, cause, self._further_harm())))
+
+    def _further_harm(self) -> str:
+        """Return a sentence on what a stopped change destroys, or on the other workloads."""
+        worst = self.risks[0]
+        if destroyed := self._destroyed():
+            return as_sentence(destroyed.clause)
+        alike = {risk.workload for risk in self.risks if risk.verdict is worst.verdict}
+        if count := len(alike - {worst.workload, None}):
+            others = format_count(count, "more workload" if worst.workload else "workload")
+            return f"{others} {agree(count, 'is', 'are')} affected."
+        return ""
+
+    def _destroyed(self) -> Risk | None:
+        """Return the harm that must not hide behind "Refused" or "Stuck"."""
+        worst = self.risks[0]
+        for risk in self.risks if worst.verdict in _STOPPING else ():
+            ends_down = risk.effect and risk.effect.ends_down and risk.workload != worst.workload
+            if ends_down or risk.code in (RiskCode.DATA_LOSS, RiskCode.REMOVED):
+                return risk
+            if worst.verdict is Verdict.REFUSED and risk.effect:
+                return risk
+        return None
+
+    def rows(self) -> Iterator[Row]:
+        """Yield the facts behind the verdict, and what neither it nor the table says."""
+        if self.risks:
+            yield from self._risk_rows()
+        elif self.doubts:
+            yield from self.doubts[0].rows
+        for place, doubt in enumerate(self.doubts if self.risks else self.doubts[1:]):
+            text = _with_line(doubt.message, doubt.line)
+            yield Row(Label.UNSURE, text, is_detail=place >= _MAX_ROWS)
+            for row in doubt.rows:  # under their own labels, they would seem to explain the verdict
+                yield replace(row, label=Label.UNSURE, is_detail=row.is_detail or place > 0)
+        if self.verdict not in _STOPPING:
+            yield from assumption_rows(self.assumptions)
+
+    def _risk_rows(self) -> Iterator[Row]:
+        worst, *others = self.risks
+        yield from worst.rows
+        explained = {worst.workload}
+        causes = {"", worst.cause}
+        for risk in (each for each in others if each.effect and each.code in _LASTING):
+            if risk.workload not in explained and risk.cause not in causes:
+                text = f"{risk.workload}: {risk.cause}"
+                is_detail = len(explained) > 1 or risk.code is RiskCode.NO_RESTART
+                yield Row(Label.WHY, text, is_detail=is_detail, is_replayed=True)
+                explained.add(risk.workload)
+                causes.add(risk.cause)
+        said = {risk.clause for risk in (worst, self._destroyed()) if risk}
+        unlisted = [risk for risk in others if not risk.effect and risk.clause not in said]
+        is_harm = worst.verdict not in _STOPPING and worst.code is not RiskCode.HELD
+        for risk in self.risks if is_harm else others:
+            text = _with_line(risk.clause if risk.effect else risk.message, risk.line)
+            is_shown = risk in unlisted[:_MAX_ROWS]
+            yield Row(Label.HARM, text, is_detail=not is_shown, is_replayed=True)
+
+    def table(self, effects: Sequence[Effect]) -> EffectTable:
+        """Return the table of Ready pods, which begins with the workloads that have a risk."""
+        listed: dict[Owner, Effect] = {}
+        notes: dict[Owner, list[str]] = {}
+        for risk in self.risks:
+            if risk.effect is not None:
+                listed.setdefault(risk.effect.owner, risk.effect)
+                notes.setdefault(risk.effect.owner, []).append(risk.note)
+        others = (each for each in effects if each.owner not in listed)
+        return table_of((*listed.values(), *others), notes)
+
+
+def _with_line(clause: str, line: int) -> str:
+    return f"in line {line}, {clause}" if line else clause
+
+
+def counted_verdicts(verdicts: Iterable[Verdict], noun: str) -> str:
+    """Return a clause such as "of 5 drains, 1 is stuck and 4 are OK"."""
+    counts = Counter(verdicts)
+    total = counts.total()
+    states = {each: agree(counts[each], *_STATES[each]) for each in Verdict if counts[each]}
+    if len(states) == 1:
+        which = {1: f"the only {noun}", 2: f"both {noun}s"}.get(total, f"all {total} {noun}s")
+        return f"{which} {''.join(states.values())}"
+    parts = [f"{counts[verdict]} {state}" for verdict, state in states.items()]
+    return f"of {total} {noun}s, {join_all(parts)}"
+
+
+_STATES: Final = {
+    Verdict.REFUSED: ("is refused", "are refused"),
+    Verdict.STUCK: ("gets stuck", "get stuck"),
+    Verdict.UNSAFE: ("is unsafe", "are unsafe"),
+    Verdict.CAUTION: ("needs caution", "need caution"),
+    Verdict.NOT_CHECKED: ("is not checked", "are not checked"),
+    Verdict.OK: ("has no risk", "have no risk"),
+}

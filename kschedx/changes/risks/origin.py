@@ -1,0 +1,101 @@
+"""RiskOrigin: the written object that causes a risk or a doubt, and its fields at fault."""
+
+from collections.abc import Hashable
+from typing import Final, Self
+
+from kschedx.base.published import Hidden
+from kschedx.base.record import Record, replace
+from kschedx.diagnosis.fixes.edits.edit import POD_SPEC_PATHS
+from kschedx.diagnosis.fixes.fix import Fix
+from kschedx.diagnosis.rows.row import Label, Row, within_card
+from kschedx.model.cluster.ownership import workload_kind
+from kschedx.model.cluster.pod_creation import CreationRefusal
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.snapshot.files.field_path import FieldPath
+from kschedx.model.snapshot.snapshot import Source
+from kschedx.replay.simulate.effect import Effect
+
+NEXT_ROLLOUT: Final = "next rollout"
+"""The value of `RiskOrigin.about` for a risk in a workload's next rollout."""
+
+
+class Suspect(Record):
+    """A field that may be the cause of a risk.
+
+    It is reported only if the manifest contains it.
+    """
+
+    path: FieldPath
+    in_pod: bool = False
+    """Whether `path` is relative to the pod spec instead of the top of the manifest."""
+    object: ObjectName | None = None
+    """The object that has the field; None if that is the object of the `RiskOrigin`."""
+    hides_value: bool = False
+    """Whether an excerpt shows only its key, as the value may be secret."""
+
+    def paths_in(self, kind: str) -> tuple[FieldPath, ...]:
+        """Return the path from the top of an object of this kind, once for each template."""
+        if self.in_pod and len(templates := workload_kind(kind).template_paths) > 1:
+            return tuple(("spec", *template, "spec", *self.path) for template in templates)
+        start = POD_SPEC_PATHS.get(kind, "/spec/tasks/template/spec") if self.in_pod else ""
+        return ((*start.split("/")[1:], *self.path),)
+
+
+class RiskOrigin(Record):
+    """A written object, and what becomes of it. `check` reports it as a finding, at its line."""
+
+    object: ObjectName
+    headline: Hidden[str]
+    """A clause that names the object and what would happen to it."""
+    label: Hidden[str] = ""
+    """The cause in a few words, which the text output prints below the line that is at fault."""
+    rows: tuple[Row, ...] = ()
+    """The facts that decide the finding, its harm, and the doubts."""
+    outlook: Hidden[str] = ""
+    """Sentences on the state in which it ends, such as "The 3 old pods keep serving."."""
+    fixes: tuple[Fix, ...] = ()
+    """The best few fixes, in the order in which to try them."""
+    suspects: Hidden[tuple[Suspect, ...]] = ()
+    """The fields that may be at fault. The first that the manifests contain is reported."""
+    about: str = ""
+    """The subject of the finding, such as a claim, a quota or a disruption budget.
+
+    It distinguishes findings with the same rule and object.
+    """
+    amount: int = 1
+    """The size of the problem, such as the number of affected pods."""
+    place: Source | None = None
+    """The position in the manifests at which the object begins."""
+    command: str = ""
+    """A command that renders the object into plain manifests and checks the result.
+
+    It is set only for input that must be rendered first, such as a Helm chart.
+    """
+    effect: str = ""
+    """The effect of the problem on this object, such as "2 of 3 pods get no node"."""
+    cause: tuple[str, ...] = ()
+    """A description of the cause, without details that are specific to the object.
+
+    Findings with the same cause have equal values. It is empty if the cause concerns only this
+    object.
+    """
+    shared_cause: Hidden[Hashable] = None
+    """The values that `cause` describes, if a diagnosis has them. They then group the findings."""
+    blames_other_object: Hidden[bool] = False
+    """Whether `label` is about another object, such as a quota. It then goes in the headline."""
+    about_input: Hidden[bool] = False
+    """Whether it is about input that cannot be checked, which --base never hides."""
+    is_minor: Hidden[bool] = False
+    """Whether it is a mild case of its kind, such as a preemption whose victims all come back."""
+    refusal: Hidden[CreationRefusal | None] = None
+    """The API server's refusal of the object's pods, if it is about that."""
+    has_assumptions: Hidden[bool] = False
+    """Whether the rows say what admission is assumed to add to pods, as those of a rollout do."""
+    effects: tuple[Effect, ...] = ()
+    """What happens to the Ready pods of each workload that the object's change touches."""
+    correction: Hidden[tuple[tuple[str, str | int | None], ...]] = ()
+    """The values that a manual fix 1 gives the field, or the keys beside it. None removes one."""
+
+    def with_rows(self, *rows: Row) -> Self:
+        """Return it with these rows too, in the order and the number of a card."""
+        return replace(self, rows=within_card((*self.rows, *rows), keep=[Label.PREEMPTION]))

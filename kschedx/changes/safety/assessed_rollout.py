@@ -1,0 +1,134 @@
+"""AssessedRollout: what the assessment of a change says about its worst rollout."""
+
+from collections.abc import Callable
+from typing import Final, Self
+
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.changes.risks.origin import Suspect
+from kschedx.changes.risks.outcomes import change_outcome
+from kschedx.changes.risks.risk import ChangeOutcome
+from kschedx.changes.safety.advice import for_author
+from kschedx.changes.safety.assessed import Assessed, Depth, assess_orders
+from kschedx.changes.safety.options.options import Options
+from kschedx.changes.safety.suspects import STRATEGY, of_diagnosis
+from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
+from kschedx.changes.scenarios.rollout.report import RolloutOutcome, RolloutRun
+from kschedx.changes.scenarios.summary import Summary
+from kschedx.diagnosis.fixes.edits.deletions import RecreatePods
+from kschedx.diagnosis.fixes.edits.manual import APPLY
+from kschedx.diagnosis.fixes.fix import Fix
+from kschedx.diagnosis.rows.row import Row, in_label_order
+from kschedx.model.api.meta import Object
+from kschedx.model.cluster.ownership import template_source_of
+from kschedx.model.cluster.references import ObjectName
+from kschedx.replay.simulate.effect import Effect
+from kschedx.replay.simulate.rollout import Rollout
+from kschedx.replay.simulate.unready_pods import Recovery
+
+OptionSearch = Callable[[Assessed], Options]
+_OUTCOMES: Final = {
+    ChangeOutcome.STUCK: RolloutOutcome.DEADLOCK,
+    ChangeOutcome.AT_RISK: RolloutOutcome.AT_RISK,
+    ChangeOutcome.NOT_CHECKED: RolloutOutcome.NOT_CHECKED,
+    ChangeOutcome.HELD: RolloutOutcome.HELD,
+    ChangeOutcome.COMPLETES: RolloutOutcome.COMPLETES,
+}
+"""The names under which a rollout's outcomes are published."""
+
+
+class AssessedRollout(Record, dict=True):
+    """The rollout with the worst outcome in an assessed change."""
+
+    assessed: Assessed
+    search: OptionSearch | None = None
+    """The function that finds its options, if they are wanted."""
+
+    @classmethod
+    def alone(
+        cls, rollout: Rollout, search: OptionSearch | None = None, dip: int | None = None
+    ) -> Self:
+        """Assess one rollout of many: with no other pod arriving, and with no look ahead.
+
+        `dip` is the number of replicas that the apply leaves, until an autoscaler raises them.
+        """
+        dips = {} if dip is None else {rollout.owner: dip}
+        depth = Depth(new_pods=False, undo=search is not None, looks_ahead=False, dips=dips)
+        rollout = replace(rollout, recovery=Recovery.FULL, deletes_old_pods=True)
+        return cls(assess_orders(rollout, depth), search)
+
+    @property
+    def analysis(self) -> RolloutAnalysis:
+        return self.assessed.rollouts[0]
+
+    @property
+    def summary(self) -> Summary:
+        return self.assessed.summaries[self.analysis.worst.owner]
+
+    @cached_property
+    def outcome(self) -> RolloutOutcome:
+        return _OUTCOMES[change_outcome(self.summary.assessment)]
+
+    @property
+    def worst(self) -> RolloutRun:
+        return self.analysis.run_with_undo if self.assessed.depth.undo else self.analysis.run
+
+    @property
+    def cause(self) -> str:
+        return self.summary.cause or self.assessed.assessment.reason
+
+    @property
+    def effects(self) -> tuple[Effect, ...]:
+        return () if self.worst.is_refused else self.assessed.effects
+
+    @property
+    def preempts(self) -> bool:
+        run = self.analysis.worst
+        return any(each.code == "preempts" and each.workload == run.owner for each in run.events)
+
+    @property
+    def needs_recovery(self) -> bool:
+        """Whether it stops only if pods that are not Ready now do not recover."""
+        return bool(self.analysis.worst.doubted_pods)
+
+    @property
+    def waits_outside(self) -> bool:
+        """Whether it is held until something happens outside the cluster, such as an analysis."""
+        return self.outcome is RolloutOutcome.HELD and self.analysis.worst.lasting_wait is not None
+
+    @cached_property
+    def options(self) -> Options:
+        has_risks = self.assessed.assessment.risks
+        return self.search(self.assessed) if self.search and has_risks else Options()
+
+    @property
+    def rows(self) -> tuple[Row, ...]:
+        later = [self.options.later_obstacle] if self.outcome.finding else []
+        return in_label_order((*self.assessed.rows(), *filter(None, later)))
+
+    @property
+    def fixes(self) -> tuple[Fix, ...]:
+        """The best changes of the manifests with which it completes, or else manual steps."""
+        full = (fix for fix in self.options.items if fix.complete or not fix.replayed)
+        return tuple(map(_after_apply, for_author(full)))
+
+    def suspects(self, item: Object) -> tuple[Suspect, ...]:
+        """Return the fields of the written workload that may be at fault if it gets stuck.
+
+        The strategy comes first, if the rollout would complete with another one.
+        """
+        edits = (edit for fix in self.options.items if fix.complete for edit in fix.edits)
+        strategy = STRATEGY if any(edit.changes_strategy for edit in edits) else ()
+        stuck = self.analysis.stuck
+        found = None if stuck.run.thieves else stuck.pending  # another pod is at fault then
+        in_template = of_diagnosis(found.diagnosis, found.evidence) if found else ()
+        if source := template_source_of(item):
+            holder = ObjectName(*source)
+            in_template = tuple(replace(s, object=s.object or holder) for s in in_template)
+        return (*strategy, *in_template)
+
+
+def _after_apply(fix: Fix) -> Fix:
+    """Let the deletion of a pod wait for the apply. Until then, it would come back as it is."""
+    first = fix.steps[0] if fix.steps else None
+    deletes = first is not None and first.code == RecreatePods.code and first.command
+    return replace(fix, steps=(APPLY, *fix.steps)) if deletes else fix

@@ -1,0 +1,113 @@
+"""The claims and volumes that a change deletes, and what becomes of their data."""
+
+from collections.abc import Iterator, Sequence
+from typing import TypeVar
+
+from kschedx.base.record import replace
+from kschedx.base.words import agree, join_names, noun_and_names
+from kschedx.changes.risks.origin import RiskOrigin
+from kschedx.changes.risks.risk import Risk, RiskCode, RiskTopic
+from kschedx.changes.safety import suspects
+from kschedx.changes.safety.advice import manual_fixes
+from kschedx.diagnosis.fixes.diffs import diff_of, field_diff
+from kschedx.model.api.meta import Object
+from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.snapshot.admission.field_owners import deployer_of
+from kschedx.model.snapshot.kinds import ROLLED_OUT
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.replay.simulate.controllers.statefulset_claims import (
+    claims_by_ordinal,
+    deletes_claims_with_set,
+)
+from kschedx.replay.simulate.effect import BARE_POD
+from kschedx.replay.simulate.world import World
+
+T = TypeVar("T", bound=Object)
+
+
+def lost_data(before: Snapshot, world: World) -> Iterator[Risk]:
+    """Yield the claims and volumes with data that are gone, or go once they are unused."""
+    claims = [
+        claim
+        for claim in _deleted(PersistentVolumeClaim, before, world.snapshot)
+        if (claim.spec.volume_name or before.assumed_nodes)
+        and not any(owner.kind == BARE_POD for owner in claim.metadata.owner_references)
+    ]
+    if claims:
+        names = noun_and_names("claim", [key_of(claim) for claim in claims])
+        risk = Risk(
+            RiskCode.DATA_LOSS, None, f"the {names} would be deleted", _fate(claims, before)
+        )
+        risk = replace(risk, others=tuple(map(ObjectName.of, claims)))
+        for origin in _origins(claims, before, world):
+            yield risk.caused_by(RiskTopic.DELETED_CLAIM, origin)
+    volumes = _deleted(PersistentVolume, before, world.snapshot)
+    if used := [each for each in volumes if each.spec.claim_ref]:
+        clause = f"the {noun_and_names('volume', [each.name for each in used])} would be deleted"
+        yield Risk(RiskCode.DATA_LOSS, None, clause, others=tuple(map(ObjectName.of, used)))
+
+
+def _deleted(kind: type[T], before: Snapshot, after: Snapshot) -> Iterator[T]:
+    for key in sorted(before.changed_keys(kind, after)):
+        old, new = before.get(kind, key), after.get(kind, key)
+        if old is None or old.metadata.deletion_timestamp:
+            continue
+        if new is None or new.metadata.deletion_timestamp or new.metadata.uid != old.metadata.uid:
+            yield old
+
+
+def _origins(
+    claims: Sequence[PersistentVolumeClaim], before: Snapshot, world: World
+) -> Iterator[RiskOrigin]:
+    """Yield the StatefulSets whose policies delete claims, and then the other claims."""
+    left = {key_of(claim): claim for claim in claims}
+    for item in (each for kind in ROLLED_OUT for each in before.all(kind).values()):
+        now = world.store.workloads.get(Owner.of(item))
+        is_smaller = now is not None and now.replicas < item.replicas
+        if not (is_smaller or deletes_claims_with_set(item)):
+            continue
+        own = (left.pop(key_of(claim), None) for claim in claims_by_ordinal(item, before))
+        if lost := list(filter(None, own)):
+            yield _of_set(item, lost, "whenScaled" if is_smaller else "whenDeleted", before)
+    for claim in left.values():
+        name, (key, value) = ObjectName.of(claim), deployer_of(claim, before).deploy_tool.keep[0]
+        action = f"Keep it in the manifests, or first annotate it with {key}={value}"
+        diff = diff_of(f"{name.kind} {name.name}", {}, {key: value}, "metadata.annotations")
+        yield RiskOrigin(
+            name,
+            f"{name} would be deleted",
+            f"the manifests no longer have it, and {_fate([claim], before)}",
+            fixes=manual_fixes(action, "the claim and its data stay", diff=diff),
+        )
+
+
+def _of_set(
+    item: Workload, claims: Sequence[PersistentVolumeClaim], policy: str, before: Snapshot
+) -> RiskOrigin:
+    name, names = ObjectName.of(item), join_names([claim.name for claim in claims])
+    field = f"persistentVolumeClaimRetentionPolicy.{policy}"
+    diff = field_diff(f"{name.kind} {name.name}", f"spec.{field}", "Delete", "Retain")
+    return RiskOrigin(
+        name,
+        f"{name} would lose its {agree(len(claims), 'claim', 'claims')} {names}",
+        f"its policy {policy} is Delete, and {_fate(claims, before)}",
+        fixes=manual_fixes(
+            f"Set {field} to Retain first", "the claims and their data stay", diff=diff
+        ),
+        suspects=suspects.at("spec.replicas"),
+        amount=len(claims),
+    )
+
+
+def _fate(claims: Sequence[PersistentVolumeClaim], cluster: Snapshot) -> str:
+    """Return a clause that says what becomes of the data."""
+    volumes = [cluster.get(PersistentVolume, claim.spec.volume_name) for claim in claims]
+    policies = {volume and volume.spec.persistent_volume_reclaim_policy for volume in volumes}
+    if "Delete" in policies and not cluster.assumed_nodes:
+        return "the volume and its data would be deleted too, as its reclaim policy is Delete"
+    if policies == {"Retain"} and not cluster.assumed_nodes:
+        return "the data would stay in a released volume, which a new claim does not get"
+    return "the volume and its data may be deleted too"

@@ -1,0 +1,56 @@
+"""What is assumed, or not known, about the changes that admission makes to new pods."""
+
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from kschedx.base.words import few_names, format_count
+from kschedx.changes.deploy.gitops.applying import Applied
+from kschedx.changes.deploy.gitops.targets import SAME
+from kschedx.changes.risks.origin import RiskOrigin
+from kschedx.model.api.core import Namespace
+from kschedx.model.api.webhooks import MutatingAdmissionPolicy
+from kschedx.model.cluster.mutations.addition import assumptions_on
+from kschedx.model.cluster.mutations.new_pod import next_pod_of
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.snapshot.admission.admit import Admission
+
+_MAX_ASSUMPTIONS: Final = 3
+
+
+def assumed_additions(applied: Applied, origins: Iterable[RiskOrigin]) -> Iterator[str]:
+    """Yield a note for each addition that no pod of the workload itself shows.
+
+    The workloads whose `origins` state the assumptions are left out.
+    """
+    stated = {origin.object for origin in origins if origin.has_assumptions}
+    admission = Admission(applied.with_non_workloads, applied.control_plane.server)
+    workloads: dict[str, list[str]] = {}
+    for target in (t for t in applied.targets if t.change != SAME and t.shown not in stated):
+        for clause in assumptions_on([next_pod_of(target.item, admission)], assumed=True):
+            workloads.setdefault(clause, []).append(str(target.shown))
+    for clause, names in list(workloads.items())[:_MAX_ASSUMPTIONS]:
+        yield f"for {few_names(names)}, the check assumes that {clause}"
+    if (more := len(workloads) - _MAX_ASSUMPTIONS) > 0:
+        yield f"it makes {format_count(more, 'more assumption')} of this kind"
+
+
+def under_new_policies(applied: Applied) -> Iterator[tuple[ObjectName, str]]:
+    """Yield the workloads whose pods a new MutatingAdmissionPolicy may change, with the reason.
+
+    The running pods show the effect of the policies that the cluster has already.
+    """
+    policies = applied.delivery.manifests.objects.all(MutatingAdmissionPolicy)
+    known = applied.before.all(MutatingAdmissionPolicy)
+    webhooks = [
+        hook for key, item in policies.items() if key not in known for hook in item.webhooks
+    ]
+    for target in applied.targets if webhooks else ():
+        namespace = applied.with_non_workloads.get(Namespace, target.item.namespace)
+        labels = target.template.metadata.labels
+        for hook in webhooks:
+            if hook.sees_new_pods and hook.selects(namespace, labels):
+                yield (
+                    target.shown,
+                    f"the new MutatingAdmissionPolicy {hook.name} may change its pods",
+                )
+                break

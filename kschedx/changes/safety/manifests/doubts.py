@@ -1,0 +1,209 @@
+"""What cannot be decided about the pods of the manifests, each with the reason."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Final
+
+from kschedx.base.record import replace
+from kschedx.base.words import agree, join_names
+from kschedx.changes.deploy.accounting import WriteAccount, deletion_doubts, short_name
+from kschedx.changes.deploy.gitops.applying import Applied
+from kschedx.changes.deploy.gitops.delivery import Delivery
+from kschedx.changes.deploy.gitops.targets import CHANGED, Target
+from kschedx.changes.deploy.kind_roles import KindRole
+from kschedx.changes.risks.origin import RiskOrigin
+from kschedx.changes.risks.risk import Doubt, DoubtCode, Risk, RiskCode, RiskTopic
+from kschedx.changes.safety import suspects
+from kschedx.changes.safety.manifests.additions import under_new_policies
+from kschedx.changes.safety.manifests.context import ManifestAnalysis
+from kschedx.changes.safety.manifests.new_pods import NewPods
+from kschedx.diagnosis.explain.remark import ignored_fields_sentence
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
+from kschedx.model.cluster.missing_facts import missing_fact
+from kschedx.model.cluster.mutations.new_pod import next_pod_of
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.ecosystem.custom_resources import makes_pods
+from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.model.snapshot.kinds import BY_TYPE
+from kschedx.replay.apiserver.write import Write
+
+if TYPE_CHECKING:
+    from kschedx.changes.safety.manifests.volcano_jobs import JobOutcome
+
+
+OF_INPUT: Final = "input"
+"""The value of `RiskOrigin.about` for new pods that need a fact which the input lacks."""
+OF_RESOURCE: Final = "custom resource"
+_CODES: Final = {
+    OF_INPUT: DoubtCode.NOT_READ,
+    OF_RESOURCE: DoubtCode.CUSTOM_RESOURCE,
+    "mutating policy": DoubtCode.POLICY,
+    "unknown fields": DoubtCode.FIELD,
+}
+_CLASS_FIELDS: Final = {"PriorityClass": "priorityClassName", "RuntimeClass": "runtimeClassName"}
+
+
+def doubts_about_pods(analysis: ManifestAnalysis) -> Iterator[Doubt]:
+    """Yield the workloads whose new pods are not checked, or only partly."""
+    applied, delivery = analysis.applied, analysis.applied.delivery
+    origins = [not_checked(name, why, OF_INPUT) for name, why in _missing_facts(analysis)]
+    for name in delivery.without_namespace:
+        why = f"the cluster has no namespace {name.namespace}, and its deploy tool creates none"
+        origins.append(not_checked(name, why, "namespace"))
+    for change in delivery.resources:
+        if change.unchecked and change.shown not in analysis.placed_by_kueue:
+            origin = not_checked(change.shown, change.unchecked, OF_RESOURCE)
+            origins.append(replace(origin, headline=change.unchecked_headline))
+    partly = {
+        "unknown fields": delivery.unknown_fields,
+        "mutating policy": under_new_policies(applied),
+    }
+    for about, found in partly.items():
+        origins += (
+            replace(not_checked(name, why, about), headline=f"{name} is only partly checked")
+            for name, why in found
+        )
+    origins += (*_new_pods(analysis.new_pods), *_unmodelled(analysis.new_pods.applied))
+    origins += _volcano_jobs(analysis.volcano_jobs)
+    origins += analysis.kueue.not_checked() if analysis.kueue else ()
+    return map(_as_doubt, origins)
+
+
+def _as_doubt(origin: RiskOrigin) -> Doubt:
+    return Doubt.of(origin, _CODES.get(origin.about, DoubtCode.NOT_SIMULATED))
+
+
+def doubts_about_writes(delivery: Delivery) -> Iterator[Doubt]:
+    """Yield the written and deleted objects whose effect is not simulated."""
+    cluster = delivery.before
+    deleted = (each for each in delivery.pruned_unread if not _is_scaler(each))
+    found = [doubt for each in deleted for doubt in deletion_doubts(each, cluster)]
+    for write in delivery.sync.writes.values():
+        account = WriteAccount(write, cluster)
+        is_open = account.role is KindRole.MAY_CHANGE_PODS
+        if not (write.problems or (is_open and _is_followed(write))):
+            found += account.doubts()
+    for doubt in found:
+        origin = RiskOrigin(short_name(doubt.objects[0]), doubt.message, about="effect")
+        yield replace(doubt, is_about_outcome=False).with_origin(origin)
+
+
+def _is_scaler(write: Write) -> bool:
+    """Return whether it is KEDA's, whose limits the targets have."""
+    return write.name.kind == "ScaledObject.keda.sh"
+
+
+def _is_followed(write: Write) -> bool:
+    """Return whether a custom resource is simulated or rendered, or has a doubt of its own."""
+    if write.new is not None:
+        return bool(BY_TYPE[type(write.new)].custom)
+    kind, _, group = write.name.kind.partition(".")
+    return _is_scaler(write) or makes_pods(group, kind, value_at(write.after, "spec"))
+
+
+def fields_without_effect(applied: Applied) -> Iterator[Risk]:
+    """Yield the workloads with fields that the scheduler does not know, as that of 1.11."""
+    scheduler = applied.control_plane.scheduler
+    for target in applied.targets:
+        pod = Pod(metadata=target.item.metadata, spec=target.template.spec)
+        if fields := scheduler.unknown_fields(applied.world.cluster.view(pod)):
+            message = ignored_fields_sentence(scheduler.name, fields)
+            paths = suspects.at(*(field.removeprefix("spec.") for field in fields))
+            origin = RiskOrigin(
+                target.shown,
+                f"{target.shown} has {agree(len(fields), 'a field', 'fields')} without effect",
+                message,
+                suspects=tuple(suspects.in_pod(*each.path) for each in paths),
+                cause=(message,),
+            )
+            yield Risk.of(RiskCode.SIDE_EFFECT, RiskTopic.UNKNOWN_FIELD, origin)
+
+
+def _new_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:
+    for pending in new_pods.pending:
+        name = pending.target.shown
+        if reason := pending.unknown_reason:
+            yield not_checked(name, reason, "placing")
+        elif reason := pending.held_reason:
+            headline, fields = f"{name} is not checked", pending.first.suspects
+            yield RiskOrigin(name, headline, reason, suspects=fields, about="held")
+    for target, why in new_pods.doubted:
+        yield not_checked(target.shown, why, "starting")
+    for workload in new_pods.partly_simulated:
+        if workload.wanted <= workload.capacity:
+            message = f"only {workload.simulated} of its {workload.wanted} pods were simulated"
+            name, fields = workload.target.shown, suspects.replicas(workload.wanted)
+            headline = f"{name} is only partly checked"
+            yield RiskOrigin(name, headline, message, suspects=fields, about="placing")
+    for blocked in new_pods.blocked_volumes:
+        if blocked.volume.driver:
+            yield blocked.origin()
+
+
+def _unmodelled(applied: Applied) -> Iterator[RiskOrigin]:
+    """Report workloads that kschedx cannot simulate reliably."""
+    for target in applied.targets:
+        if reason := target.why_not_simulated:
+            yield not_checked(target.shown, reason, "controller")
+        if target.change != CHANGED and (refusal := applied.scenario.doubts.get(target.shown)):
+            yield not_checked(target.shown, refusal.doubt, "refusal")
+        pod = applied.world.admission.next_pod_of(target.item)
+        scheduler = applied.control_plane.scheduler_for(pod)
+        if plugins := scheduler.not_modelled(applied.world.cluster.view(pod)):
+            verb = agree(len(plugins), "affects", "affect")
+            message = f"{join_names(plugins)} {verb} placement but cannot be replayed"
+            yield not_checked(target.shown, message, "not-modelled")
+        for kind, name in _unread_classes(applied, target):
+            message = f"no {kind} objects were read, so {name} is unknown"
+            origin = not_checked(target.shown, message, f"{kind} {name}")
+            yield replace(origin, suspects=(suspects.in_pod(_CLASS_FIELDS[kind]),))
+    if not applied.world.settled:
+        for target in applied.new_or_scaled:
+            message = "the simulation of its pods never settles"
+            yield not_checked(target.shown, message, "endless")
+
+
+def _volcano_jobs(jobs: Sequence[JobOutcome]) -> Iterator[RiskOrigin]:
+    for job in jobs:
+        if job.group is None:
+            yield not_checked(job.name, job.unknown_reason, "placing")
+        elif job.group.may_refuse and not job.group.state.finding:
+            plugins = join_names(job.group.may_refuse)
+            message = f"{plugins} may keep it waiting and cannot be replayed"
+            yield not_checked(job.name, message, "not-modelled")
+
+
+def not_checked(name: ObjectName, message: str, about: str) -> RiskOrigin:
+    """Return an origin that a report groups with others that have the same message."""
+    return RiskOrigin(name, f"{name} is not checked", message, about=about, cause=(message,))
+
+
+def _missing_facts(analysis: ManifestAnalysis) -> Iterator[tuple[ObjectName, str]]:
+    """Yield the workloads whose new pods only seem to run, each with what the input lacks."""
+    applied = analysis.applied
+    stuck = {pending.target.shown for pending in analysis.new_pods.pending}
+    stuck.update(each.target.shown for each in analysis.rollouts if each.result.outcome.finding)
+    admission = Admission(applied.with_non_workloads, applied.control_plane.server)
+    for target in (*applied.new_or_scaled, *applied.changed):
+        if (
+            target.shown not in stuck
+            and applied.pods(target)
+            and not any(_unread_classes(applied, target))
+        ):
+            pod = next_pod_of(target.item, admission)
+            if why := missing_fact(pod, target.item, applied.with_non_workloads):
+                yield target.shown, why
+
+
+def _unread_classes(applied: Applied, target: Target) -> Iterator[tuple[str, str]]:
+    snapshot, spec = applied.with_non_workloads, target.template.spec
+    name = spec.priority_class_name
+    unknown = name and name not in SYSTEM_PRIORITIES and not snapshot.get(PriorityClass, name)
+    if unknown and not snapshot.read(PriorityClass):
+        yield "PriorityClass", name
+    runtime = spec.runtime_class_name
+    if runtime and not snapshot.get(RuntimeClass, runtime) and not snapshot.read(RuntimeClass):
+        yield "RuntimeClass", runtime

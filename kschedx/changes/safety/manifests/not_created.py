@@ -1,0 +1,148 @@
+"""The pods and hooks that the API server would not create."""
+
+from collections.abc import Iterator
+
+from kschedx.base.record import replace
+from kschedx.changes.deploy.gitops.applying import Applied, recorded_for
+from kschedx.changes.deploy.gitops.delivery import Delivery
+from kschedx.changes.deploy.gitops.targets import SAME, Target
+from kschedx.changes.risks.origin import NEXT_ROLLOUT, RiskOrigin
+from kschedx.changes.risks.risk import Risk, RiskCode, RiskTopic
+from kschedx.changes.safety import suspects
+from kschedx.changes.safety.manifests.context import ManifestAnalysis
+from kschedx.changes.safety.manifests.new_pods import counted_pods, wanted_pods
+from kschedx.changes.safety.pod_counts import part_of, pods_would_not
+from kschedx.diagnosis.fixes.fix import Fix, for_manifests
+from kschedx.diagnosis.rows.refusals import class_rows, refusal_reason, refusal_rows
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.ownership import pods_of, replica_sets_of
+from kschedx.model.cluster.quotas import QuotaRefusal
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.ecosystem.deploy_tools import ARGO_CD
+from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.model.snapshot.snapshot import key_of
+
+
+def refused_pods(analysis: ManifestAnalysis) -> Iterator[Risk]:
+    """Yield the workloads whose pods are refused. Only the first refusal of each gets fixes."""
+    applied = analysis.applied
+    refused = (*_invalid_pods(applied), *_pods_over_quota(analysis.new_pods.applied))
+    searched = {t.shown: t for t in applied.targets if analysis.depth.with_fixes and t.workload}
+    for origin in sorted(refused, key=lambda each: (str(each.object), each.about)):
+        target = searched.pop(origin.object, None)
+        fixes = _fixes(target, applied) if target else ()
+        yield Risk.of(RiskCode.STUCK, RiskTopic.POD_REFUSED, replace(origin, fixes=fixes))
+    for origin in _existing_hooks(applied.delivery):
+        yield Risk.of(RiskCode.STUCK, RiskTopic.POD_REFUSED, origin)
+
+
+def refused_replacements(applied: Applied) -> Iterator[Risk]:
+    """Report unchanged workloads that have all their pods, but would get no other."""
+    plane = applied.control_plane
+    admission = Admission(applied.with_non_workloads, plane.server)
+    for target in applied.targets:
+        name, is_running = target.shown, target.change == SAME and applied.pods(target)
+        if target.rollable is None or not is_running or name in applied.scenario.refused:
+            continue
+        refusals = plane.refusals.of(target.item, admission, target.owner)
+        if refusal := next((each for each in refusals if each.is_certain), None):
+            origin = RiskOrigin(
+                name,
+                f"the API server would refuse the next pod of {name}",
+                refusal_reason(refusal),
+                tuple(refusal_rows(refusal)),
+                "Its pods run, but none would be replaced after a restart or an eviction.",
+                suspects=suspects.of_refusal(refusal),
+                about=NEXT_ROLLOUT,
+            )
+            yield Risk.of(RiskCode.NO_RESTART, RiskTopic.MAY_STOP, origin)
+
+
+def _invalid_pods(applied: Applied) -> Iterator[RiskOrigin]:
+    """Report pods that the API server rejects no matter which other pods exist."""
+    for target in applied.targets:
+        for refusal in applied.scenario.refused.get(target.shown, ()):
+            pods = "" if target.is_bare_pod else "the pods of "
+            is_old = target.change == SAME  # a finding of --base must not hide that of a change
+            refuses = "still refuses" if is_old else "would refuse"
+            yield RiskOrigin(
+                target.shown,
+                f"the API server {refuses} {pods}{target.shown}",
+                refusal_reason(refusal),
+                (*refusal_rows(refusal), *class_rows(refusal, applied.after)),
+                suspects=suspects.of_refusal(refusal),
+                about=f"still {refusal.about}" if is_old else refusal.about,
+                cause=(refusal.message,),
+                refusal=refusal,
+            )
+
+
+def _pods_over_quota(applied: Applied) -> Iterator[RiskOrigin]:
+    world = applied.world
+    for target in applied.new_or_scaled:
+        if isinstance(target.item, Pod) and not applied.pods(target):
+            pod = world.cluster.view(world.admission.admit_pod(target.item))
+            refusal = world.admission.quota_refusal(pod)
+            yield RiskOrigin(
+                target.shown,
+                f"the API server would refuse {target.shown}",
+                refusal_reason(refusal) if refusal else "",
+                tuple(refusal_rows(refusal)) if refusal else (),
+                suspects=suspects.of_quota(target.item.spec, refusal.resource) if refusal else (),
+                about="quota",
+            )
+        for owner, why in sorted(world.blocked.reasons.items()):
+            if target.owner in (owner, world.store.owner_of(owner)):
+                missing = wanted_pods(applied, target) - len(applied.pods(target))
+                wanted, noun = counted_pods(applied, target, applied.pods(target))
+                effect = f"{part_of(missing, wanted, noun)} cannot be created"
+                count = suspects.replicas(wanted) if missing < wanted else ()
+                fields = suspects.of_refusal(why)
+                if isinstance(why, QuotaRefusal) and why.need:
+                    fields = (*count, *suspects.of_quota(target.template.spec, why.resource))
+                yield RiskOrigin(
+                    target.shown,
+                    pods_would_not(missing, wanted, target.shown, "be created", noun),
+                    refusal_reason(why),
+                    tuple(refusal_rows(why, missing)),
+                    suspects=fields,
+                    about="quota",
+                    amount=missing,
+                    effect=effect,
+                    cause=(why.message,),
+                    blames_other_object=isinstance(why, QuotaRefusal),
+                )
+
+
+def _existing_hooks(delivery: Delivery) -> Iterator[RiskOrigin]:
+    """Report hooks that cannot be created because the Job of an earlier run still exists.
+
+    Helm 3 always tries to create the Job, which fails. Other tools apply it instead, which has
+    no effect if the Job has succeeded and is unchanged.
+    """
+    applies = delivery.release.server_side or delivery.manifests.hook_rules.deploy_tool is ARGO_CD
+    for hook in delivery.manifests.hooks:
+        earlier = delivery.earlier_run(hook)
+        if earlier is None:
+            continue
+        write = delivery.sync.write_of(hook.item)
+        is_changed = write and any(each.needs_recreation for each in write.refusals)
+        if is_changed or not (applies and earlier.run_counts.succeeded):
+            name = ObjectName.of(earlier)
+            why = "it still exists from an earlier run, and its delete policy keeps it"
+            yield RiskOrigin(name, f"as a {hook.event} hook, {name} would not be created", why)
+
+
+def _fixes(target: Target, applied: Applied) -> tuple[Fix, ...]:
+    from kschedx.changes.safety.options.refusals import RefusalProblem
+
+    assert target.workload is not None
+    owner, snapshot = recorded_for(target, applied.before), applied.after
+    if target.before is None:  # the fix comes before its first pod
+        for item in (
+            *pods_of(snapshot, target.workload),
+            *replica_sets_of(snapshot, target.workload),
+        ):
+            snapshot = snapshot.without_object(type(item), key_of(item))
+    problem = RefusalProblem(target.workload, snapshot, applied.control_plane, None, owner)
+    return tuple(map(for_manifests, problem.fixes().items[:2]))

@@ -1,0 +1,43 @@
+"""The options for what the new pods and objects of an apply cause. Rollouts bring their own."""
+
+from collections.abc import Iterable, Sequence
+
+from kschedx.base.record import replace
+from kschedx.changes.deploy.gitops.applying import Applied
+from kschedx.changes.deploy.gitops.targets import SCALED, Target, workloads_of
+from kschedx.changes.risks.risk import Risk
+from kschedx.changes.safety.advice import for_author
+from kschedx.changes.safety.assessed import Depth
+from kschedx.changes.safety.options.goal import Goal
+from kschedx.changes.safety.options.search import PROPOSERS, options_for
+from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.diagnosis.fixes.fix import Fix
+from kschedx.model.cluster.ownership import Owner
+from kschedx.replay.simulate.rollout import Rollout
+from kschedx.replay.simulate.scenario import PlainChange
+
+
+def options_against(
+    applied: Applied, risks: Sequence[Risk], changed: Iterable[Owner] = ()
+) -> tuple[Fix, ...]:
+    """Return the options for the first of the risks that the new pods and objects cause."""
+    if not (risks and risks[0].code in PROPOSERS and risks[0].effect):
+        return ()
+    change = replace(applied.scenario.change(), subjects=frozenset(changed))
+    simulated = PlainChange(applied.control_plane, applied.with_non_workloads, change).simulate()
+    goal = Goal(risks[0], simulated, Depth(before=applied.before), risks, wants_all=False)
+    return for_author(options_for(goal).items)
+
+
+def options_for_pods(applied: Applied, target: Target) -> tuple[Fix, ...]:
+    """Return the simulated options for a workload whose additional pods get no node."""
+    if target.change != SCALED or target.rollable is None:
+        return ()
+    also = tuple(workloads_of(applied.new_or_scaled))
+    simulated = Rollout(
+        applied.control_plane, applied.with_non_workloads, [target.rollable], also=also
+    ).simulate()
+    if simulated.succeeds:
+        return ()
+    goal = replace(Goal.of_rollout(StuckRollout(simulated)), wants_all=False)
+    return for_author(fix for fix in options_for(goal).items if fix.complete)

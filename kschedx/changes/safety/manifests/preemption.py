@@ -1,0 +1,141 @@
+"""The new pods, rollouts and Volcano jobs that get their nodes by evicting other pods."""
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from kschedx.base.words import few_names, noun_and_names
+from kschedx.changes.deploy.gitops.applying import Applied
+from kschedx.changes.risks.assessment import Assessment
+from kschedx.changes.risks.origin import RiskOrigin
+from kschedx.changes.risks.risk import Risk, RiskCode, RiskTopic
+from kschedx.changes.safety import suspects
+from kschedx.changes.safety.manifests.context import ManifestAnalysis
+from kschedx.changes.safety.manifests.new_pods import NewPods
+from kschedx.changes.safety.workload_risks import workload_risks
+from kschedx.diagnosis.fixes.edits.edit import Wording
+from kschedx.diagnosis.fixes.harm_rows import victims_in_words
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.policy import PodDisruptionBudget
+from kschedx.model.cluster.names import relative_name
+from kschedx.model.cluster.references import ObjectName
+from kschedx.replay.simulate.effect import BARE_POD, Effect, harmed_in
+from kschedx.replay.simulate.end_state import read_outcome
+from kschedx.replay.simulate.events import SimulationEvent
+from kschedx.replay.simulate.outcome import Outcome
+
+
+def preempting_pods(analysis: ManifestAnalysis) -> Iterator[Risk]:
+    """Yield the harm that each written workload does to the pods that it evicts."""
+    yield from _of_new_pods(analysis.new_pods)
+    yield from _harmful_rollouts(analysis)
+    for job in analysis.volcano_jobs:
+        if job.group is not None and not job.group.state.finding and job.group.evicted:
+            headline = f"{job.name} would evict {few_names(job.group.evicted)}"
+            rows = tuple(map(_victim_row, job.group.evicted))
+            yield from _caused_by(RiskOrigin(job.name, headline, rows=rows, amount=len(rows)), ())
+
+
+def _caused_by(origin: RiskOrigin, risks: Sequence[Risk]) -> list[Risk]:
+    """Return the risks of the victims. If these are new pods too, they have none of their own."""
+    found = [risk.caused_by(RiskTopic.PREEMPTS, origin) for risk in risks]
+    return found or [Risk.of(RiskCode.PREEMPTION, RiskTopic.PREEMPTS, origin)]
+
+
+def _of_new_pods(new_pods: NewPods) -> Iterator[Risk]:
+    applied = new_pods.applied
+    new = {target.shown for target in applied.new_or_scaled}
+    preemptions: dict[ObjectName, list[SimulationEvent]] = {}
+    for event in applied.world.events:
+        target = applied.by_pod.get(event.pod.key) if event.code == "preempts" else None
+        if target is not None and target.shown in new:
+            preemptions.setdefault(target.shown, []).append(event)
+    for name, events in preemptions.items():
+        from kschedx.changes.safety.manifests.options import (
+            options_against,  # slow, and rarely needed
+        )
+
+        target = applied.by_pod[events[0].pod.key]
+        nodes = {victim: e.node for e in events for victim in e.facts["victims"]}
+        victims = (_victim_row(f"{victim} on {node}") for victim, node in sorted(nodes.items()))
+        outcome = read_outcome(applied.world, target.owner)
+        effects = applied.effects_of(target.owner)
+        harmed, words = harmed_in(effects), _wording(applied)
+        headline = f"{name} would evict {few_names(sorted(nodes))}"
+        if outcome.victims:  # otherwise they are new pods too
+            headline = _headline(str(name), outcome, effects, words)
+        risks = Assessment.of(
+            workload_risks(applied.world, (e for e in effects if e.is_bystander))
+        ).risks
+        is_job = target.workload is not None and target.workload.runs_to_completion
+        origin = RiskOrigin(
+            name,
+            headline,
+            (
+                "its pods have a higher priority, "
+                f"and take the room on {few_names(sorted(set(nodes.values())))}"
+            ),
+            (*_harm_rows(applied, events, name.namespace), *victims),
+            "That lasts until its pods have finished." if harmed and is_job else "",
+            fixes=options_against(applied, risks, [target.owner]) if new_pods.with_fixes else (),
+            suspects=suspects.PRIORITY_CLASS,
+            amount=len(nodes),
+            effects=effects,
+        )
+        yield from _caused_by(origin, risks)
+
+
+def _harmful_rollouts(analysis: ManifestAnalysis) -> Iterator[Risk]:
+    """Report the rollouts that are not stuck, but preempt."""
+    harmful = [each for each in analysis.rollouts if each.is_preempting]
+    # Rollouts that are simulated together all see the same harm.
+    for problem in [each for each in harmful if each.result.preempts] or harmful[:1]:
+        name, result = problem.target.shown, problem.result
+        if not result.outcome.finding:
+            end_state, words = result.worst.end_state, _wording(analysis.applied)
+            origin = RiskOrigin(
+                name,
+                _headline(f"the rollout of {name}", end_state, result.effects, words),
+                "its new pods find no free room, and have a higher priority",
+                result.rows,
+                fixes=result.fixes,
+                suspects=suspects.PRIORITY_CLASS,
+                amount=len(end_state.victims),
+                has_assumptions=True,
+                effects=result.effects,
+                is_minor=not harmed_in(result.effects),
+            )
+            yield from _caused_by(origin, result.assessed.assessment.risks)
+
+
+def _wording(applied: Applied) -> Wording:
+    return Wording(Pod(), applied.world.initial.cluster, "")
+
+
+def _headline(who: str, outcome: Outcome, effects: Sequence[Effect], words: Wording) -> str:
+    """Name the workloads that go down, or else the victims. Chance decides between equal pods."""
+    owned = (each for each in harmed_in(effects) if each.workload.kind != BARE_POD)
+    if down := [str(each.workload) for each in owned if not each.after.max]:
+        return f"{who} would leave {few_names(down)} with no Ready pod"
+    if not outcome.victims:
+        return (
+            f"{who} may evict pods of "
+            f"{few_names([str(e.workload) for e in effects if e.is_bystander])}"
+        )
+    return f"{who} would evict {victims_in_words(outcome.harm, words)}"
+
+
+def _victim_row(victim: str) -> Row:
+    return Row(Label.PREEMPTION, f"evicts {victim}", is_detail=True, is_replayed=True)
+
+
+def _harm_rows(
+    applied: Applied,
+    events: Iterable[SimulationEvent],
+    namespace: str,
+) -> Iterator[Row]:
+    """Yield the budgets that break."""
+    if budgets := sorted({key for event in events for key in event.facts.get("budgets", ())}):
+        names = [relative_name(key, namespace) for key in budgets]
+        yield Row(Label.HARM, f"breaks {noun_and_names('PodDisruptionBudget', names)}")
+    if not applied.with_non_workloads.read(PodDisruptionBudget):
+        yield Row(Label.UNSURE, "disruption budgets were not read")

@@ -1,0 +1,183 @@
+"""The rollouts of the changed workloads, each assessed as a change of its own."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from kschedx.base.record import Record, replace
+from kschedx.changes.deploy.gitops.applying import Applied
+from kschedx.changes.deploy.gitops.targets import (
+    CHANGED,
+    SAME,
+    Target,
+    workloads_of,
+)
+from kschedx.changes.risks.origin import RiskOrigin
+from kschedx.changes.risks.risk import Concern, Doubt, Risk, RiskTopic, would
+from kschedx.changes.safety.assessed_rollout import AssessedRollout, OptionSearch
+from kschedx.changes.safety.failed_starts import start_origin, start_topic
+from kschedx.changes.safety.manifests.located import located
+from kschedx.changes.scenarios.rollout.report import RolloutOutcome, RolloutRun
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.workloads.workload import CHANGED_FIELDS
+from kschedx.model.cluster.attachments import disks_of
+from kschedx.model.cluster.needs import NeedKind
+from kschedx.model.cluster.references import ObjectName
+from kschedx.replay.simulate.rollout import Rollout
+
+OF_ROLLOUT: Final = "rollout"
+"""The value of `RiskOrigin.about` for a rollout whose end is not known."""
+MAX_ROLLOUTS_TOGETHER: Final = 6
+"""With more rollouts, each is simulated alone: the orders of their events would multiply."""
+
+
+class WrittenRollout(Record):
+    """A changed workload with its simulated rollout."""
+
+    target: Target
+    result: AssessedRollout
+
+    @property
+    def is_preempting(self) -> bool:
+        """Whether other workloads lose pods in its simulation."""
+        return any(each.is_bystander for each in self.result.effects)
+
+    def origin(self, headline: str, about: str = "") -> RiskOrigin:
+        result = self.result
+        return RiskOrigin(
+            self.target.shown,
+            headline,
+            result.cause,
+            result.rows,
+            result.assessed.outlook,
+            about=about,
+            has_assumptions=True,
+        )
+
+    def concerns(self) -> Iterator[Concern]:
+        """Yield its risks and doubts, but for those of preemption."""
+        name, result = self.target.shown, self.result
+        if result.outcome.finding:
+            yield from self._stuck()
+        elif result.waits_outside:
+            origin = self.origin(f"the rollout of {name} would be held", "wait")
+            outlook = f"{origin.outlook} Whether that happens is not checked."
+            yield Doubt.of(replace(origin, outlook=outlook, fixes=result.options.items))
+        elif result.outcome is RolloutOutcome.NOT_CHECKED:
+            origin = self.origin(f"the rollout of {name} is not checked", OF_ROLLOUT)
+            why = Row(Label.WHY, result.worst.reason, is_detail=True)
+            yield Doubt.of(replace(origin, rows=(*origin.rows, why)))
+        if not (result.outcome.finding or self.is_preempting):
+            yield from self._of_its_own()
+
+    def _stuck(self) -> Iterator[Risk]:
+        target, result = self.target, self.result
+        rows = [*result.rows, *_detail_rows(result.worst)]
+        if fields := target.template.metadata.annotations.get(CHANGED_FIELDS):
+            rows.append(Row(Label.NOTE, f"it rolls out only because its template changes {fields}"))
+        origin = replace(
+            self.origin(deadlock_clause(target.shown, result)),
+            rows=tuple(rows),
+            fixes=result.fixes,
+            suspects=result.suspects(target.item),
+            blames_other_object=bool(result.worst.refusals),
+            effects=result.effects,
+        )
+        topic = (
+            RiskTopic.DEADLOCK if result.outcome is RolloutOutcome.DEADLOCK else RiskTopic.MAY_STOP
+        )
+        run = result.analysis.worst
+        obstacle = run.world.cannot_start.get(run.stuck_pod.uid) if run.stuck_pod else None
+        if obstacle and obstacle.need in (None, NeedKind.OBJECT):
+            own, topic = start_origin(target.shown, obstacle), start_topic(obstacle)
+            origin = replace(own, outlook=origin.outlook, effects=origin.effects)
+        return (risk.caused_by(topic, origin) for risk in result.assessed.assessment.risks)
+
+    def _of_its_own(self) -> Iterator[Concern]:
+        name, result = self.target.shown, self.result
+        assessment = result.assessed.assessment
+        yield from (risk for risk in result.assessed.own.risks if risk.origin)
+        # Rollouts that are simulated together all see each other's risks.
+        for risk in (each for each in assessment.risks if each.workload in (name, None)):
+            fixes = result.fixes if risk is assessment.risks[0] else ()
+            yield from [] if risk.origin else [located(risk, name, fixes)]
+        for doubt in () if result.outcome is RolloutOutcome.NOT_CHECKED else assessment.doubts:
+            yield located(doubt, name)
+
+
+def deadlock_clause(name: ObjectName, result: AssessedRollout) -> str:
+    """Return how a rollout gets stuck, such as "the rollout of Deployment a/b may deadlock"."""
+    verb = would(is_certain=result.outcome is RolloutOutcome.DEADLOCK)
+    return f"the rollout of {name} {verb} deadlock{result.worst.deadlock_point}"
+
+
+def uncertain_rollouts(applied: Applied, search: OptionSearch | None) -> Iterator[WrittenRollout]:
+    """Yield the rollouts, but for those that are certain to complete without an outage."""
+    changed = list(applied.changed)
+    uncertain = [target for target in changed if not applied.is_certain_to_roll(target)]
+    if uncertain and len(changed) <= MAX_ROLLOUTS_TOGETHER:
+        uncertain = changed  # the proof ignores the resources that the other rollouts take
+    also = tuple(workloads_of(uncertain)) if len(uncertain) <= MAX_ROLLOUTS_TOGETHER else ()
+    proved = (t for t in changed if t not in uncertain)
+    going_down = [
+        t for t in proved if t.rollable and not applied.room_to_spare.stays_up(t.rollable)
+    ]
+    for target in (*uncertain, *going_down):
+        assert target.rollable is not None
+        rollout = Rollout(applied.control_plane, applied.after, [target.rollable], also=also)
+        # The pods of deleted workloads are still there when the new pod is placed.
+        if is_early := bool(applied.delivery.pruned) and _uses_disks(applied, target):
+            rollout = _in_manifest_order(applied, rollout)
+        result = AssessedRollout.alone(rollout, search, target.dip)
+        if result.outcome.finding and not is_early:
+            result = _unstuck_in_manifest_order(applied, target, rollout) or result
+        yield WrittenRollout(target, result)
+
+
+def _uses_disks(applied: Applied, target: Target) -> bool:
+    """Return whether a surge pod must get the node of an old pod, whose volume it needs."""
+    disks = (disk for live in applied.pods(target) for disk in disks_of(live.pod, applied.after))
+    return bool(target.rollable and target.rollable.surge_pods) and any(disks)
+
+
+def _in_order(applied: Applied) -> list[Target]:
+    return [
+        t
+        for t in applied.targets
+        if t.item is not t.before and t.shown not in applied.scenario.refused
+    ]
+
+
+def _in_manifest_order(applied: Applied, rollout: Rollout) -> Rollout:
+    also = tuple(workloads_of(_in_order(applied)))
+    return replace(rollout, snapshot=applied.with_non_workloads, also=also)
+
+
+def _unstuck_in_manifest_order(
+    applied: Applied, target: Target, rollout: Rollout
+) -> AssessedRollout | None:
+    """Return the rollout of `target` with the manifests applied in order, if it then has room.
+
+    The simulation in `applied` does not show this, because it creates all new pods before any
+    rollout starts.
+    """
+    in_order = _in_order(applied)
+    later = in_order[in_order.index(target) :]
+    if all(t.change in (CHANGED, SAME) for t in later) or any(t.is_bare_pod for t in in_order):
+        return None
+    result = AssessedRollout.alone(_in_manifest_order(applied, rollout))
+    fits = result.outcome is RolloutOutcome.COMPLETES or result.waits_outside
+    return result if fits and not result.worst.displaced else None
+
+
+def _detail_rows(run: RolloutRun) -> Iterator[Row]:
+    """Yield the rows of --details: the step at which the rollout stops, and what it waits for."""
+    yield Row(Label.WHY, run.step_and_reason, is_detail=True)
+    for competitor in run.thieves:
+        text = (
+            f"{competitor.pod} takes the room freed on {competitor.node} "
+            f"({competitor.takes}, priority {competitor.priority})"
+        )
+        yield Row(Label.USED_BY, text, is_detail=True)
+    yield from (Row(Label.WHY, wait.message, is_detail=True) for wait in run.waits)
+    if run.undo is not None:
+        yield Row(Label.NOTE, run.undo.message, is_detail=True)

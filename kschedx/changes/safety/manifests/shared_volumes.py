@@ -1,0 +1,114 @@
+"""The ReadWriteOnce claims that two pods use at once, in a cluster that is only assumed."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from kschedx.changes.deploy.gitops.applying import Applied
+from kschedx.changes.deploy.gitops.targets import CHANGED, Target
+from kschedx.changes.risks.origin import RiskOrigin
+from kschedx.changes.risks.risk import Risk, RiskCode, RiskTopic
+from kschedx.changes.safety import suspects
+from kschedx.changes.safety.advice import manual_fixes
+from kschedx.diagnosis.explain.diagnoses.storage.matching import differences
+from kschedx.diagnosis.fixes.diffs import diff_of, field_diff
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.pod import PodSpec
+from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
+from kschedx.model.cluster.attachments import is_for_one_node
+from kschedx.model.cluster.claims import named_claims
+from kschedx.model.cluster.placement import HOSTNAME
+from kschedx.model.snapshot.snapshot import Snapshot
+
+_SURGE: Final = (
+    "a rollout of {} may get stuck",
+    Row(Label.STRATEGY, "the new pod starts first, and on another node it waits for the volume"),
+    manual_fixes(
+        "Set maxUnavailable to 1, or use the strategy Recreate",
+        "the old pod releases the volume first",
+        Row(Label.HARM, "the pod is down during a rollout"),
+        diff=diff_of(
+            "its manifest", {}, {"maxSurge": 0, "maxUnavailable": 1}, "spec.strategy.rollingUpdate"
+        ),
+    ),
+)
+_SHARED: Final = (
+    "some pods of {} may not start",
+    Row(Label.WHY, "its pods share the claim, so those on other nodes than the first one wait"),
+    manual_fixes(
+        "Use ReadWriteMany, or a StatefulSet with a claim for each pod",
+        "the pods can start on different nodes",
+        diff=field_diff("the claim", "spec.accessModes", ["ReadWriteOnce"], ["ReadWriteMany"]),
+    ),
+)
+_APART: Final = manual_fixes(
+    "Use ReadWriteMany, or keep both on one node with a required pod affinity",
+    "both pods can use the volume",
+)
+
+
+def shared_volumes(applied: Applied) -> Iterator[Risk]:
+    """Yield the workloads whose pods start only if they get the same node."""
+    claims = applied.delivery.manifests.objects.all(PersistentVolumeClaim)
+    for target in applied.targets if applied.before.assumed_nodes else ():
+        item, name = target.rollable, target.shown
+        several = len(applied.pods(target)) > 1
+        if item is None:
+            continue
+        for used in named_claims(item.template.spec):
+            key = f"{name.namespace}/{used}"
+            if key not in claims or {*claims[key].spec.access_modes} != {"ReadWriteOnce"}:
+                continue
+            if _is_never_attached(claims[key], applied.delivery.manifests.objects):
+                continue
+            if several or item.needs_spare_capacity:
+                headline, row, fixes = _SHARED if several else _SURGE
+            elif other := _other_user(applied, target, used):
+                why = f"{other.shown} uses it too, and on another node one of them waits"
+                headline, row, fixes = (
+                    "the pod of {} may not start",
+                    Row(Label.WHY, why),
+                    _APART,
+                )
+            else:
+                continue
+            origin = RiskOrigin(
+                name,
+                headline.format(name),
+                f"claim {used} is ReadWriteOnce, so only one node can use it",
+                (row,),
+                fixes=fixes,
+                suspects=tuple(suspects.claim_name(key)),
+                # A finding of the base must not hide that of a change which starts a rollout.
+                about=f"rollout with volume of {key}"
+                if target.change == CHANGED
+                else f"volume of {key}",
+            )
+            yield Risk.of(RiskCode.STUCK, RiskTopic.MAY_STOP, origin)
+
+
+def _other_user(applied: Applied, target: Target, claim: str) -> Target | None:
+    """Return an earlier workload with pods that use the claim, and that may get another node."""
+    near = (
+        t for t in applied.targets if t.rollable and t.shown.namespace == target.shown.namespace
+    )
+    users = [t for t in near if claim in named_claims(t.template.spec) and applied.pods(t)]
+    if target not in users[1:] or any(_is_tied(each.template.spec) for each in users):
+        return None
+    return users[0]
+
+
+def _is_tied(spec: PodSpec) -> bool:
+    """Return whether a pod asks for a certain node, or for that of other pods."""
+    together = spec.affinity and spec.affinity.pod_affinity and spec.affinity.pod_affinity.required
+    return bool(together or spec.node_name or HOSTNAME in spec.node_selector)
+
+
+def _is_never_attached(claim: PersistentVolumeClaim, written: Snapshot) -> bool:
+    """Return whether the manifests have volumes for the claim, and all are mounted as NFS is."""
+    named = claim.spec.volume_name
+    volumes = [
+        volume
+        for volume in written.all(PersistentVolume).values()
+        if (volume.name == named if named else not any(differences(claim, volume)))
+    ]
+    return bool(volumes) and not any(is_for_one_node(volume, written) for volume in volumes)

@@ -1,0 +1,52 @@
+"""Simulates the scheduling of the new Volcano jobs in the manifests.
+
+The pods of all other workloads are scheduled first. Then all jobs are scheduled together in one
+session, which is one scheduling cycle of Volcano.
+"""
+
+from collections.abc import Sequence
+
+from kschedx.base.record import Record
+from kschedx.base.words import join_names
+from kschedx.changes.deploy.gitops.applying import Applied
+from kschedx.diagnosis.explain.gangs import GroupExplanation, explain_group
+from kschedx.model.api.meta import Object
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.volcano import PodGroup, VolcanoJob
+from kschedx.model.cluster.pod_groups import group_of_new_job, pods_of_job, unread_kinds
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.snapshot.snapshot import key_of
+from kschedx.replay.engine.scheduler import Ability
+
+
+class JobOutcome(Record):
+    """Volcano's decision about one new job."""
+
+    name: ObjectName
+    group: GroupExplanation | None
+    """Volcano's decision about the job's PodGroup, or None if the decision is unknown."""
+    unknown_reason: str = ""
+
+
+def schedule_new_jobs(jobs: Sequence[VolcanoJob], applied: Applied) -> list[JobOutcome]:
+    """Simulate one Volcano scheduling cycle for all new jobs, and return each job's outcome."""
+    cluster, server = applied.world.cluster, applied.control_plane.server
+    objects: list[Object] = []
+    for job in jobs:
+        group = PodGroup(metadata=job.metadata)
+        pods = list(pods_of_job(job, group, cluster.snapshot, server))
+        objects += [group_of_new_job(job, [cluster.view(pod) for pod in pods]), *pods]
+    scheduler = applied.control_plane.scheduler_for(next(o for o in objects if isinstance(o, Pod)))
+    reason = ""
+    if Ability.BATCH not in scheduler.abilities:
+        reason = f"{scheduler.name} cannot {Ability.BATCH.value}"
+    elif unread := unread_kinds(cluster.snapshot):
+        reason = f"no {join_names(unread)} objects were read"
+    if reason:
+        return [JobOutcome(ObjectName.of(job), None, reason) for job in jobs]
+    cluster = cluster.with_objects(objects)
+    batch = scheduler.batch(cluster)
+    return [
+        JobOutcome(ObjectName.of(job), explain_group(batch.groups[key_of(job)], batch, cluster))
+        for job in jobs
+    ]

@@ -1,0 +1,267 @@
+"""The ways to apply a refused change of a workload all the same, each tried in a simulation.
+
+Adopting the old pods needs a new selector that matches them. Deleting them once the new ones are
+Ready needs room for both, and does not work with `Recreate`, `OnDelete` or a shared claim for one
+node.
+
+Upstream: pkg/controller/statefulset/stateful_set_utils.go, storageMatches (v1.35.4).
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from kschedx.base.record import Record, replace
+from kschedx.changes.deploy.gitops.applying import Applied, Applying
+from kschedx.changes.deploy.gitops.delivery import Delivery, delete_objects, without_pods_of
+from kschedx.changes.deploy.gitops.targets import NEW, Target
+from kschedx.changes.safety.advice import keep_old_value
+from kschedx.changes.safety.manifests.claim_expansion import expansion_of
+from kschedx.diagnosis.fixes.edits.edit import Wording
+from kschedx.diagnosis.fixes.edits.manual import APPLY, ManualStep
+from kschedx.diagnosis.fixes.fix import Fix
+from kschedx.diagnosis.fixes.outcome_rows import recreation_rows
+from kschedx.diagnosis.fixes.remedy_kinds import RemedyKind
+from kschedx.diagnosis.rows.row import Label, Row, not_simulated
+from kschedx.model.api.meta import Object
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.selectors import SelectorError, parse
+from kschedx.model.api.storage import SHARED_MODES, PersistentVolumeClaim
+from kschedx.model.api.workloads.workload import Rollable, as_rollable
+from kschedx.model.cluster.claims import named_claims
+from kschedx.model.cluster.ownership import replicas_of
+from kschedx.model.cluster.printed_commands import join_commands, kubectl, patch_command
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.snapshot.admission.defaults import apply_defaults
+from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.model.snapshot.kinds import BY_TYPE
+from kschedx.model.snapshot.snapshot import key_of
+from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.replay.simulate.end_state import read_outcome
+from kschedx.replay.simulate.world import World
+
+
+class _Way(Record):
+    """Commands after which the API server accepts a workload's manifest."""
+
+    target: Target
+    """The workload as it is then applied."""
+    action: str
+    rows: tuple[Row, ...]
+    commands: tuple[str, ...]
+    orphans: Sequence[Pod] = ()
+    """The old pods that keep running without a controller. The last command deletes them."""
+    remedy: RemedyKind = RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM
+
+    def fix(self, world: World | None) -> Fix:
+        """Return the way as a fix. `world` is its simulation, unless that could not be decided."""
+        step = ManualStep(self.action, command=self.commands[0], remedy=self.remedy)
+        steps = [replace(step, command=each).instructions for each in self.commands]
+        steps.insert(len(steps) - bool(self.orphans), APPLY)
+        fix = Fix((step,), steps=tuple(steps))
+        if world is None:
+            result = not_simulated("the manifest is accepted")
+            doubt = Row(Label.UNSURE, "whether the pods then become Ready")
+            return replace(fix, replayed=False).described(self.action, (result, doubt, *self.rows))
+        outcome = read_outcome(world, self.target.owner)
+        words = Wording(Pod(), world.initial.cluster, self.target.shown.namespace)
+        rows = *recreation_rows(outcome, words), *self.rows
+        return fix.with_outcome(outcome).described(self.action, rows)
+
+
+def ways_out(delivery: Delivery, control_plane: ControlPlane) -> Mapping[ObjectName, Fix]:
+    """Return the gentlest way that works for each workload with a refused change.
+
+    All are simulated together, because they compete for room and may need each other's pods.
+    """
+    left = {t.shown: ways for t in delivery.targets if (ways := list(_ways(t, delivery)))}
+    while left:
+        tried = {name: ways[0] for name, ways in left.items()}
+        applied = Applying.of(_followed(delivery, tried), control_plane).simulate().rolled_out
+        failed = [name for name, way in tried.items() if not _works(way, applied)]
+        if not any(left[name][1:] for name in failed):
+            return {name: _fix(way, applied) for name, way in tried.items()}
+        left |= {name: left[name][1:] or left[name] for name in failed}
+    return {}
+
+
+def _followed(delivery: Delivery, ways: Mapping[ObjectName, _Way]) -> Delivery:
+    """Return the change as it is delivered after the first commands of each way."""
+    beside = {name: way.orphans for name, way in ways.items() if way.orphans}
+    gone = [t.before for t in delivery.targets if t.before and t.shown in beside]
+    orphans = (
+        replace(pod, metadata=replace(pod.metadata, owner_references=()))
+        for pods in beside.values()
+        for pod in pods
+    )
+    targets = tuple(ways[t.shown].target if t.shown in ways else t for t in delivery.targets)
+    before = delete_objects(delivery.before, gone).with_objects(orphans)
+    # Unlike a deploy tool, the commands wait until the pods that they delete are gone.
+    deleted = [way.target.replaces for way in ways.values() if way.target.replaces]
+    return replace(delivery, before=without_pods_of(deleted, before), targets=targets)
+
+
+def _works(way: _Way, applied: Applied) -> bool:
+    displaces = bool(way.orphans and applied.world.evictions)
+    is_admitted = way.target.shown not in applied.scenario.refused
+    return is_admitted and applied.all_run([way.target]) and not displaces
+
+
+def _fix(way: _Way, applied: Applied) -> Fix:
+    subjects = {str(way.target.owner), *(live.key for live in applied.pods(way.target))}
+    is_known = applied.world.settled and subjects.isdisjoint(applied.world.not_checked)
+    if _works(way, applied) or not is_known:
+        return way.fix(applied.world if is_known else None)
+    note = f"the pods would not become Ready if you recreated the {way.target.shown.kind}"
+    return keep_old_value(Row(Label.NOTE, note))
+
+
+def _ways(target: Target, delivery: Delivery) -> Iterator[_Way]:
+    """Yield the ways out for a workload, the gentlest first."""
+    before = target.before
+    if before is None or BY_TYPE[type(before)].custom or target.why_not_simulated:
+        return
+    if any(invalid.needs_recreation for invalid in target.refused):
+        manifest = delivery.manifests.written.all(type(before))[key_of(before)]
+        ways = (
+            way for way in _recreations(target, before, manifest, delivery) if all(way.commands)
+        )
+        yield from (_with_claims(way, before, manifest, delivery) for way in ways)
+        return
+    if any(each.field.endswith(".type") for each in target.refused):
+        return  # the patch would be refused too
+    written = delivery.manifests.written.original(target.item)
+    for field in (invalid.field for invalid in target.refused if invalid.has_way_out):
+        if not value_at(written, field):
+            strategy, name = field.removesuffix(".rollingUpdate"), target.shown
+            value = {"type": value_at(written, f"{strategy}.type")}
+            patch = [{"op": "replace", "path": f"/{strategy.replace('.', '/')}", "value": value}]
+            action = "Patch the strategy before you apply, which restarts no pod"
+            other_way = (
+                "or set rollingUpdate to null and apply client-side, "
+                "with helm upgrade --server-side=false, and --client-side here"
+            )
+            command = patch_command(name.kind, name.namespace, name.name, patch)
+            note = Row(Label.NOTE, other_way)
+            yield _Way(target, action, (note,), (command,), remedy=RemedyKind.CORRECT_VALUE)
+
+
+def _with_claims(way: _Way, before: Object, manifest: Object, delivery: Delivery) -> _Way:
+    """Add what becomes of the existing claims, and the commands that expand them."""
+    old, new = as_rollable(before), as_rollable(manifest)
+    if old is None or new is None:
+        return way
+    rows, commands = expansion_of(old, new, delivery.before)
+    action = way.action
+    if commands:
+        action = f"Expand the existing claims, and {action[:1].lower()}{action[1:]}"
+    return replace(way, action=action, rows=(*way.rows, *rows), commands=(*commands, *way.commands))
+
+
+def _recreations(
+    target: Target, before: Object, manifest: Object, delivery: Delivery
+) -> Iterator[_Way]:
+    item, name = apply_defaults(manifest, delivery.sync.release), target.shown
+    fresh = Target(item, None, name, target.place, NEW)
+    where = f"{name.kind.lower()}/{name.name}", "-n", name.namespace
+    start = f"Delete the {name.kind}"
+    old, new = as_rollable(before), as_rollable(item)
+    if old is None or new is None:
+        action = f"Use another name, or delete the {name.kind} before you apply"
+        harm = Row(Label.HARM, "deleting it stops it, and the new one starts from the beginning")
+        command = kubectl("delete", *where, "--cascade=foreground")
+        yield _Way(replace(fresh, replaces=before), action, (harm,), (command,))
+        return
+    rows = []
+    if replicas_of(new) < replicas_of(target.item):
+        count = replicas_of(target.item)
+        rows.append(Row(Label.HARM, f"it is scaled down, unless you first set replicas to {count}"))
+    orphan = kubectl("delete", *where, "--cascade=orphan")
+    pods = _OldPods.of(old, delivery)
+    keeping = f"{start} without its pods"
+    adopts = Row(Label.RESULT, f"the new {name.kind} adopts the pods, which keep running")
+    # The controller keeps trying to add a new claim to an old pod, and never replaces that pod.
+    if _claim_names(new) <= _claim_names(old):
+        if _selects(new, old):
+            yield _Way(target, f"{keeping} before you apply", (adopts, *rows), (orphan,))
+        elif new.has_ordinals:
+            labels = (f"{key}={value}" for key, value in new.template.metadata.labels.items())
+            relabel = pods.command("label", "pods", *sorted(labels), "--overwrite")
+            action = f"{keeping} and give them the new labels before you apply"
+            yield _Way(target, action, (adopts, *rows), (orphan, relabel))
+        elif pods.items and _may_overlap(old, new, delivery):
+            cleanup = pods.command("delete", "pods" if new.one_per_node else "replicasets")
+            later = join_commands((kubectl("rollout", "status", *where), cleanup))
+            action = f"{keeping}, apply, and then delete the old pods"
+            yield _Way(fresh, action, tuple(rows), (orphan, later), pods.items)
+    # Deleting a StatefulSet together with its pods may delete its claims.
+    commands = (orphan, pods.command("delete", "pods"))
+    yield _Way(
+        replace(fresh, replaces=before),
+        f"{start} and its pods before you apply",
+        (
+            Row(Label.HARM, "downtime, as the new pods cannot take over while the old ones run"),
+            *rows,
+        ),
+        commands if old.has_ordinals else (kubectl("delete", *where, "--cascade=foreground"),),
+    )
+
+
+class _OldPods(Record):
+    """The pods of a stored workload."""
+
+    items: Sequence[Pod]
+    namespace: str
+    selector: str
+    """A selector for kubectl that matches no other pod, old or new; empty if there is none."""
+
+    @staticmethod
+    def of(old: Rollable, delivery: Delivery) -> "_OldPods":
+        near = [pod for pod in delivery.before.all(Pod).values() if pod.namespace == old.namespace]
+        left = delete_objects(delivery.before, [old]).all(Pod)
+        items = [pod for pod in near if left.get(pod.key) is not pod]
+        labels = old.template.metadata.labels.items()
+        shared = {k: v for k, v in labels if all(pod.labels.get(k) == v for pod in items)}
+        used = set(old.template.metadata.labels).union(*(pod.labels for pod in items))
+        others = [pod.labels for pod in near if left.get(pod.key) is pod and not pod.terminating]
+        others += [t.template.metadata.labels for t in delivery.targets if _is_beside(t, old)]
+        alike = [other for other in others if shared.items() <= other.items()]
+        apart = {min(other.keys() - used, default="") for other in alike}
+        words = (
+            *(f"{k}={v}" for k, v in sorted(shared.items())),
+            *(f"!{k}" for k in sorted(apart)),
+        )
+        return _OldPods(items, old.namespace, ",".join(words) if shared and all(apart) else "")
+
+    def command(self, verb: str, kind: str, *more: str) -> str:
+        place = "-n", self.namespace, "-l", self.selector
+        return self.selector and kubectl(verb, kind, *place, *more)
+
+
+def _is_beside(target: Target, old: Rollable) -> bool:
+    """Return whether the target's new pods may exist while those of `old` are selected."""
+    return target.item.namespace == old.namespace and not (
+        target.before is old and old.has_ordinals
+    )
+
+
+def _claim_names(item: Rollable) -> set[str]:
+    return {template.metadata.name for template in item.claim_templates}
+
+
+def _selects(new: Rollable, old: Rollable) -> bool:
+    try:
+        return parse(new.selector).matches(old.template.metadata.labels)
+    except SelectorError:
+        return False
+
+
+def _may_overlap(old: Rollable, new: Rollable, delivery: Delivery) -> bool:
+    """Return whether old and new pods may run at the same time, if there is room for both.
+
+    On one node, both could write to a ReadWriteOnce claim. No simulation shows that damage.
+    """
+    if not new.replaces_pods or new.recreates:
+        return False
+    claims = delivery.manifests.written if delivery.before.assumed_nodes else delivery.before
+    shared = set(named_claims(old.template.spec)).intersection(named_claims(new.template.spec))
+    found = (claims.get(PersistentVolumeClaim, f"{old.namespace}/{name}") for name in shared)
+    return all(claim and SHARED_MODES.intersection(claim.spec.access_modes) for claim in found)

@@ -1,0 +1,216 @@
+"""Finds workloads that run after this change, but whose next rollout would get stuck.
+
+If the rollout gets stuck even with no other workloads on the nodes, it can never complete. If it
+lacks capacity only because of other workloads, it is reported as at risk.
+"""
+
+from collections.abc import Collection, Iterator
+from typing import Final
+
+from kschedx.base.record import Record, replace
+from kschedx.changes.deploy.gitops.applying import Applied
+from kschedx.changes.deploy.gitops.targets import CHANGED, SAME, Target
+from kschedx.changes.risks.origin import NEXT_ROLLOUT, RiskOrigin
+from kschedx.changes.risks.risk import Concern, Doubt, Risk, RiskCode, RiskTopic
+from kschedx.changes.safety.assessed import Depth
+from kschedx.changes.safety.assessed_rollout import AssessedRollout, OptionSearch
+from kschedx.changes.safety.suspects import STRATEGY
+from kschedx.changes.scenarios.pending_pod import pending_summary, with_autoscaler
+from kschedx.changes.scenarios.rollout.change import RESTARTED, differences
+from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.changes.scenarios.summary import Summary
+from kschedx.diagnosis.explain.autoscaling.simulated import scale_up_in, why_scale_up_is_unknown
+from kschedx.diagnosis.explain.evidence import plain_evidence
+from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.meta import Object
+from kschedx.model.api.pod import Pod, Volume
+from kschedx.model.api.workloads.workload import Rollable, Scalable, as_rollable, strategy_of
+from kschedx.model.cluster.mutations.addition import additions_of
+from kschedx.model.cluster.mutations.new_pod import next_pod_of, replacement_of
+from kschedx.model.cluster.ownership import ONE_PER_NODE, Owner
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.model.snapshot.kinds import BY_TYPE, WORKLOADS
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.replay.simulate.placing import any_node
+from kschedx.replay.simulate.rollout import Rollout
+
+_SURGE: Final = Row(Label.STRATEGY, "a rollout starts a new pod before it stops an old one")
+
+
+class NextRollouts(Record):
+    """The rollouts that follow those of the written workloads."""
+
+    applied: Applied
+    depth: Depth
+    search: OptionSearch | None = None
+
+    def concerns(self, stuck: Collection[ObjectName]) -> Iterator[Concern]:
+        """Yield the workloads that lack room for the extra pod of a rollout, but for `stuck`."""
+        for target in self.applied.targets:
+            item = target.rollable
+            is_pending = target.change == CHANGED and not self.applied.has_rolled_out
+            start = self.applied if is_pending else self.applied.for_new_pods
+            if (
+                item is not None
+                and item.needs_spare_capacity
+                and not target.why_not_simulated
+                and self._is_affected(target, item)
+                and target.shown not in stuck
+                and not (target.scaling and target.scaling.is_idle)  # it can roll out without pods
+                and (is_pending or all(live.node for live in start.pods(target)))
+                and not (is_pending and start.is_certain_to_roll(target))
+            ):
+                yield from replace(self, applied=start)._of(target, item, is_pending=is_pending)
+
+    def _is_affected(self, target: Target, item: Rollable) -> bool:
+        old = as_rollable(target.before)
+        if old and not self.depth.as_it_stands and differences(old, item) in ((), (RESTARTED,)):
+            return False
+        has_new_strategy = strategy_of(item) != strategy_of(old)
+        return (
+            target.change != SAME or has_new_strategy or _gets_other_additions(self.applied, target)
+        )
+
+    def _of(self, target: Target, item: Rollable, *, is_pending: bool) -> Iterator[Concern]:
+        applied, name, spec = self.applied, target.shown, target.template.spec
+        if target.dip is not None and isinstance(item, Scalable):  # the next apply lowers them too
+            item = item.with_replicas(target.dip)
+        steps = [*([item] if is_pending else []), with_restart_annotation(item)]
+        has_claims = spec.resource_claims or any(map(_has_claim, spec.volumes))
+        # The rollout of a custom kind may need more than one extra pod, as blue-green does.
+        is_custom = BY_TYPE[type(item)].custom and self.depth.explains
+        is_simulated = (
+            is_pending or has_claims or is_custom or _gets_other_additions(applied, target)
+        )
+        if is_simulated:
+            now = AssessedRollout.alone(Rollout(applied.control_plane, applied.after, steps))
+            obstacle = _summary(now) if now.outcome.finding and not now.needs_recovery else None
+        else:  # the same answer without a simulation
+            obstacle = _why_no_extra_pod(applied, target)
+        if obstacle is None or self._was_stuck(target):
+            return
+        if why := _why_new_node_is_unknown(applied, target):
+            origin = _origin(name, f"the next rollout of {name} is not checked", Summary(why))
+            yield Doubt.of(origin, is_about_outcome=False)
+            return
+        alone = None
+        if self.depth.explains:  # the trial of an option needs no cause
+            rollout = Rollout(
+                applied.control_plane, _without_other_workloads(applied, target.owner), steps
+            )
+            alone = AssessedRollout.alone(rollout, self.search)
+        never_rolls = alone and alone.outcome is RolloutOutcome.DEADLOCK
+        topic = RiskTopic.NEVER_ROLLS if never_rolls else RiskTopic.MAY_STOP
+        headline = f"in today's cluster, the next rollout of {name} would get stuck"
+        if never_rolls:
+            headline = f"no later rollout of {name} could complete"
+        if alone and alone.outcome.finding:
+            outlook = "A rollout would get stuck even without the other workloads."
+            origin = replace(
+                _origin(name, headline, _summary(alone), outlook),
+                fixes=alone.fixes,
+                suspects=(*STRATEGY, *alone.suspects(item)),
+                has_assumptions=True,
+            )
+        else:
+            outlook = "Without the other workloads, a rollout would have room too."
+            origin = _origin(name, headline, obstacle, outlook)
+            origin = replace(origin, has_assumptions=bool(is_simulated))
+        yield Risk.of(RiskCode.NO_ROLLOUT, topic, origin)
+
+    def _was_stuck(self, target: Target) -> bool:
+        """Return whether a rollout would get stuck without the change, and so does not count."""
+        if self.depth.as_it_stands or (old := as_rollable(target.before)) is None:
+            return False
+        plane, first = self.applied.control_plane, self.applied.world.initial.snapshot
+        return not Rollout(plane, first, [with_restart_annotation(old)]).simulate().succeeds
+
+
+def _origin(name: ObjectName, headline: str, why: Summary, outlook: str = "") -> RiskOrigin:
+    has_strategy = any(row.label is Label.STRATEGY for row in why.rows)
+    rows = why.rows if has_strategy else (*why.rows, _SURGE)
+    outlook = f"Its pods can run. {outlook}".strip()
+    return RiskOrigin(
+        name, headline, why.cause, rows, outlook, suspects=STRATEGY, about=NEXT_ROLLOUT
+    )
+
+
+def _summary(rollout: AssessedRollout) -> Summary:
+    step = Row(Label.WHY, rollout.worst.reason, is_detail=True)
+    return Summary(rollout.cause, (*rollout.rows, step))
+
+
+def _gets_other_additions(applied: Applied, target: Target) -> bool:
+    """Return whether the other manifests, such as a Namespace, change what a new pod gets."""
+    server, clusters = applied.control_plane.server, (applied.before, applied.with_non_workloads)
+    before, after = (next_pod_of(target.item, Admission(each, server)) for each in clusters)
+    return bool(additions_of(after)) and before.spec != after.spec
+
+
+def _has_claim(volume: Volume) -> bool:
+    return volume.persistent_volume_claim is not None or volume.ephemeral is not None
+
+
+def _extra_pod(applied: Applied, target: Target) -> Iterator[PodView]:
+    """Yield one additional pod like the workload's existing pods, or nothing if it has none."""
+    for live in applied.pods(target)[:1]:
+        pod = replacement_of(live.pod, applied.world.snapshot)
+        metadata = replace(pod.metadata, name=f"{pod.name}-next", uid="next")
+        yield applied.world.cluster.view(replace(pod, metadata=metadata))
+
+
+def _why_new_node_is_unknown(applied: Applied, target: Target) -> str:
+    """Return why kschedx cannot tell if an autoscaler would add a node for one more pod.
+
+    Return "" if there is no such doubt.
+    """
+    world = applied.world
+    created = (
+        view for view in _extra_pod(applied, target) if world.admission.quota_refusal(view) is None
+    )
+    return next((why_scale_up_is_unknown(world, view) for view in created), "")
+
+
+def _why_no_extra_pod(applied: Applied, target: Target) -> Summary | None:
+    """Return why one more pod of the workload would not run, or None if it would run.
+
+    Either the pod cannot be created, or it gets no node.
+    """
+    world, scheduler = applied.world, applied.control_plane.scheduler
+    for view in _extra_pod(applied, target):
+        refusal = world.admission.quota_refusal(view)
+        if refusal is not None:
+            return Summary(refusal_reason(refusal), tuple(refusal_rows(refusal)))
+        if scheduler.serves(view):
+            node = any_node(view, world.cluster, scheduler)
+            new_node = None if node else scale_up_in(world, view.pod)
+            if node or (new_node is not None and new_node.adds):
+                return None
+            evidence = replace(plain_evidence(scheduler, view.pod, world.cluster), planned=True)
+            return pending_summary(with_autoscaler(evidence, world), "one more pod")
+    return None
+
+
+def _without_other_workloads(applied: Applied, owner: Owner) -> Snapshot:
+    """Return the cluster with only the pods of this workload and those that run on every node."""
+    world, after = applied.world, applied.after
+    owners = set(world.store.with_replica_sets(owner))
+    workloads: dict[type[Object], dict[str, Object]] = {
+        kind: {
+            key: item
+            for key, item in after.all(kind).items()
+            if kind.one_per_node or Owner.of(item) in owners
+        }
+        for kind in WORKLOADS
+    }
+    pods: dict[str, Object] = {
+        key_of(pod): pod
+        for key, pod in after.all(Pod).items()
+        if (by := world.store.pods[key].owner) is not None
+        and (by in owners or by.kind in ONE_PER_NODE)
+    }
+    return replace(after, objects={**after.objects, **workloads, Pod: pods})

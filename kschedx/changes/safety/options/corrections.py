@@ -1,0 +1,214 @@
+"""The options that correct the change itself: a similar name, the earlier value, a kept object."""
+
+from collections.abc import Iterator, Sequence
+from itertools import filterfalse
+from typing import Final
+
+from kschedx.base.record import Record, replace
+from kschedx.base.work import Allowance, SearchKind
+from kschedx.changes.deploy.treatments import Treatment
+from kschedx.changes.risks.blamed_part import BlamedPart
+from kschedx.changes.risks.risk import Concern, Doubt, DoubtCode, Risk, RiskCode, RiskTopic
+from kschedx.changes.safety.options.blame import LASTING, Blame, CorrectableChange, is_gone
+from kschedx.changes.safety.options.change_parts import ChangePart
+from kschedx.changes.safety.options.correction_wording import (
+    Replacement,
+    as_fix,
+    blamed_part,
+    keep_volumes,
+)
+from kschedx.diagnosis.fixes.edits.own_change import CorrectChange, KeepObject, TakeBack
+from kschedx.diagnosis.fixes.fix import Fix
+from kschedx.diagnosis.fixes.order import choose
+from kschedx.diagnosis.fixes.remedy_kinds import RemedyKind
+from kschedx.model.api.core import Namespace
+from kschedx.model.api.field_paths import Path, is_item
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.validation import dotted
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.existing_names import MAY_BE_REFUSED
+from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
+from kschedx.replay.apiserver.corrections import Correction
+
+_ABOUT_NAMES: Final = (DoubtCode.REFERENCE, DoubtCode.TRAFFIC)
+"""The doubts that a misspelt name can cause."""
+
+
+class Corrected(Record):
+    """What the change itself has to offer against one concern."""
+
+    blamed: tuple[BlamedPart, ...] = ()
+    first: tuple[Fix, ...] = ()
+    """The options that correct a mistake. They come before all others."""
+    last: tuple[Fix, ...] = ()
+    """The option that gives up what is to blame, although that is no mistake."""
+    parts: tuple[ChangePart, ...] = ()
+    """The parts that the first option changes, in all objects."""
+
+    def is_about(self, concern: Concern) -> bool:
+        return any(part.name in concern.objects for part in self.parts)
+
+
+def may_be_corrected(concern: Concern) -> bool:
+    """Return whether a mistake in the change can cause this kind of risk or doubt."""
+    return concern.code in (_ABOUT_NAMES if isinstance(concern, Doubt) else LASTING)
+
+
+def corrections_for(
+    change: CorrectableChange, concern: Concern, *, only_mistakes: bool = False
+) -> Corrected:
+    """Return the parts to blame for a concern, and the options that follow from them."""
+    search = _Search(Blame(change, concern))
+    found = Corrected()
+    with Allowance(SearchKind.BLAME):
+        for found in search.results(only_mistakes=only_mistakes):  # noqa: B007 - the last is whole
+            continue
+    return found
+
+
+def with_corrections(others: Sequence[Fix], corrected: Corrected) -> tuple[Fix, ...]:
+    """Put the corrections of a mistake first. What is only given up gets no such place."""
+    if corrected.first:
+        return choose(filterfalse(_also_corrects, others), corrected.first)
+    return choose((*others, *corrected.last)) if corrected.last else tuple(others)
+
+
+def _also_corrects(fix: Fix) -> bool:
+    if fix.replayed:
+        return any(edit.corrects for edit in fix.edits)
+    return fix.remedy_kind in (RemedyKind.CORRECT_VALUE, RemedyKind.ROLLBACK)
+
+
+class _Search(Record):
+    blame: Blame
+
+    def results(self, *, only_mistakes: bool) -> Iterator[Corrected]:
+        """Yield what is known after each step, since the limit of work may end the search."""
+        blame, found = self.blame, Corrected()
+        if meant := next(filter(None, map(self._tested, self._similar_names())), None):
+            fix, wrong = meant
+            found = Corrected(tuple(map(blamed_part, wrong)), (fix,), parts=wrong)
+            yield found
+        suspects = list(found.parts or blame.suspects)
+        # If the change is one wanted value, the verdict has named it already.
+        is_evident = [part.treatment for part in blame.change.parts] == [Treatment.SIMULATED]
+        if only_mistakes or is_evident or isinstance(blame.concern, Doubt):
+            suspects = [part for part in suspects if self._is_mistake(part)]
+        if found.parts and all(part.is_addition for part in suspects):
+            return
+        if not (parts := blame.parts(suspects)):
+            return
+        is_mistake = all(map(self._is_mistake, parts))
+        if not (is_mistake or found.parts) and blame.is_stuck_with_restart(parts):
+            return
+        parts.sort(key=lambda part: not part.path)
+        found = replace(found, parts=found.parts or tuple(parts))
+        found = replace(found, blamed=tuple(blamed_part(self._at_name(p)) for p in found.parts))
+        yield found
+        if not (is_mistake or self._holds_up_other(parts)):
+            return
+        kind = KeepObject if all(part.is_deletion for part in parts) else CorrectChange
+        back = [Replacement(part, part.taken_back()) for part in self._with_alike(parts)]
+        if tested := self._tested(back, kind if is_mistake else TakeBack):
+            fix = tested[0]
+            if not is_mistake:
+                yield replace(found, last=(fix,))
+            elif all(fix.edits[0].message != other.edits[0].message for other in found.first):
+                volumes = keep_volumes(parts, blame.change.assessed.before)
+                blamed = found.parts if found.first else tuple(map(self._at_name, tested[1]))
+                yield replace(found, first=(*found.first, fix, *volumes), parts=blamed)
+
+    def _holds_up_other(self, parts: Sequence[ChangePart]) -> bool:
+        """Return whether the parts are no workloads, and stop another command of the change."""
+        has_pods = any(isinstance(part.write.new or part.write.old, Workload) for part in parts)
+        return self.blame.concern.code is RiskCode.STUCK and not has_pods
+
+    def _is_mistake(self, part: ChangePart) -> bool:
+        """Return whether a part names nothing or is refused, and so is not wanted as it is."""
+        concern, after = self.blame.concern, self.blame.change.after
+        if isinstance(concern, Doubt):  # the new name may well exist
+            return part.is_typo
+        if not part.path:
+            is_meant = isinstance(part.write.old, Namespace | Node | Pod | Workload)
+            return (part.is_deletion and not is_meant) or part.name.kind in CONFIG_KINDS
+        if concern.topic is RiskTopic.IMMUTABLE_FIELD:  # `check` has ways to make such a change
+            return part.is_typo or (not part.is_addition and any(part.wrong_names(after)))
+        if concern.code is RiskCode.REFUSED or part.name.kind in CONFIG_KINDS:
+            return True
+        if isinstance(part.write.old, Node):
+            return part.is_typo
+        if any(part.wrong_names(after)):
+            return not part.is_addition
+        return bool(MAY_BE_REFUSED.search(dotted(part.path))) or self._stops_start(concern)
+
+    def _stops_start(self, risk: Risk) -> bool:
+        obstacles = self.blame.change.assessed.worst.world.cannot_start.values()
+        is_in_run = any(each.clause in risk.message and each.path for each in obstacles)
+        return is_in_run or risk.topic.stops_starts
+
+    def _at_name(self, part: ChangePart) -> ChangePart:
+        if refused := next(part.refused_fields(), None):
+            return refused[0]
+        wrong = next(part.wrong_names(self.blame.change.after), None) if part.path else None
+        return part.at(wrong.path) if wrong else part
+
+    def _similar_names(self) -> Iterator[list[Replacement]]:
+        """Yield each misspelt name with its correction, wherever the change has it."""
+        by_names: dict[tuple[object, ...], list[Replacement]] = {}
+        deleted = {part.name.name for part in self.blame.change.parts if part.is_deletion}
+        for part in self._written_parts():
+            for leaf, word in (each for each in part.refused_fields() if each[1]):
+                fixed = Correction(part.name, part.line, leaf.path, word)
+                by_names.setdefault((leaf.new, word), []).append(Replacement(leaf, (fixed,)))
+            for wrong in () if part.write.refusals else part.wrong_names(self.blame.change.after):
+                if wrong.value not in deleted and (meant := wrong.correction()):
+                    leaf, fixed = part.at(wrong.path), Correction(part.name, part.line, *meant)
+                    gone = (
+                        ()
+                        if meant[0] == wrong.path
+                        else (replace(fixed, path=leaf.path, value=None),)
+                    )
+                    key = wrong.value, _general(meant[0])[-1:], meant[1]
+                    by_names.setdefault(key, []).append(Replacement(leaf, (fixed, *gone)))
+        own = {part.name for part in self.blame.suspects}.union(self.blame.concern.objects)
+        groups = [g for g in by_names.values() if any(each.part.name in own for each in g)]
+        yield from groups
+        yield from [[each for group in groups for each in group]] if groups[1:] else ()
+
+    def _written_parts(self) -> Iterator[ChangePart]:
+        """Yield what workloads at risk get. An object that was not compared counts as new."""
+        change = self.blame.change
+        harmed = {name for each in change.assessed.assessment.concerns for name in each.objects}
+        places = {name.namespace for name in self.blame.concern.objects}
+        for part in change.parts:
+            is_claim = part.name.kind == "PersistentVolumeClaim" and part.name.namespace in places
+            if part.write.new and (part.name in harmed or is_claim or part.write.refusals):
+                yield part
+
+    def _with_alike(self, parts: Sequence[ChangePart]) -> list[ChangePart]:
+        """Add the same new values in other objects that are at risk."""
+        values = [(_general(part.path), part.new) for part in parts if part.path]
+        own = {part.name for part in parts}
+        others = (each for each in self._written_parts() if each.name not in own)
+        return [
+            *parts,
+            *(e for e in others if e.is_old_known and (_general(e.path), e.new) in values),
+        ]
+
+    def _tested(
+        self, replacements: Sequence[Replacement], kind: type[CorrectChange] = CorrectChange
+    ) -> tuple[Fix, tuple[ChangePart, ...]] | None:
+        """Return the option and its parts, if the concern is then gone in all orders of events."""
+        change, concern = self.blame.change, self.blame.concern
+        corrections = [correction for each in replacements for correction in each.corrections]
+        trial = change.trial(corrections, in_all_orders=True)
+        if not is_gone(concern, change.assessed.assessment, trial.assessment):
+            return None
+        fix = as_fix(kind, replacements, concern, change.assessed, trial)
+        parts = [each.part for each in replacements]
+        return fix, tuple(sorted(parts, key=lambda part: not self.blame.is_named(str(part.new))))
+
+
+def _general(path: Path) -> Path:
+    return tuple(step for step in path if not is_item(step))

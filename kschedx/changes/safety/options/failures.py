@@ -1,0 +1,61 @@
+"""Proposes what brings back the pods that a failed node holds, and gives advice if nothing does."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kschedx.base.record import replace
+from kschedx.changes.risks.risk import Risk, RiskCode
+from kschedx.changes.safety.options.goal import Goal, Option
+from kschedx.changes.scenarios.failure import SimulatedFailure
+from kschedx.changes.scenarios.missing_pods import unreachable_volume
+from kschedx.diagnosis.fixes.edits.availability import RepairFailedNodes
+from kschedx.diagnosis.fixes.edits.manual import ManualStep
+from kschedx.diagnosis.fixes.fix import Fix
+from kschedx.replay.simulate.effect_reader import budgets_left_broken
+from kschedx.replay.simulate.stopped_actors import runs_etcd
+from kschedx.replay.simulate.world import World
+
+
+def for_held_pods(goal: Goal) -> Iterator[Option]:
+    """Yield the taint out-of-service for pods that are never evicted or never removed."""
+    run = goal.run
+    if not isinstance(run, SimulatedFailure):
+        return
+    world, failure = run.world, run.scenario
+    if world.never_tainted or goal.owner in map(world.store.workload_of, run.held_pods):
+        repaired = replace(failure, step=replace(failure.step, out_of_service=True))
+        yield Option((RepairFailedNodes(),), scenario=repaired)
+
+
+def has_volume_in_lost_zone(goal: Goal) -> bool:
+    """Return whether the workload has a volume that only the nodes of a lost zone can reach."""
+    return bool(goal.run.world.lost_zones and unreachable_volume(goal.run.world, goal.owner))
+
+
+def advice_for_failure(risk: Risk, world: World) -> Iterator[Fix]:
+    """Yield the change of the architecture that a loss calls for. It cannot be simulated."""
+    effect = risk.effect
+    if world.stopped_because:
+        has_roles = any(runs_etcd(each.node) for each in world.cluster.nodes.values())
+        members = "nodes of etcd and of the control plane" if has_roles else "control-plane nodes"
+        action = f"Run three {members}, each in another zone"
+    elif not (
+        risk.code is RiskCode.LOSS
+        and effect
+        and world.failed_nodes
+        and unreachable_volume(world, effect.owner)
+    ):
+        return
+    elif effect.before == 1:
+        action = f"Keep the data of {effect.owner} on storage that is replicated elsewhere"
+    elif 2 * effect.after.min <= effect.before:
+        action = (
+            f"Move a pod of {effect.owner} to another "
+            f"{'zone' if world.lost_zones else 'node'}, with a new volume"
+        )
+    else:
+        action = f"Let the budget of {effect.owner} allow for that loss, if the app does"
+        if not budgets_left_broken(world, effect.owner):
+            return
+    yield Fix.of_manual_step(ManualStep(action))

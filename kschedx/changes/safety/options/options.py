@@ -1,0 +1,26 @@
+"""Options: what the search has found for a change."""
+
+from collections.abc import Mapping
+
+from kschedx.base.record import field
+from kschedx.changes.risks.blamed_part import BlamedPart
+from kschedx.changes.scenarios.rollout.report import FailedEdits, RolloutRun
+from kschedx.diagnosis.fixes.edits.edit import Edits
+from kschedx.diagnosis.fixes.fix import Fixes
+from kschedx.diagnosis.rows.row import Row
+
+
+class Options(Fixes, kw_only=True):
+    """The options for one risk, with what the search has learned about a stuck rollout."""
+
+    is_for_stop: bool = False
+    """Whether the risk is a rollout or a drain that gets stuck."""
+    runs: Mapping[Edits, RolloutRun] = field(default_factory=dict)
+    """The stuck rollout with the edits of each option."""
+    failed: tuple[FailedEdits, ...] = ()
+    """For each kind of edits that never helped it, the last trial and why that failed."""
+    later_obstacle: Row | None = None
+    """What would stop it once its first obstacle is gone."""
+    blamed: tuple[BlamedPart, ...] = ()
+    rows: tuple[Row, ...] = ()
+    """The rows that name those parts of the change."""

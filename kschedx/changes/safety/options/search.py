@@ -1,0 +1,317 @@
+"""The one search for options: each is tried by simulating the whole change with its edits."""
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
+from itertools import chain, islice
+from typing import Final
+
+from kschedx.base.record import replace
+from kschedx.base.work import Allowance, SearchKind
+from kschedx.changes.risks.origin import NEXT_ROLLOUT
+from kschedx.changes.risks.outcomes import change_outcome
+from kschedx.changes.risks.risk import ChangeOutcome, Risk, RiskCode
+from kschedx.changes.safety.assessed import Assessed
+from kschedx.changes.safety.options import availability
+from kschedx.changes.safety.options.drain_advice import manual_fixes
+from kschedx.changes.safety.options.drains import advice_for_drain, for_stuck_drain
+from kschedx.changes.safety.options.failures import (
+    advice_for_failure,
+    for_held_pods,
+    has_volume_in_lost_zone,
+)
+from kschedx.changes.safety.options.goal import Goal, Option, Tried
+from kschedx.changes.safety.options.options import Options
+from kschedx.changes.safety.options.pending_pods import for_missing_pod, later_obstacle, more_room
+from kschedx.changes.safety.options.refusals import for_refused_pod
+from kschedx.changes.safety.options.rollout_advice import (
+    advice_for_rollout,
+    rollback_of,
+    steps_to_go_on,
+)
+from kschedx.changes.safety.options.rollouts import for_stuck_rollout
+from kschedx.changes.safety.options.same_cause import for_same_cause, has_same_cause
+from kschedx.changes.safety.options.wording import worded
+from kschedx.changes.scenarios.rollout.report import FailedEdits, RolloutOutcome
+from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.diagnosis.fixes.advice import advise
+from kschedx.diagnosis.fixes.amounts import fitted
+from kschedx.diagnosis.fixes.edits.added_nodes import AddNode
+from kschedx.diagnosis.fixes.edits.drains import AddDrainOptions
+from kschedx.diagnosis.fixes.edits.edit import Edits, are_supported
+from kschedx.diagnosis.fixes.fix import Fix, Fixes, steps
+from kschedx.diagnosis.fixes.harm import is_deep_cut
+from kschedx.diagnosis.fixes.order import choose, sort_key, would_be_shown
+from kschedx.diagnosis.fixes.request_limits import limit_rows
+from kschedx.diagnosis.fixes.search import FixProblem, SearchLimits, search
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.cluster.ownership import rollable_owner
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.replay.simulate.controllers.controller import MAX_PODS_PER_CONTROLLER
+from kschedx.replay.simulate.orders import MAX_RUNS
+from kschedx.replay.simulate.rollout import Rollout
+from kschedx.replay.simulate.webhook_endpoints import EndpointRefusal
+
+Proposer = Callable[[Goal], Iterable[Option | Edits]]
+PROPOSERS: Final[Mapping[RiskCode, Sequence[Proposer]]] = {
+    RiskCode.REFUSED: (for_stuck_rollout, for_stuck_drain),
+    RiskCode.STUCK: (for_stuck_rollout, for_stuck_drain, for_missing_pod),
+    RiskCode.LOSS: (
+        availability.for_failed_job,
+        availability.for_preemption,
+        for_held_pods,
+        for_missing_pod,
+    ),
+    RiskCode.OUTAGE: (availability.for_preemption, availability.for_outage),
+    RiskCode.REMOVED: (availability.for_replicas, availability.for_new_taints),
+    RiskCode.NO_RESTART: (availability.for_new_taints, for_missing_pod),
+    RiskCode.PREEMPTION: (availability.for_preemption,),
+    RiskCode.UNDONE: (availability.for_replicas,),
+    RiskCode.DEADLINE: (for_stuck_drain,),
+    RiskCode.NO_ROLLOUT: (availability.for_next_rollout,),
+}
+_MAX_GOALS: Final = 8
+"""If the worst risk has no option, this many risks are tried in all."""
+_MAX_REFUSED: Final = 2
+
+
+class ChangeProblem(FixProblem[Option]):
+    """The search problem of removing one risk of any change."""
+
+    def __init__(self, goal: Goal) -> None:
+        self.goal = goal
+
+    def trials(self) -> Iterator[Option]:
+        goal = self.goal
+        if goal.risk.code is RiskCode.LOSS and has_volume_in_lost_zone(goal):
+            return  # every trial would fail
+        for proposer in PROPOSERS[goal.risk.code]:
+            for each in proposer(goal):
+                option = each if isinstance(each, Option) else Option(each)
+                if not (option.edits and are_supported(option.edits, goal.cluster.snapshot)):
+                    continue
+                if goal.drain or would_be_shown(goal.kind_of(option), goal.working):
+                    yield option
+
+    def replay(self, trial: Option) -> Fix | None:
+        goal, edits = self.goal, trial.edits
+        is_enough = partial(goal.is_as_good, trial)
+        if not (trial.scenario or trial.is_exact):
+            edits = fitted(edits, is_enough, goal.run.result.reader.effect(goal.owner).wanted)
+        if not (edits and is_enough(edits)):
+            if (stuck := goal.simulate(trial).rollout) is not None:
+                failure = Fix(trial.edits)
+                goal.failed[failure.codes] = FailedEdits(
+                    failure.codes, failure.message, stuck.run.ending
+                )
+            return None
+        if any(map(is_deep_cut, edits)) and not (goal.rollout or goal.run.world.subjects):
+            return None  # nobody halves the request of a sound workload to get through a drain
+        pods = (live.pod for live in (goal.rollout.worst.new if goal.rollout else ()))
+        limits = limit_rows(edits, is_enough, next(pods, goal.pod(trial.owner)), goal.cluster)
+        fix = goal.tested(replace(trial, edits=edits)).with_rows(*limits)
+        if not (fix.harm or any(other.edits == edits for other in goal.working)):
+            goal.working.append(fix)
+        return fix
+
+    def is_first(self, fix: Fix) -> bool:
+        if self.goal.drain is not None:
+            return len(fix.edits) == 1  # a later trial may show that a step is needless
+        return fix.complete and (self.goal.rollout is None or not any(fix.losses))
+
+
+def find_options(assessed: Assessed, *, wants_all: bool = True) -> Options:
+    """Return the options for the worst risk that has any, the best first."""
+    first = Options()
+    with Allowance(SearchKind.FIXES):
+        goals = islice(goals_of(assessed, wants_all=wants_all), _MAX_GOALS)
+        for goal in goals:
+            if (found := options_for(goal, assessed)).items:
+                alike = (
+                    [each for each in goals if has_same_cause(goal, each)] if goal.rollout else []
+                )
+                return for_same_cause(found, goal, alike, options_for)
+            first = first if first.is_for_stop else found
+    advice = [fix for each in assessed.rollouts[:1] for fix in steps_to_go_on(each.stuck)]
+    if assessed.drain and not assessed.drain.blockers:
+        advice += manual_fixes(assessed.drain.worst, assessed.drain.run)
+    worst = assessed.assessment.risks[0]
+    advice += advice_for_failure(worst, assessed.worst.world)
+    # Only for a claim of its own do they speak of manifests.
+    if worst.origin is not None and worst.origin.object.kind != PersistentVolumeClaim.kind_name:
+        advice += worst.origin.fixes
+    return replace(first, items=choose(advice))
+
+
+def first_option(assessed: Assessed, risk: Risk) -> Fix | None:
+    """Return the best option for one risk of a change; None if there is none."""
+    with Allowance(SearchKind.FIXES):
+        for goal in goals_of(assessed, wants_all=False):
+            if goal.risk.key != risk.key:
+                continue
+            if found := options_for(replace(goal, wanted=1), assessed).items:
+                return found[0]
+    return next(advice_for_failure(risk, assessed.worst.world), None)
+
+
+def goals_of(assessed: Assessed, *, wants_all: bool) -> Iterator[Goal]:
+    """Yield a goal for each risk that has proposers. What is stuck comes first."""
+    risks, drain = assessed.assessment.risks, assessed.drain
+    made = (run.world.choices for run in assessed.runs[1:MAX_RUNS] if run is not assessed.worst)
+    goal = partial(Goal, depth=assessed.depth, known=risks, orders=list(made), wants_all=wants_all)
+    is_absurd = any(
+        each.is_subject and each.wanted - each.before > MAX_PODS_PER_CONTROLLER
+        for each in assessed.effects
+    )
+    if (
+        is_absurd
+        or assessed.worst.world.stopped_because
+        or change_outcome(assessed.assessment) is ChangeOutcome.REFUSED
+    ):
+        return
+    if drain is not None and drain.blockers is not None:
+        stuck = drain.blockers.stuck
+        yield goal(assessed.summaries[None].risks[0], stuck.scenario.whole(stuck), drain=drain)
+    for each in assessed.rollouts:
+        if each.outcome.finding:
+            run = each.worst.scenario.whole(each.worst)
+            yield goal(assessed.summaries[each.worst.owner].risks[0], run, rollout=each.stuck)
+    of_parts = {risk.key for summary in assessed.summaries.values() for risk in summary.risks}
+    is_stuck = (drain and drain.outcome.finding) or any(
+        each.outcome.finding for each in assessed.rollouts
+    )
+    for risk in () if is_stuck else risks:
+        has_owner = risk.workload is not None or risk.code is RiskCode.OUTAGE
+        is_simulated = risk.origin is None or risk.origin.about == NEXT_ROLLOUT
+        if has_owner and is_simulated and risk.code in PROPOSERS and risk.key not in of_parts:
+            run = assessed.run_with(risk)
+            has_restarts = risk.code is RiskCode.NO_RESTART and run is assessed.worst
+            yield goal(risk, run, assessed=assessed if has_restarts else None)
+
+
+def options_for(goal: Goal, assessed: Assessed | None = None) -> Options:
+    """Search for the options that reach one goal, and add the advice that is not simulated."""
+    fixes, stuck = list(_for_refused_pods(goal)), goal.rollout
+    found = Fixes()
+    if not (
+        stuck
+        and stuck.run.refusals
+        and (not stuck.worst.not_ready or any(fix.complete for fix in fixes))
+    ):
+        found = search(
+            ChangeProblem(goal),
+            SearchLimits(only_minimal=True) if goal.drain else SearchLimits(max_per_kind=1),
+        )
+        fixes += found.items
+        with Allowance(SearchKind.FURTHER_FIXES):
+            for edits in _worth_extending(goal, found.items):
+                fixes += _without_losses(goal, edits, fixes)
+    tried = {edits: each for (edits, _), each in goal.tried.items()}
+    fixes = [fix for fix in fixes if not (fix.replayed and tried[fix.edits].defeats_change)]
+    fixes = _kept_in_all_orders(fixes, goal, tried)
+    fixes = [worded(fix, tried[fix.edits]) if fix.replayed else fix for fix in fixes]
+    if stuck is not None:
+        fixes += advice_for_rollout(stuck, tuple(fixes))
+        if assessed and any(
+            each.stuck is stuck and each.is_under_way and each.run_with_undo.undo
+            for each in assessed.rollouts
+        ):
+            fixes += rollback_of(stuck)
+    items = choose(advice_for_drain(goal, fixes))
+    helping = {fix.codes for fix in items}
+    avoid = Fixes(avoid=tuple(fix for fix in found.avoid if goal.drain or fix.codes not in helping))
+    rollouts = {
+        fix.edits: goal.simulate(Option(fix.edits)).rollout
+        for fix in items
+        if stuck and fix.replayed
+    }
+    return Options(
+        items,
+        advise(avoid, goal.pod(), goal.cluster, namespace=None if stuck else "").avoid,
+        found.replays,
+        found.limit_hit,
+        is_for_stop=bool(stuck or goal.drain),
+        runs={edits: each.run for edits, each in rollouts.items() if each},
+        failed=tuple(failure for codes, failure in goal.failed.items() if codes not in helping),
+        later_obstacle=later_obstacle(goal),
+    )
+
+
+def _kept_in_all_orders(fixes: list[Fix], goal: Goal, tried: Mapping[Edits, Tried]) -> list[Fix]:
+    """Leave out the options for a card whose promise another order of events breaks."""
+    kept: set[Edits] = set()
+    while shown := [fix for fix in choose(fixes)[: goal.wanted] if fix.edits not in kept]:
+        for fix in shown:
+            if not fix.complete or tried[fix.edits].holds_in_all_orders:
+                kept.add(fix.edits)
+            else:
+                fixes = [other for other in fixes if other.edits != fix.edits]
+    return fixes
+
+
+def options_for_rollout_of(pod: Pod, snapshot: Snapshot, plane: ControlPlane) -> Fixes | None:
+    """Return the options for the rollout that a Pending pod is part of; None if it is not stuck."""
+    item = rollable_owner(pod, snapshot)
+    stuck = StuckRollout(Rollout(plane, snapshot, [item]).simulate()) if item else None
+    if stuck is None or stuck.run.outcome is not RolloutOutcome.DEADLOCK:
+        return None
+    found = options_for(Goal.of_rollout(stuck))
+    return Fixes(found.items, found.avoid, found.replays, found.limit_hit)
+
+
+def _for_refused_pods(goal: Goal) -> Iterator[Fix]:
+    """Yield the options that end the refusal of new pods. A drain may wait for several."""
+    refusals = dict(zip([goal.owner], goal.without_edits.refusals, strict=False))
+    if blockers := goal.blockers:
+        refusals = {
+            o: why for key in blockers.pods for o, why in blockers.stuck.refusals(key).items()
+        }
+    # If a webhook has lost its pod, it is that pod which needs the fix.
+    owners = (owner for owner, why in refusals.items() if not isinstance(why, EndpointRefusal))
+    messages: set[str] = set()
+    for owner in islice(owners, _MAX_REFUSED):
+        for fix in choose(for_refused_pod(goal, owner))[: 1 if goal.drain else None]:
+            if fix.message not in messages:  # one webhook may refuse them all
+                yield replace(fix, is_for_second_cause=bool(messages and goal.drain))
+            messages.add(fix.message)
+
+
+def _worth_extending(goal: Goal, found: Sequence[Fix]) -> list[Edits]:
+    """Return the edits of the best option for what is stuck, and those of a rollout's new nodes."""
+    best = [fix.edits for fix in sorted(found, key=sort_key)[:1]]
+    if goal.rollout is None:
+        return best if goal.drain else []
+    nodes = [fix.edits for fix in found if fix.codes == (AddNode.code,)]
+    return list(dict.fromkeys(best + nodes)) or [()]
+
+
+def _without_losses(goal: Goal, edits: Edits, found: Sequence[Fix]) -> Iterator[Fix]:
+    """Yield an option for what is stuck with more edits, if it leaves a workload down."""
+    best = goal.simulate(Option(edits))
+    is_refused = goal.risk.code is RiskCode.REFUSED
+    only_flags = is_refused and [edit.code for edit in edits] == [AddDrainOptions.code]
+    losses = (
+        r
+        for r in best.risks
+        if r.effect and r.effect.is_harmed and (only_flags or r.effect.ends_down)
+    )
+    if (loss := next(losses, None)) is None:
+        return
+    # The rollout may need no other edit once it has the room.
+    base = best if goal.drain else goal.without_edits
+    further = Goal(loss, base.run, goal.depth, best.risks)
+    for option in chain(availability.for_preemption(further), more_room(further)):
+        if (
+            isinstance(option, Option)
+            and option.edits
+            and (fix := ChangeProblem(further).replay(option))
+        ):
+            run = further.simulate(replace(option, edits=fix.edits)).run
+            made = *steps(fix.edits, goal.pod(), goal.cluster), *base.option.steps
+            both = Option((*fix.edits, *base.option.edits), scenario=run.scenario, steps=made)
+            if (
+                all(both.edits != other.edits for other in found)
+                and goal.simulate(both).reaches_goal
+            ):
+                yield goal.tested(both)

@@ -1,0 +1,47 @@
+"""The rollouts, the drain and the commands of which a simulated change consists."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING
+
+from kschedx.base.deferred import DeferredClass
+from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
+from kschedx.model.cluster.ownership import Owner
+from kschedx.replay.simulate.rollout import SimulatedRollout
+from kschedx.replay.simulate.scenario import Simulated
+
+if TYPE_CHECKING:
+    from kschedx.changes.deploy.gitops.applying import Applied
+    from kschedx.changes.deploy.simulated import SimulatedScript
+
+
+# Most commands do not load these classes.
+_SCRIPT: DeferredClass[SimulatedScript] = DeferredClass(
+    "kschedx.changes.deploy.simulated.SimulatedScript"
+)
+_APPLIED: DeferredClass[Applied] = DeferredClass("kschedx.changes.deploy.gitops.applying.Applied")
+
+
+def script_in(run: Simulated) -> SimulatedScript | None:
+    """Return the run if it is that of a script."""
+    return run if isinstance(run, _SCRIPT.if_loaded) else None
+
+
+def applied_in(run: Simulated) -> Applied | None:
+    """Return the run if it is that of manifests."""
+    return run if isinstance(run, _APPLIED.if_loaded) else None
+
+
+def rollouts_in(run: Simulated) -> Mapping[Owner, SimulatedRollout]:
+    """Return the rollouts of a run, by workload."""
+    if (script := script_in(run)) is not None:
+        return script.rollouts
+    return {run.owner: run} if isinstance(run, SimulatedRollout) else {}
+
+
+def drain_in(run: Simulated) -> SimulatedMaintenance | None:
+    """Return the drain of a run; None if it has none."""
+    if (script := script_in(run)) is not None:
+        return script.drain
+    return run if isinstance(run, SimulatedMaintenance) else None

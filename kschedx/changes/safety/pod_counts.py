@@ -1,0 +1,20 @@
+"""The clauses that count the pods of a workload in the manifests."""
+
+from kschedx.base.words import agree
+from kschedx.model.cluster.references import ObjectName
+
+
+def part_of(count: int, total: int, noun: str) -> str:
+    """Format a part of a total, such as "2 of 5 pods", or "its only pod" if the total is 1."""
+    return agree(total, f"its only {noun}", f"{count} of {total} {noun}s")
+
+
+def pods_would_not(count: int, total: int, name: ObjectName, verb: str, noun: str = "pod") -> str:
+    """Format a clause such as "2 of the 5 pods of Deployment prod/web would not start"."""
+    if name.kind == "Pod":
+        return f"{name} would not {verb}"
+    if total == 1:
+        return f"the only {noun} of {name} would not {verb}"
+    if count == total:
+        return f"none of the {total} {noun}s of {name} would {verb}"
+    return f"{count} of the {total} {noun}s of {name} would not {verb}"

@@ -1,0 +1,560 @@
+"""Maintenance: the simulation of a drain, or of an upgrade that also replaces the nodes."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from typing import Final, Self, cast
+
+from kschedx.base.record import Record, cached_property, field, replace
+from kschedx.base.words import OnProgress, no_progress
+from kschedx.changes.risks.risk import Doubt, DoubtCode
+from kschedx.changes.scenarios.drain.kubectl import (
+    BlockReason,
+    DrainedNode,
+    DrainOptions,
+    Kubectl,
+    UnevictedPod,
+)
+from kschedx.changes.scenarios.drain.operators.operators import Operators
+from kschedx.changes.scenarios.summary import UNREAD_BUDGETS
+from kschedx.diagnosis.rows.workloads import UNSEEN_PODS
+from kschedx.model.api.node import Node
+from kschedx.model.api.policy import PodDisruptionBudget
+from kschedx.model.api.quantity import amount, exact
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.budgets import never_allows
+from kschedx.model.cluster.clock import Seconds, Timing
+from kschedx.model.cluster.missing_facts import unseen_pods
+from kschedx.model.cluster.new_nodes import clone_node, per_node_labels, with_lasting_fault
+from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.placement import ZONE
+from kschedx.model.cluster.pod_creation import CreationRefusal
+from kschedx.model.cluster.readiness import WorkloadReadiness
+from kschedx.model.cluster.workload import has_failure_on_record
+from kschedx.replay.simulate import nodes
+from kschedx.replay.simulate.autoscaler import mark_unknown_scale_ups
+from kschedx.replay.simulate.change import Change, EvictByTaints, Step, Wait
+from kschedx.replay.simulate.conditions import Conditions
+from kschedx.replay.simulate.controllers.disruption import covered_pods
+from kschedx.replay.simulate.effect import Effect, worst_first
+from kschedx.replay.simulate.events import SimulationEvent
+from kschedx.replay.simulate.eviction import EvictionApi
+from kschedx.replay.simulate.initial_state import SIMULATED_UID_PREFIX
+from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.new_pod_doubts import doubt_new_pods
+from kschedx.replay.simulate.orders import Choices
+from kschedx.replay.simulate.other_pods import Anyway, doubt_if_they_matter, set_aside_undecided
+from kschedx.replay.simulate.run import Result, run
+from kschedx.replay.simulate.scenario import Scenario
+from kschedx.replay.simulate.simulation import Simulation
+from kschedx.replay.simulate.unready_pods import Recovery
+from kschedx.replay.simulate.world import World
+
+NODE_DOWNTIME_SECONDS: Final = 120
+"""Time for which a node is unavailable while it is upgraded or replaced."""
+MAX_NODES_OF_SMALL_DRAIN: Final = 10
+"""A larger drain is simulated only in its worst order of events, and gets fewer searches."""
+
+
+class NodeReturn(enum.Enum):
+    """The kind of node that takes the place of a drained node."""
+
+    UNCORDONED = "uncordoned"
+    """The drained node itself is uncordoned, and keeps its name and disks."""
+    SAME_NAME = "same-name"
+    """A new, empty node with the name of the drained node."""
+    NEW_NAME = "new-name"
+    """A new, empty node with a new name."""
+
+
+class Replacement(Record):
+    """The strategy with which an upgrade replaces nodes."""
+
+    surge: int = 0
+    """Number of new nodes that are added before the first old node is drained."""
+    at_once: int = 1
+    """Number of nodes that are drained at the same time."""
+    cordon_first: bool = False
+    """Whether all old nodes are cordoned before the first one is drained."""
+    comes_back: NodeReturn = NodeReturn.UNCORDONED
+    by_force: bool = False
+    """Whether a node is replaced even if its drain does not finish in time."""
+    allocatable: tuple[tuple[str, int], ...] = ()
+    """The amount by which an upgrade changes each allocatable resource of a node."""
+    by_zone: bool = False
+    """Whether every zone gets one new node before any zone gets a second."""
+    any_order: bool = False
+    """Whether the service chooses the order of the nodes at random."""
+    any_zone: bool = False
+    """Whether the surge nodes may come in any zone of the pool."""
+    models: tuple[Node, ...] = ()
+    """The nodes that the new nodes are copies of, in order. Further ones copy the old nodes."""
+
+    def upgrade_node(self, node: Node) -> Node:
+        for resource, delta in self.allocatable:
+            before = amount(resource, node.status.allocatable.get(resource, "0"))
+            node = node.with_allocatable(resource, exact(resource, max(before + delta, 0)))
+        return node
+
+
+class Maintenance(Scenario):
+    """The plan for a drain or node upgrade."""
+
+    nodes: tuple[str, ...]
+    options: DrainOptions = field(default_factory=DrainOptions)
+    replacement: Replacement | None = None
+    """The strategy with which an upgrade replaces the nodes.
+
+    None means that there is no upgrade. One kubectl drain command then drains all the nodes.
+    """
+    timing: Timing = field(default_factory=Timing)
+    recovery: Recovery = Recovery.NONE
+    """What becomes of pods that are not Ready.
+
+    A revision that has long had no Ready pod gets none.
+    """
+    after_taint_evictions: bool = False
+    """Whether to begin only when NoExecute taints have evicted their pods, as on a dead node."""
+    first: tuple[Workload, ...] = ()
+    """Workload changes that are applied before the first node is drained.
+
+    In a drain without an upgrade, the nodes are cordoned before the changes are applied.
+    """
+    taken_by_undecided: frozenset[str] = frozenset()
+    """The nodes that Pending pods of other workloads take, if it is unknown whether they fit."""
+    on_progress: OnProgress = no_progress
+
+    def with_other_times(self) -> Self:
+        return replace(self, timing=self.timing.less_favourable)
+
+    def simulate(self, choices: Choices | None = None) -> SimulatedMaintenance:
+        """Simulate the drain or upgrade in the order of events that `choices` selects.
+
+        Without `choices`, the order that is most likely to fail is used.
+        """
+        initial = self.control_plane.initial_state(self.snapshot)
+        pods = initial.store.pods.on_nodes(set(self.nodes))
+        drain = Drain(self)
+        change = Change(
+            (drain,),
+            watched=frozenset(filter(None, map(initial.store.workload_of, pods))),
+            conditions=Conditions(
+                self.timing,
+                recovery=self.recovery,
+                never_ready=is_bound_to_fail,
+                taken_by_undecided=self.taken_by_undecided,
+            ),
+        )
+        result = run(self.control_plane, self.snapshot, change, choices)
+        return SimulatedMaintenance.of(self, result, cast("DrainEnd", result.ends[0]))
+
+
+def ailing_workloads(world: World) -> set[Owner]:
+    """Return the workloads that get a new Ready pod, although some of their pods now fail."""
+    first = world.initial
+    started = {event.workload for event in world.events if event.code == "ready"}
+
+    def ails(owner: Owner) -> bool:
+        pods = [live for live in first.store.pods_of_workload(owner) if live.active]
+        item = first.store.workloads.get(owner)
+        return any(not live.ready and live.key not in first.unready.young for live in pods) or (
+            item is not None
+            and len(pods) < item.desired_pods
+            and has_failure_on_record(first.snapshot, item)
+        )
+
+    return set(filter(ails, world.watched & started))
+
+
+def is_bound_to_fail(world: World, live: LivePod) -> bool:
+    """Return whether a new pod is of an unchanged revision that has long had no Ready pod."""
+    is_changed = world.store.workload_of(live) in world.subjects
+    return not is_changed and world.initial.unready.is_bound_to_fail(live)
+
+
+class Drain(Step):
+    """Drain nodes, replace them in an upgrade, and wait until the last new pods have started."""
+
+    plan: Maintenance
+    settles: bool = True
+    """Whether it waits for the new pods. kubectl itself ends when the old ones are gone."""
+
+    def perform(self, simulation: Simulation) -> DrainEnd:
+        return _Drainer(self.plan, simulation).drain(settles=self.settles)
+
+
+class SettleNewPods(Step):
+    """Wait until the last new pods have started, and note those that an autoscaler may help."""
+
+    def perform(self, simulation: Simulation) -> None:
+        simulation.run()
+        world = simulation.world
+        pods = (
+            world.store.pods.values() if world.initial.last_serial else world.store.pods.created()
+        )
+        new = (live for live in pods if live.uid.startswith(SIMULATED_UID_PREFIX))
+        mark_unknown_scale_ups(world, new)
+
+
+class DrainEnd(Record):
+    """How the step `Drain` has ended. `SimulatedMaintenance` explains the fields."""
+
+    drained: tuple[DrainedNode, ...]
+    steps: tuple[NodeStep, ...]
+    operators: Operators
+    unfinished: frozenset[Owner]
+    doubts: tuple[Doubt, ...]
+
+
+class NodeStep(Record):
+    """One action on a node during a drain or upgrade, such as cordoning the node."""
+
+    at: Seconds
+    action: str
+    """What happened to the node, as a code.
+
+    It is "cordoned", "removed", "added" or "uncordoned". At the end of a drain, it is the outcome
+    from `DrainedNode.ending`, such as "drained".
+    """
+    node: str
+    events: int
+    """Number of pod events that happened before this step."""
+
+
+class SimulatedMaintenance(Record, dict=True):
+    """The final state of a drain or upgrade that was simulated in one order of events."""
+
+    maintenance: Maintenance
+    result: Result
+    drained: tuple[DrainedNode, ...]
+    """The result of each node's drain, in the order in which the drains ended."""
+    steps: tuple[NodeStep, ...]
+    operators: Operators
+    unfinished: frozenset[Owner]
+    """The workloads of `Maintenance.first` that lack a Ready pod when the drain begins."""
+    doubts: tuple[Doubt, ...] = ()
+    """What was not read, and could stop the real drain."""
+
+    @classmethod
+    def of(cls, plan: Maintenance, result: Result, end: DrainEnd) -> SimulatedMaintenance:
+        world = result.world
+        doubt_new_pods(world, (event.workload for event in world.events if event.code == "ready"))
+        set_aside_undecided(world)
+        return cls(plan, result, end.drained, end.steps, end.operators, end.unfinished, end.doubts)
+
+    @property
+    def world(self) -> World:
+        """The final state of the cluster, which must not be changed any more."""
+        return self.result.world
+
+    @property
+    def scenario(self) -> Scenario:
+        return self.maintenance
+
+    @property
+    def choices(self) -> Choices:
+        return self.world.choices
+
+    @property
+    def anyway(self) -> Anyway:
+        return self.result.anyway
+
+    @property
+    def own_events(self) -> Sequence[SimulationEvent]:
+        return self.result.own_events
+
+    @cached_property
+    def effects(self) -> tuple[Effect, ...]:
+        """The effects on workloads. A storage cluster's budgets allow a part of it to be down."""
+        plan, effects = self.maintenance, self.result.effects
+        deleted = (event for event in self.world.events if event.code == "deleted")
+        spared = {event.workload for event in deleted if self.operators.sparing(event.pod)}
+        if plan.options.disable_eviction or not spared:
+            return effects
+        return worst_first(
+            replace(e, is_routine=e.owner in spared and not (plan.replacement and e.is_short))
+            for e in effects
+        )
+
+    @property
+    def left_pending(self) -> list[LivePod]:
+        """The pods that the drain has caused to be created, and that have no node at its end."""
+        waiting = (live for live in self.world.store.pods.unsettled() if not live.node)
+        return [live for live in waiting if self.is_new(live) and not self.anyway.has(live)]
+
+    @property
+    def awaited(self) -> list[LivePod]:
+        """The pods that were Pending before the drain, and for which a blocking budget waits."""
+        blocked = (each for each in self.blocked if each.why is BlockReason.BUDGET)
+        keys = {b.budgets[0] for b in blocked if not self.never_allows(b.budgets[0], b.pod)}
+        pods = (live for key in sorted(keys) for live in covered_pods(self.world, key))
+        return [live for live in pods if live.active and not (live.node or self.is_new(live))]
+
+    def doubt_undecided_pods(self) -> None:
+        """Mark the drain as not checked if a pod with an unknown fate can change its result."""
+
+        def result(simulated: SimulatedMaintenance) -> Hashable:
+            owners = sorted(str(live.owner) for live in simulated.left_pending)
+            return tuple(node.drained for node in simulated.drained), tuple(owners)
+
+        def result_if_taken(nodes: frozenset[str]) -> Hashable:
+            # That such a pod gets a node just before its drain is no likelier than any new pod.
+            others = nodes.difference(self.maintenance.nodes)
+            plan = replace(self.maintenance, taken_by_undecided=others)
+            return result(plan.simulate(self.choices.repeat()))
+
+        doubt_if_they_matter(self.world, result(self), result_if_taken)
+
+    @property
+    def broken_workloads(self) -> set[Owner]:
+        """The drained workloads with a revision whose pods all fail, as new ones probably will."""
+        owners = filter(None, (owner for owner, _ in self.world.initial.unready.broken))
+        return set(map(self.world.store.top_owner, owners)) & self.world.watched
+
+    def needing_recovery(self, losing: Iterable[WorkloadReadiness]) -> list[str]:
+        """Return those of the workloads whose new pods are only feared to stay not Ready."""
+        feared = {event.workload for event in self.world.events if event.code == "not-ready"}
+        names = set(map(str, feared - self.broken_workloads))
+        return sorted(each.workload for each in losing if each.workload in names)
+
+    @property
+    def stopped_at(self) -> str:
+        """The name of the node whose failed drain ended the maintenance; empty if none did."""
+        replacement = self.maintenance.replacement
+        if replacement is not None and replacement.by_force:
+            return ""
+        return next((result.node for result in self.drained if not result.drained), "")
+
+    @property
+    def blocked(self) -> list[UnevictedPod]:
+        """The pods that stay on the first node that cannot be drained, the decisive ones first."""
+        node = next((each for each in self.drained if not each.drained), None)
+        if node is None:
+            return []
+        # If time runs out, the pods that are still stopping are what the others wait for.
+        return sorted(
+            node.blocked, key=lambda each: (each.why is BlockReason.TERMINATING) != node.out_of_time
+        )
+
+    @property
+    def may_have_no_blocker(self) -> bool:
+        """Whether only pods stop the drain that may have got their node because it looks empty."""
+        first, pods = self.world.initial, [each.pod for each in self.blocked]
+        were_pending = all(first.has(live) and not first.has_on_node(live) for live in pods)
+        return were_pending and bool(unseen_pods(first.snapshot))
+
+    @property
+    def all_blocked(self) -> list[UnevictedPod]:
+        """The pods that stay on any of the drained nodes."""
+        return [each for node in self.drained for each in node.blocked]
+
+    def never_allows(self, key: str, blocked: LivePod) -> bool:
+        """Whether the budget `key` keeps the pod even if all other pods are Ready."""
+        if self.operators.governs(key):
+            obstacle = self.operators.obstacle(key, blocked)
+            return obstacle is not None and obstacle.lasting
+        budget = self.world.snapshot.all(PodDisruptionBudget)[key]
+        return never_allows(budget.spec, budget.status.expected_pods)
+
+    def refusals(self, budget: str) -> dict[Owner, CreationRefusal]:
+        """Return the workloads under a budget whose new pods are refused, with the reasons."""
+        world = self.world
+        pods = world.initial.covered_pods(budget) if world.blocked.reasons else ()
+        owners = filter(None, set(map(world.store.workload_of, pods)))
+        return {owner: why for owner in sorted(owners) if (why := world.refusal_of(owner))}
+
+    def refusals_of(self, losing: Iterable[WorkloadReadiness]) -> dict[Owner, CreationRefusal]:
+        """Return those of the workloads whose new pods are refused, with the reasons."""
+        world, names = self.world, {each.workload for each in losing}
+        owners = sorted(set(map(world.store.top_owner, world.blocked.reasons)))
+        return {
+            owner: why
+            for owner in owners
+            if str(owner) in names and (why := world.refusal_of(owner))
+        }
+
+    def is_new(self, live: LivePod) -> bool:
+        return not self.world.initial.has(live)
+
+    @property
+    def succeeds(self) -> bool:
+        return self.world.settled and not self.stopped_at
+
+
+class _Drainer:
+    def __init__(self, maintenance: Maintenance, simulation: Simulation) -> None:
+        self._plan = maintenance
+
+        self.simulation, self.world = simulation, simulation.world
+        self._api = EvictionApi(self.world)
+        self.drained: list[DrainedNode] = []
+        self.steps: list[NodeStep] = []
+        self.unfinished = frozenset[Owner]()
+        self._new_node_count = 0
+        self._models = iter(maintenance.replacement.models if maintenance.replacement else ())
+        names, index = set(maintenance.nodes), self.world.budgets
+        self._pods = self.world.store.pods.on_nodes(names)
+        self.simulation.disruption.recount(
+            sorted({key for live in self._pods for key in index.of(live.pod)})
+        )
+        self.operators = Operators(self.simulation, self._pods)
+
+    def drain(self, *, settles: bool) -> DrainEnd:
+        self.world.watched.update(filter(None, map(self.world.store.workload_of, self._pods)))
+        if self._plan.after_taint_evictions:
+            EvictByTaints().perform(self.simulation)
+        if self._plan.first:
+            if self._plan.replacement is None:
+                self._cordon_all()
+            self.simulation.apply_workloads(self._plan.first)
+            self.simulation.run()
+            self.simulation.wait()
+            self.unfinished = frozenset(map(Owner.of, filter(self._is_short, self._plan.first)))
+        if self._plan.replacement is None:
+            self._drain([self._plan.nodes])
+        else:
+            self._replace_all(self._plan.replacement)
+        if settles:
+            SettleNewPods().perform(self.simulation)
+        doubts = tuple(self._doubts())
+        return DrainEnd(
+            tuple(self.drained), tuple(self.steps), self.operators, self.unfinished, doubts
+        )
+
+    def _doubts(self) -> Iterator[Doubt]:
+        snapshot = self.world.snapshot
+        if unseen := unseen_pods(snapshot):
+            yield Doubt(unseen, rows=(UNSEEN_PODS,), code=DoubtCode.NOT_READ)
+        elif not snapshot.read(PodDisruptionBudget) and any(
+            event.facts.get("why") == "evicted" for event in self.world.events
+        ):
+            yield UNREAD_BUDGETS
+
+    def _is_short(self, item: Workload) -> bool:
+        pods = [live for live in self.world.store.pods_of_workload(Owner.of(item)) if live.active]
+        return sum(live.ready for live in pods) < max(item.desired_pods, len(pods))
+
+    def _record_step(self, action: str, node: str, at: Seconds | None = None) -> None:
+        at = self.world.now if at is None else at
+        self.steps.append(NodeStep(at, action, node, len(self.world.events)))
+
+    def _cordon_all(self) -> None:
+        for name in self._plan.nodes:
+            self._record_step("cordoned", name)
+            nodes.cordon(self.world, name)
+
+    def _replace_all(self, replacement: Replacement) -> None:
+        if replacement.cordon_first:
+            self._cordon_all()
+        if replacement.surge:
+            self._advance_clock(NODE_DOWNTIME_SECONDS)
+            for _ in range(replacement.surge):
+                self._add_new_node()
+            self._advance_clock(1)
+        for begin in range(0, len(self._plan.nodes), replacement.at_once):
+            batch = self._plan.nodes[begin : begin + replacement.at_once]
+            drained = self._drain([(name,) for name in batch])
+            self._advance_clock(NODE_DOWNTIME_SECONDS)
+            if not drained and not replacement.by_force:
+                return
+            for name in batch:
+                self._bring_back(name, replacement)
+            self._advance_clock(1)
+            self._plan.on_progress("nodes", begin + len(batch), len(self._plan.nodes))
+        if replacement.comes_back is not NodeReturn.NEW_NAME and self._new_node_count:
+            self._remove_surge_nodes()
+
+    def _bring_back(self, name: str, replacement: Replacement) -> None:
+        if replacement.comes_back is NodeReturn.UNCORDONED:
+            self._record_step("uncordoned", name)
+            nodes.uncordon(
+                self.world, replacement.upgrade_node(self.world.cluster.nodes[name].node)
+            )
+            return
+        self._record_step("removed", name)
+        nodes.remove(self.world, name)
+        if replacement.comes_back is NodeReturn.SAME_NAME:
+            self._add(name, name)
+        else:
+            self._add_new_node()
+
+    def _remove_surge_nodes(self) -> None:
+        """Drain and remove the extra nodes that were added for the duration of the upgrade.
+
+        This happens after the upgraded nodes are back in service.
+        """
+        names = [f"new-{number + 1}" for number in range(self._new_node_count)]
+        self._drain([(name,) for name in names])
+        for name in names:
+            self._record_step("removed", name)
+            nodes.remove(self.world, name)
+        self._advance_clock(NODE_DOWNTIME_SECONDS)
+
+    @cached_property
+    def _template_nodes(self) -> tuple[str, ...]:
+        """Return the old nodes' names, in the order in which new nodes are copied from them."""
+        names, old = self._plan.nodes, self._plan.snapshot.all(Node)
+        if self._plan.replacement is None or not self._plan.replacement.by_zone:
+            return names
+        first = {old[name].labels.get(ZONE): name for name in reversed(names)}.values()
+        return tuple(sorted(names, key=lambda name: name not in first))
+
+    def _add_new_node(self) -> None:
+        """Add a new node that is a copy of the next old node.
+
+        Do nothing if there are already as many new nodes as old ones.
+        """
+        if self._new_node_count < len(self._plan.nodes):
+            like = self._template_nodes[self._new_node_count]
+            self._new_node_count += 1
+            self._add(f"new-{self._new_node_count}", like)
+
+    def _add(self, name: str, like: str) -> None:
+        self._record_step("added", name)
+        old = self._plan.snapshot.all(Node)[like]
+        replacement = self._plan.replacement or Replacement()
+        model = next(self._models, old)
+        new = clone_node(model, name, per_node_labels(old, self._plan.snapshot))
+        new = with_lasting_fault(new, model, self._plan.snapshot)
+        nodes.add(self.world, replacement.upgrade_node(new), old)
+
+    def _drain(self, calls: Sequence[tuple[str, ...]]) -> bool:
+        """Run kubectl drain commands in parallel, and return whether all nodes were drained.
+
+        Each item of `calls` holds the node names for one command.
+        """
+        for name in (name for names in calls for name in names):
+            if not self.world.cluster.nodes[name].node.spec.unschedulable:
+                self._record_step("cordoned", name)
+        running = [Kubectl(self.world, self._api, names, self._plan.options) for names in calls]
+
+        def ended() -> bool:
+            over = [kubectl.advance() for kubectl in running]
+            return all(over)
+
+        def stuck() -> bool:
+            return self.world.is_idle and all(kubectl.is_stuck for kubectl in running)
+
+        while self.world.settled and not ended():
+            self.simulation.run(until=lambda: ended() or stuck())
+            if not ended():
+                for kubectl in running:
+                    kubectl.give_up()
+        results = [result for kubectl in running for result in kubectl.results]
+        for result in results:
+            self._record_step(result.ending, result.node, result.ended)
+        self.drained += results
+        return all(result.drained for result in results)
+
+    def _advance_clock(self, seconds: int) -> None:
+        """Run the simulation for this many seconds.
+
+        If `Timing.still_seconds` is set, run until the cluster is idle instead. That setting is
+        used to reproduce recordings of real clusters.
+        """
+        if self._plan.timing.still_seconds is not None:
+            self.simulation.run()
+            self.simulation.wait()
+            return
+        Wait(seconds).perform(self.simulation)

@@ -1,0 +1,231 @@
+"""The result types that appear in the report of a simulated drain or node upgrade."""
+
+from enum import StrEnum
+from typing import Self
+
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record
+from kschedx.base.words import agree, join_names
+from kschedx.changes.scenarios.summary import Summary
+from kschedx.model.cluster.clock import Seconds
+from kschedx.model.cluster.readiness import WorkloadReadiness
+from kschedx.replay.simulate.effect import BARE_POD
+from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.outcome import DrainEndState, Outcome, StopCode
+
+
+class DrainOutcome(StrEnum):
+    """The outcome of a drain or node upgrade. The values are listed from worst to best."""
+
+    STUCK = "stuck"
+    """A node cannot be drained."""
+    AT_RISK = "at-risk"
+    """A node may not be drained.
+
+    That depends on the order of events, the zone of a surge node, how long pods take to stop,
+    whether a pod comes back, or whether an operator lifts its budget.
+    """
+    NOT_CHECKED = "not-checked"
+    """The outcome depends on something that is missing from the snapshot or not modelled."""
+    BY_FORCE = "by-force"
+    """The upgrade completes only because nodes are removed while pods still run on them."""
+    COMPLETES = "completes"
+
+    @property
+    def finding(self) -> bool:
+        return self in (DrainOutcome.STUCK, DrainOutcome.AT_RISK)
+
+
+class BlockedPod(Record):
+    """A pod that does not leave its node."""
+
+    pod: str
+    """The pod, as "namespace/name"."""
+    node: str
+    why: str
+    """A code for the reason why the pod stays on its node.
+
+    `no-controller`, `local-data` and `daemonset` mean that kubectl refuses to evict the pod.
+    `budget`, `not-counted` (the budget's status is not up to date) and `several-budgets` mean that
+    the API server refuses. `terminating` means that the pod is deleted, but not gone.
+    `comes-back` means that it is a new pod on a node that a managed service expects to be empty.
+    """
+    budgets: tuple[str, ...]
+    """The PodDisruptionBudgets that cover the pod, as "namespace/name"."""
+    message: str
+    """The reason in words, such as "PodDisruptionBudget prod/web allows no eviction"."""
+
+
+class DrainedNodeRun(Record):
+    """The result of draining one node."""
+
+    node: str
+    drained: bool
+    began_seconds: Seconds
+    seconds: Seconds
+    """Duration of the drain, in seconds.
+
+    For a drain that did not finish, this is the time until the cluster stopped changing.
+    """
+    left: int
+    """Number of pods that left the node."""
+
+
+class BudgetUse(Record):
+    """A PodDisruptionBudget that covers pods on the drained nodes."""
+
+    budget: str
+    """The PodDisruptionBudget, as "namespace/name"."""
+    rule: str
+    """The budget's rule in words, such as "maxUnavailable 1"."""
+    pods: int
+    """Number of pods that the PodDisruptionBudget expects to exist (`expectedPods`)."""
+    healthy: int
+    """Number of Ready pods before the first eviction."""
+    needed: int
+    """Number of pods that must stay Ready."""
+    refused: int
+    """Number of pods whose eviction the budget delayed or prevented."""
+
+    @published
+    def allowed(self) -> int:
+        """Number of Ready pods that could be evicted at the start."""
+        return max(self.healthy - self.needed, 0)
+
+
+class DrainEvent(Record):
+    """One entry in the timeline of a drain.
+
+    It concerns either a node or pods. Similar events of several pods at the same moment share one
+    entry.
+    """
+
+    at_seconds: Seconds
+    event: str
+    """A code for the kind of event.
+
+    For nodes, it is `added`, `cordoned`, `uncordoned`, `removed`, `drained`, `refused` (kubectl
+    does not start the drain), `waits` (kubectl waits forever) or `not-drained` (kubectl times out).
+
+    For pods, it is `evicted`, `refused` (the eviction is denied), `preempts`, `pending`, `ready`,
+    `not-ready`, `rejected` (by the kubelet), `not-created` (the API server refuses it) or
+    `volume-in-use` (on another node). `operator` is an operator's reaction, such as a switchover.
+    """
+    pods: tuple[str, ...]
+    nodes: tuple[str, ...]
+    message: str
+    detail: str = ""
+    places: Hidden[tuple[str, ...]] = ()
+    """The node of each pod in this event. An item is empty if that pod has no node."""
+    until: Hidden[tuple[Seconds | None, ...]] = ()
+    """The time at which each deleted pod stopped; None for a pod that never stops."""
+
+
+class DrainRun(Record):
+    """The result of a drain or node upgrade in one order of events."""
+
+    outcome: DrainOutcome
+    end_state: Hidden[DrainEndState]
+    preemption: Hidden[Outcome]
+    """An outcome with all preemptions that the drain causes, whichever workload preempts."""
+    stopped_at: str
+    """The first node that could not be drained; empty if the run completes."""
+    nodes: tuple[DrainedNodeRun, ...]
+    blocked: tuple[BlockedPod, ...] = ()
+    held_by: tuple[str, ...] = ()
+    """Sentences that explain why disruption budgets do not let the blocked pods be evicted."""
+    budgets: tuple[BudgetUse, ...] = ()
+    came_back: tuple[str, ...] = ()
+    """New pods that were scheduled onto the drained nodes because they tolerate the cordon."""
+    preempted: tuple[str, ...] = ()
+    """Pods on other nodes that were preempted to make room for replacements of evicted pods."""
+    timeline: tuple[DrainEvent, ...] = ()
+    not_checked: tuple[str, ...] = ()
+
+    @published
+    def seconds(self) -> Seconds:
+        """Time until the last node was drained or, in an upgrade, replaced.
+
+        For a run that did not finish, this is the time until the cluster stopped changing.
+        """
+        return self.end_state.seconds or 0
+
+    @published
+    def workloads(self) -> tuple[WorkloadReadiness, ...]:
+        """The workloads that the drain affects.
+
+        A workload is affected if one of its pods left a drained node, could not leave it, or was
+        preempted.
+        """
+        return tuple(map(_readiness, self.end_state.workloads))
+
+    @published
+    def workload_outcomes(self) -> tuple[Outcome, ...]:
+        """The outcome of each of the `workloads`, in the same order."""
+        return self.end_state.workloads
+
+    @published
+    def lost_claims(self) -> tuple[str, ...]:
+        """Claims whose data is on the own disks of nodes that the upgrade replaces."""
+        return self.end_state.lost_claims
+
+    @property
+    def losing(self) -> tuple[WorkloadReadiness, ...]:
+        return tuple(w for w in self.workloads if w.after < w.before and w.recreated)
+
+    @property
+    def unknown(self) -> tuple[WorkloadReadiness, ...]:
+        return tuple(w for w in self.workloads if w.after < w.before and not w.recreated)
+
+    @published
+    def reason(self) -> str:
+        """The reason why the drain stops; empty if it completes."""
+        if not self.blocked:
+            return ""
+        first = next((b for b in self.blocked if b.node == self.stopped_at), self.blocked[0])
+        alike = [b.pod for b in self.blocked if (b.node, b.message) == (first.node, first.message)]
+        verb = agree(len(alike), "stays", "stay")
+        return f"{join_names(alike)} {verb}: {first.message}"
+
+
+def _readiness(outcome: Outcome) -> WorkloadReadiness:
+    name, stop, reason = outcome.workload, outcome.stop, ""
+    is_refused = stop is not None and stop.code is StopCode.REFUSED
+    if stop is not None and outcome.pending:
+        reason = stop.reason
+    elif stop is not None and is_refused:
+        reason = f"its new pods are refused: {stop.reason}"
+    elif outcome.ready_after < outcome.ready_before:
+        reason = "nothing recreates it" if name.kind == BARE_POD else "its pods are not Ready"
+    return WorkloadReadiness(
+        str(name),
+        outcome.ready_before,
+        outcome.lowest_ready,
+        outcome.ready_after,
+        outcome.pending,
+        outcome.not_checked or reason,
+        not outcome.not_checked,
+        is_refused,
+        name.kind,
+        f"{name.namespace}/{name.name}",
+    )
+
+
+class DrainSummary(Summary):
+    """The summary of a drain or a node upgrade."""
+
+    place: str = ""
+    """The workload at which it gets stuck, if the verdict has room for it; else empty."""
+    is_conditional: bool = False
+    """Whether `cause` is a condition, which begins with "if"."""
+    pending: LivePod | None = None
+    """The Pending pod that the summary explains."""
+
+    @classmethod
+    def of(cls, summary: Summary) -> Self:
+        return cls(summary.cause, summary.rows, summary.outlook, summary.symptom)
+
+    @property
+    def ending(self) -> str:
+        """The cause as it follows words such as "gets stuck"."""
+        return f" {self.cause}" if self.is_conditional else f": {self.cause}"

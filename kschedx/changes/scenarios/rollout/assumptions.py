@@ -1,0 +1,120 @@
+"""What the simulation of a rollout assumes."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from kschedx.base.words import agree, few_names, join_names
+from kschedx.changes.scenarios.rollout.change import RESTARTED, differences
+from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.model.api.workloads.workload import Rollable, as_rollable
+from kschedx.model.cluster.clock import format_duration, grace_period
+from kschedx.model.cluster.ownership import Owner
+from kschedx.replay.simulate.change import waits_for_deletion
+from kschedx.replay.simulate.controllers.facts import Basis
+from kschedx.replay.simulate.rollout import SimulatedRollout
+
+NEVER_READY = "pods of the new revision never become Ready"
+
+
+_LONG_GRACE_SECONDS: Final = 600
+"""A longer grace period is a safety limit, such as RabbitMQ's 7 days, which pods rarely use up."""
+
+
+def deciding_assumptions(simulated: SimulatedRollout, outcome: RolloutOutcome) -> Iterator[str]:
+    """Yield the assumptions that could change the verdict, or keep a fix from working."""
+    controller = simulated.controller
+    is_doubtful = controller.basis is Basis.ASSUMED or controller.outside_wait() is not None
+    if outcome is not RolloutOutcome.DEADLOCK or is_doubtful:
+        yield from controller.stated_assumptions()
+    if not outcome.finding:
+        yield from controller.update_assumptions()
+    if outcome.stops and controller.assumption:
+        yield controller.assumption
+    if simulated.rollout.never_ready:
+        yield NEVER_READY
+    yield from _assumptions_on_pods(simulated)
+    for name in simulated.world.batch_schedulers:
+        yield from _assumptions_about(name, simulated)
+
+
+def plain_assumptions(simulated: SimulatedRollout) -> Iterator[str]:
+    """Yield what is assumed of the controller and of the change."""
+    rollout, stored = simulated.rollout, simulated.world.initial.store.workloads
+    yield from simulated.controller.stated_assumptions()
+    changes = [f"{item.namespace}/{item.name}" for item in rollout.first_changes]
+    if len(set(changes)) < len(changes):
+        changes = [str(Owner.of(item)) for item in rollout.first_changes]
+    if changes[1:] and rollout.deletes_old_pods:  # a script has its own order
+        yield f"{join_names(changes)} change at the same time, in this order"
+    for item in rollout.first_changes:
+        if rollout.deletes_old_pods and waits_for_deletion(item, stored.get(Owner.of(item))):
+            name = f"{item.namespace}/{item.name}"
+            yield (
+                f"somebody deletes the pods of {name} one by one, as its strategy OnDelete requires"
+            )
+    yield from assumption_on_grace(simulated)
+    if before := as_rollable(stored.get(rollout.owner)):
+        yield from _assumptions_on_change(before, simulated.item)
+    yield from simulated.controller.update_assumptions()
+    yield from filter(None, [simulated.controller.assumption])
+
+
+def _assumptions_on_pods(simulated: SimulatedRollout) -> Iterator[str]:
+    """Yield what is assumed of pods that do not stop or are not Ready, if the outcome needs it."""
+    world = simulated.world
+    if simulated.succeeds:
+        pods = world.initial.store.pods_of_workload(simulated.owner)
+        unready = [live.key for live in pods if live.active and live.node and not live.ready]
+        if unready and simulated.complete:
+            verb = agree(len(unready), "is", "are")
+            yield f"its pods become Ready, although {few_names(unready)} {verb} not Ready now"
+        if simulated.complete:
+            return
+    if stuck := [live.key for live in simulated.unstopped_obstacles()]:
+        yield f"{few_names(stuck)} never {agree(len(stuck), 'stops', 'stop')}"
+    failing = world.initial.unready.failing
+    left = [live.key for live in simulated.not_ready if failing.get(live.key) == live]
+    if left and not simulated.doubted_pods:
+        yield f"{few_names(left)} {agree(len(left), 'stays', 'stay')} not Ready"
+
+
+def assumption_on_grace(simulated: SimulatedRollout) -> Iterator[str]:
+    """Yield the assumption on stopping pods, if a long grace period inflates the times."""
+    stopped = (event.pod.pod for event in simulated.events if event.code == "stopped")
+    grace = max(map(grace_period, stopped), default=0)
+    if (
+        simulated.succeeds
+        and grace > _LONG_GRACE_SECONDS
+        and simulated.world.timing.stop_seconds is None
+    ):
+        yield (
+            f"a pod needs its whole grace period of {format_duration(grace)} to stop, "
+            "which --stop-seconds changes"
+        )
+
+
+def _assumptions_on_change(before: Rollable, after: Rollable) -> Iterator[str]:
+    if not before.restart_is_rollout and RESTARTED in differences(before, after):
+        yield "a new pod template with the same requests is rolled out"
+    if before.update_state and before.templates != after.templates:
+        yield f"the new template replaces the update that {before.update_state}"
+
+
+def _assumptions_about(name: str, simulated: SimulatedRollout) -> Iterator[str]:
+    """Yield the assumptions that the simulation has made about a batch scheduler's pods."""
+    schedulers = simulated.world.batch_schedulers
+    if any(live.pod.spec.scheduler_name == name for live in simulated.pods):
+        yield (
+            f"{schedulers[name].name} decides once a second, after kube-scheduler, and takes the "
+            f"first of several equal nodes"
+        )
+        return
+    waiting = [
+        key
+        for key, view in simulated.world.initial.cluster.waiting.items()
+        if view.pod.spec.scheduler_name == name
+    ]
+    if waiting:
+        waits, takes = agree(len(waiting), "waits", "wait"), agree(len(waiting), "takes", "take")
+        names = join_names(waiting)
+        yield f"{names} {waits} for {schedulers[name].name} and {takes} none of the freed room"

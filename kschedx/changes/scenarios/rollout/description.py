@@ -1,0 +1,367 @@
+"""The report of a simulated rollout."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from kschedx.base.record import replace
+from kschedx.base.words import format_count, join_names
+from kschedx.changes.scenarios.rollout.report import (
+    Competitor,
+    RolloutOutcome,
+    RolloutRun,
+    TimelineEntry,
+    Wait,
+)
+from kschedx.changes.scenarios.summary import victims_of
+from kschedx.diagnosis.explain.autoscaling.simulated import not_checked_in, why_no_node
+from kschedx.model.api.quantity import CPU, MEMORY, show
+from kschedx.model.cluster.accounting import Amounts
+from kschedx.model.cluster.clock import Seconds, format_roughly, format_time
+from kschedx.model.cluster.names import relative_name
+from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.quotas import QuotaRefusal
+from kschedx.replay.engine.decision import format_rejection
+from kschedx.replay.simulate.end_state import EndState
+from kschedx.replay.simulate.events import SimulationEvent
+from kschedx.replay.simulate.initial_state import InitialState
+from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
+from kschedx.replay.simulate.rollout import SimulatedRollout
+from kschedx.replay.simulate.scheduling import why_pending
+
+_SENTENCES: Final = {
+    "created": "{name} created",
+    "arrived": "a new pod is created: {name}",
+    "ready": "{name} Ready",
+    "updated-in-place": "{name} updated in place",
+    "not-ready": "{name} runs, but does not become Ready",
+    "refused": "the kubelet of {node} rejects {name}",
+    **dict.fromkeys(("volume-in-use", "cannot-start"), "{name} cannot start on {node}"),
+    **dict.fromkeys(("quota", "not-created"), "{name} cannot be created"),
+    "reserved": "{node} stays reserved for the replacement of {name}",
+    "node-added": "the autoscaler adds {node} for {name}",
+    "not-woken": "the scheduler does not retry waiting pods for {name}",
+}
+_IN_TIMELINE: Final = {
+    *_SENTENCES,
+    "deleted",
+    "stopped",
+    "bound",
+    "unschedulable",
+    "preempts",
+    "backoff",
+}
+_REPORTED_FOR_ALL_PODS: Final = {"arrived", "bound", "node-added", "preempts", "refused", "quota"}
+"""Kinds of events that a rollout's timeline also shows for pods of other workloads."""
+
+
+def describe(rollout: SimulatedRollout) -> RolloutRun:
+    """Return the report of a rollout that was simulated in one order of events."""
+    return _Description(rollout).run()
+
+
+def _verdict_on(rollout: SimulatedRollout, end_state: Outcome) -> RolloutOutcome:
+    if rollout.world.not_checked or not rollout.world.settled or rollout.unsimulated_pods:
+        return RolloutOutcome.NOT_CHECKED
+    if end_state.stop is None:
+        return RolloutOutcome.COMPLETES
+    return RolloutOutcome.HELD if rollout.held_by else RolloutOutcome.DEADLOCK
+
+
+def workload_outcome(rollout: SimulatedRollout, before: InitialState) -> Outcome:
+    """Return how far the workload gets. `before` is the cluster without the tested edits."""
+    reader = rollout.result.reader_since(before)
+    outcome = EndState(rollout.world, rollout.owner, before, reader).outcome()
+    stop = Stop(StopCode.HELD, reason=rollout.held_by) if rollout.held_by else outcome.stop
+    return replace(
+        outcome,
+        ready=rollout.updated,
+        stop=None if rollout.complete else stop or Stop(StopCode.STALLED),
+        displaced=displaced_pods(rollout),
+        not_checked=outcome.not_checked or min(rollout.world.not_checked.values(), default=""),
+    )
+
+
+def displaced_pods(rollout: SimulatedRollout) -> tuple[str, ...]:
+    """Return the pods of other workloads that the rollout leaves pending.
+
+    Such a pod replaces a preempted pod, or belongs to a workload that was changed together with
+    this one.
+    """
+    victims = victims_of(rollout.own_events)
+    evicted = {event.pod.owner for event in rollout.own_events if event.pod.key in victims}
+    changed = set(map(Owner.of, rollout.rollout.first_changes))
+
+    def displaced(live: LivePod) -> bool:
+        if live.owner is None or live in rollout.pods or rollout.anyway.has(live):
+            return False
+        recreated = live.owner in evicted and not rollout.world.initial.has(live)
+        return recreated or rollout.world.store.workload_of(live) in changed
+
+    waiting = filter(None, map(rollout.world.store.pods.get, rollout.world.cluster.waiting))
+    return tuple(sorted(live.key for live in waiting if displaced(live)))
+
+
+def format_requests(requests: Amounts) -> str:
+    """Format requests, such as "3 cpu, 2Gi memory", or "no resources" if there are none."""
+    names = [name for name in (CPU, MEMORY) if requests.get(name)]
+    names += sorted(name for name in requests if name not in (CPU, MEMORY) and requests[name])
+    return ", ".join(f"{show(name, requests[name])} {name}" for name in names) or "no resources"
+
+
+class _Description:
+    def __init__(self, rollout: SimulatedRollout) -> None:
+        self.rollout = rollout
+        self.owner = rollout.owner
+        self.world = rollout.world
+        self.events = rollout.events
+        _, before = self.world.changes[0]
+        self.since_change = self.events[before:]
+        self.earlier_evictions = [e for e in self.events[:before] if e.code == "preempts"]
+        self.competitors = tuple(self._competitors())
+
+    def run(self) -> RolloutRun:
+        rollout, end_state = self.rollout, workload_outcome(self.rollout, self.world.initial)
+        outcome = _verdict_on(rollout, end_state)
+        stuck = outcome.stops and not rollout.complete
+        completes = outcome is RolloutOutcome.COMPLETES
+        timed = filter(self._is_own, self.events) if completes else self.events
+        notes = [self._deadline_note()]
+        if stuck:
+            notes.append(why_no_node(self.world, rollout.not_ready))
+        return RolloutRun(
+            outcome=outcome,
+            end_state=end_state,
+            old=len(rollout.old),
+            seconds=max((event.at for event in timed), default=0),
+            stuck=tuple(live.key for live in rollout.not_ready),
+            reason=self._reason() if stuck else rollout.held_by,
+            thieves=self.competitors,
+            waits=tuple(self._waits()) if stuck else (),
+            evicted=victims_of(rollout.own_events),
+            timeline=tuple(self._timeline()),
+            remaining={live.key: live.node for live in rollout.old},
+            room_holders=tuple(self._room_holder()) if stuck else (),
+            unchanged=rollout.controller.unchanged_pods(),
+            strategy_step=rollout.controller.strategy_step(),
+            refusals=tuple(rollout.refusals) if stuck else (),
+            notes=tuple(filter(None, notes)),
+            not_checked=tuple(
+                f"{key}: {why}" for key, why in sorted(not_checked_in(self.world).items())
+            ),
+        )
+
+    def _is_own(self, event: SimulationEvent) -> bool:
+        return event.workload == self.owner
+
+    def _name(self, key: str) -> str:
+        return relative_name(key, self.owner.namespace)
+
+    # Other pods
+
+    def _competitors(self) -> Iterator[Competitor]:
+        """Yield the pods of other workloads that took capacity freed by the rollout."""
+        freed = set()
+        for event in self.events:
+            if event.code == "stopped" and self._is_own(event):
+                freed.add(event.node)
+            elif event.code == "bound" and not self._is_own(event) and event.node in freed:
+                yield Competitor(
+                    event.pod.key,
+                    str(event.pod.owner or ""),
+                    event.node,
+                    event.pod.view.priority,
+                    format_requests(event.pod.view.requests),
+                    self._pending_seconds(event),
+                )
+
+    def _pending_seconds(self, bound: SimulationEvent) -> Seconds | None:
+        """Return how long a pod had been Pending when it got a node, which is the event `bound`.
+
+        The result is a lower limit. It is None if the snapshot does not show the pod's age.
+        """
+        if bound.pod.created == 0 and not self.world.initial.calendar.known:
+            return None
+        return max(bound.at - bound.pod.created, 0)
+
+    def _holders(self, live: LivePod) -> tuple[str, ...]:
+        """Return the pods of other workloads that keep the pending pod `live` from a node.
+
+        These pods took capacity that the rollout had freed, on a node large enough for `live`.
+        """
+        holders = {
+            competitor.pod: competitor.node
+            for competitor in self.competitors
+            if competitor.pod in self.world.store.pods
+            and self.world.store.pods[competitor.pod].node == competitor.node
+            and self._is_large_enough(competitor.node, live)
+        }
+        stops = [e.node for e in self.events if e.code == "stopped" and e.pod.key == live.key]
+        on_last = [pod for pod, node in holders.items() if stops and node == stops[-1]]
+        return tuple(on_last or sorted(holders))
+
+    def _room_holder(self) -> Iterator[tuple[str, str]]:
+        """Yield the pod that holds the most of what a stuck pod lacks on the node freed last."""
+        stuck = next((live for live in self.rollout.not_ready if not live.node), None)
+        freed = [e.node for e in self.events if e.code == "stopped" and self._is_own(e)]
+        if stuck is None or not freed or not self._is_large_enough(freed[-1], stuck):
+            return
+        node = self.world.cluster.nodes[freed[-1]]
+        of_workload = {live.key for live in self.world.store.pods_of_workload(self.owner)}
+        others = [pod for pod in node.pods if pod.key not in of_workload]
+        for name, need in stuck.view.requests.items():
+            held = [(pod.requests[name], pod.key) for pod in others if pod.requests.get(name)]
+            if held and need > node.free(name):
+                yield max(held)[1], node.name
+                return
+
+    def _is_large_enough(self, name: str, live: LivePod) -> bool:
+        """Whether the node could take the pod if it were empty."""
+        node = self.world.cluster.nodes.get(name)
+        return node is not None and all(
+            need <= node.allocatable.get(resource, 0)
+            for resource, need in live.view.requests.items()
+        )
+
+    # Why it is stuck
+
+    def _reason(self) -> str:
+        rollout = self.rollout
+        if not rollout.world.settled:
+            return "the simulation never settles: the same events repeat"
+        if self.world.not_checked:
+            key, why = min(not_checked_in(self.world).items())
+            return f"{self._name(key)} could not be decided: {why}"
+        if rollout.unsimulated_pods:
+            return f"only {len(rollout.pods)} of its {rollout.wanted} pods were simulated"
+        if refusal := next(rollout.refusals, None):
+            return refusal.message
+        if (live := rollout.stuck_pod) is not None:
+            return f"{self._name(live.key)} {self._state_of(live)}"
+        if rollout.controller.aborts_after is not None:
+            return "it misses its progress deadline"
+        missing = len(rollout.pods) < rollout.wanted
+        return "a pod is missing and is not created" if missing else "nothing happens any more"
+
+    def _state_of(self, live: LivePod) -> str:
+        """Return the end of a sentence on the pod that the rollout waits for."""
+        if not live.node:
+            return f"stays Pending, {why_pending(self.world, live)}"
+        if live.terminating:
+            return f"is never removed: {self.world.initial.why_dead(live.node)}"
+        if obstacle := self.world.cannot_start.get(live.uid):
+            return f"{obstacle.predicate} on {live.node}: {obstacle.clause}"
+        for volume in self.rollout.blocking_volumes(live):
+            return f"cannot start on {live.node}: {volume.sentence(self.owner.namespace)}"
+        return "does not become Ready"
+
+    def _waits(self) -> Iterator[Wait]:
+        """Yield what each part of the stuck rollout waits for.
+
+        For example, a new pod waits for a node, and the old pods wait for that pod to become Ready.
+        """
+        if refusal := next(self.rollout.refusals, None):
+            new = "the next pod"
+            if self.owner in self.world.blocked.reasons and self.rollout.item.uses_replica_sets:
+                new = "the new ReplicaSet"
+            what = "room in its quota" if isinstance(refusal, QuotaRefusal) else "admission"
+            yield Wait((new,), f"{what} ({refusal.message})")
+        stuck = self.rollout.not_ready
+        for live in stuck:
+            holders = competitors = () if live.node else self._holders(live)
+            waits_for = "room" if competitors else "a node"
+            if live.terminating:
+                waits_for = f"the kubelet of {live.node}, which does not respond"
+            elif live.node:
+                waits_for = "its containers to become Ready"
+                for volume in self.rollout.blocking_volumes(live):
+                    waits_for = f"the volume of claim {self._name(volume.claim)}"
+                    holders = volume.pods
+            yield Wait(
+                (self._name(live.key),), waits_for, tuple(map(self._name, holders)), competitors
+            )
+        if not stuck:
+            return
+        first, item = self._name(stuck[0].key), self.rollout.item
+        old = (self._name(live.key) for live in self.rollout.old if live != stuck[0])
+        rest = tuple(sorted(old, reverse=True))
+        if rest:
+            yield Wait(rest, f"{first} to be {self.rollout.controller.awaited_state}")
+        if item.creates_pods_in_order and not item.recreates:
+            yield Wait(("a rollback",), f"{first} too (OrderedReady)")
+
+    def _deadline_note(self) -> str:
+        """Return a note about ProgressDeadlineExceeded; empty if the deadline is not missed."""
+        missed = self.rollout.missed_deadline
+        if missed is None:
+            return ""
+        later = "it completes later" if self.rollout.complete else "Kubernetes does not roll back"
+        return (
+            f"at t+{format_time(missed.at)} the {self.owner.kind} reports ProgressDeadlineExceeded "
+            f"(progressDeadlineSeconds: {missed.deadline_seconds}) and kubectl rollout "
+            f"status fails; {later}"
+        )
+
+    # Timeline
+
+    def _timeline(self) -> Iterator[TimelineEntry]:
+        """Yield the events of the workload's pods, and those of other pods that affect them."""
+        woken = {(e.at, e.pod.key): e.facts["pods"] for e in self.events if e.code == "woken"}
+        stopped = {e.pod.uid: e.at for e in self.events if e.code == "stopped"}
+        pending = set()
+        # Earlier evictions explain what stops later, and who takes the room.
+        for event in (*self.earlier_evictions, *self.since_change):
+            key, code = event.pod.key, event.code
+            others = code in _REPORTED_FOR_ALL_PODS or bool(event.facts.get("why"))
+            if code not in _IN_TIMELINE or not (others or self._is_own(event)):
+                continue
+            if code == "unschedulable":
+                # Only once for each pod, although the scheduler retries it.
+                if (key, event.pod.uid) in pending:
+                    continue
+                pending.add((key, event.pod.uid))
+            message, detail = self._describe_event(event, woken.get((event.at, key), 0))
+            until = stopped.get(event.pod.uid) if code == "deleted" else None
+            yield TimelineEntry(event.at, code, key, event.node, message, detail, until)
+
+    def _describe_event(self, event: SimulationEvent, woken: int) -> tuple[str, str]:
+        """Return the message and detail of an event.
+
+        `woken` is the number of pending pods that the scheduler retries because of the event.
+        """
+        name, node, facts = self._name(event.pod.key), event.node, event.facts
+        match event.code:
+            case "deleted":
+                return f"{name} deleted" + (f" on {node}" if node else ""), str(facts["why"])
+            case "stopped":
+                pods = format_count(woken, "waiting pod")
+                retries = f"; the scheduler retries {pods}" if woken else ""
+                requests = format_requests(event.pod.view.requests)
+                return f"{name} stopped on {node}{retries}", f"frees {requests}"
+            case "bound" if self._is_own(event):
+                return f"{name} bound to {node}", ""
+            case "bound":
+                return f"{name} takes {node}", self._describe_bound_pod(event)
+            case "unschedulable":
+                return f"{name} Pending", format_rejection(facts["causes"], facts["nodes"])
+            case "preempts":
+                victims = join_names([self._name(victim) for victim in facts["victims"]])
+                broken = format_count(facts["violations"], "eviction")
+                budgets = f"{broken} against a disruption budget" if facts["violations"] else ""
+                return f"{name} evicts {victims} on {node}", budgets
+            case "backoff":
+                why = "its quota has room, but controllers wait longer after each refusal"
+                pause = format_roughly(facts["until"] - event.at)
+                return f"the next pod is created only after about {pause}", why
+            case code:
+                return _SENTENCES[code].format(name=name, node=node), str(facts.get("sentence", ""))
+
+    def _describe_bound_pod(self, bound: SimulationEvent) -> str:
+        """Describe the requests, priority and waiting time of a pod that was just bound."""
+        pod, waited = bound.pod, self._pending_seconds(bound)
+        waiting = f", waiting for {format_roughly(waited)}" if waited else ""
+        if waiting and pod.created < 0 and not self.world.initial.calendar.known:
+            waiting += " or more"
+        return f"needs {format_requests(pod.view.requests)}, priority {pod.view.priority}{waiting}"

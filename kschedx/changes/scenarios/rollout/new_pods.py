@@ -1,0 +1,200 @@
+"""The search for a pod that would block a rollout if it were created during that rollout.
+
+Any pod could be created at any time, so the search is limited in three ways. Each simulation adds
+only one new pod, at the moment when a pod of the rollout stops. The new pod is an extra replica of
+an existing workload. It must fit no node before the rollout, so that it can only get capacity that
+the rollout frees.
+"""
+
+from collections.abc import Mapping
+from itertools import islice
+from typing import Final
+from weakref import WeakKeyDictionary
+
+from kschedx.base.record import replace
+from kschedx.base.work import extra_work_limit
+from kschedx.changes.scenarios.rollout.description import format_requests
+from kschedx.changes.scenarios.rollout.report import ArrivalSearch, NewPod
+from kschedx.model.api.meta import ObjectMeta
+from kschedx.model.api.pod import Pod, PodStatus
+from kschedx.model.api.scheduling import PREEMPT_NEVER
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.ownership import ONE_PER_NODE, Owner
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.replay.simulate.initial_state import InitialState
+from kschedx.replay.simulate.kubelet import MAX_FREED_SLOTS
+from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.rollout import SimulatedRollout
+
+MAX_SIMULATED_CASES: Final = 4
+"""Maximum number of new pods that are simulated for one rollout."""
+
+ExtraPods = Mapping[Owner, PodView]
+"""One hypothetical extra pod for each workload whose next pod would fit no node."""
+_SAMPLE_SIZE: Final = 32
+"""Approximate number of nodes in the sample that is used for a quick fit check.
+
+All nodes are checked only if the pod fits no node of the sample. In most clusters, it fits one.
+"""
+_extra_pods_cache: Final = WeakKeyDictionary[ClusterView, ExtraPods]()
+"""Cached results of `extra_pods`, keyed by the cluster's state before any rollout."""
+
+
+def extra_pods(control_plane: ControlPlane, snapshot: Snapshot) -> ExtraPods:
+    """Return one extra pod for each workload whose next pod would fit no node.
+
+    The pods with the highest priority come first, because they are the hardest for a rollout to
+    preempt.
+    """
+    state = control_plane.initial_state(snapshot)
+    if state.cluster not in _extra_pods_cache:
+        _extra_pods_cache[state.cluster] = _extra_pods(control_plane, state)
+    return _extra_pods_cache[state.cluster]
+
+
+def _extra_pods(control_plane: ControlPlane, state: InitialState) -> ExtraPods:
+    extra: dict[Owner, PodView] = {}
+    for owner in sorted(state.store.pods.owners()):
+        live = state.store.pods[min(state.store.pods.keys_of(owner))]
+        # One more pod would have a claim of its own, about which nothing is known.
+        has_claim = any(volume.persistent_volume_claim for volume in live.pod.spec.volumes)
+        if owner.kind not in ONE_PER_NODE and not has_claim:
+            # The pods of a ReplicaSet count for the Deployment that controls it.
+            workload = state.store.owner_of(owner) or owner
+            pod = _make_extra_pod(live, workload, state)
+            if not _may_get_node(pod, control_plane, state.cluster):
+                extra.setdefault(workload, pod)
+    return dict(sorted(extra.items(), key=lambda item: (-item[1].priority, str(item[0]))))
+
+
+def _make_extra_pod(live: LivePod, workload: Owner, state: InitialState) -> PodView:
+    name = f"{workload.name}-new"
+    while f"{workload.namespace}/{name}" in state.store.pods:
+        name += "-2"
+    metadata = ObjectMeta(name=name, namespace=workload.namespace, labels=live.pod.labels)
+    return state.cluster.view(_as_pending(replace(live.pod, metadata=metadata)))
+
+
+def _as_pending(pod: Pod) -> Pod:
+    return replace(pod.with_spec(node_name=""), status=PodStatus(phase="Pending"))
+
+
+def _may_get_node(pod: PodView, control_plane: ControlPlane, cluster: ClusterView) -> bool:
+    """Return whether the pod might get a node, directly or by preemption.
+
+    The result is also True for a pod that the scheduler would not try to schedule.
+    """
+    if control_plane.scheduler.hold_verdict(pod, cluster) is not None:
+        return True
+    rules = control_plane.scheduler.rules_if_tried(pod, cluster)
+    sample = islice(cluster.nodes.values(), 0, None, 1 + len(cluster.nodes) // _SAMPLE_SIZE)
+    if rules is not None and any(map(rules.fits, sample)):
+        return True
+    decision = control_plane.decisions.session([pod], cluster)[pod.key]
+    evicts = decision.preemption is not None and bool(decision.preemption.nominated)
+    return bool(decision.winners or decision.unknown_reason) or evicts
+
+
+def search_blocking_pod(
+    simulated: SimulatedRollout, extra: ExtraPods
+) -> tuple[ArrivalSearch, NewPod | None, SimulatedRollout]:
+    """Search for one newly created pod that would make the rollout get stuck.
+
+    The rollout is simulated with one pod of `extra` at a time, the most harmful first. `simulated`
+    is the result of the rollout without new pods. That result is returned if no new pod blocks the
+    rollout.
+    """
+    owners = simulated.world.store.with_replica_sets(simulated.owner)
+    extra = {owner: pod for owner, pod in extra.items() if owner not in owners}
+    harmful, complete = _HarmfulPodSearch(simulated).search(extra) if extra else ([], True)
+    complete = complete and len(harmful) <= MAX_SIMULATED_CASES
+    cases = harmful[:MAX_SIMULATED_CASES]
+    for runs, (workload, stopping) in enumerate(cases, 1):
+        pod = extra[workload]
+        run = replace(simulated.rollout, arrivals={stopping: pod.pod}).simulate()
+        if not run.succeeds and run.world.settled and not run.world.not_checked:
+            needs = format_requests(pod.requests)
+            new = NewPod(pod.key, str(workload), stopping, pod.priority, needs, workload)
+            result = ArrivalSearch(len(extra), runs, complete=False, bound=MAX_SIMULATED_CASES)
+            return result, new, run
+    result = ArrivalSearch(len(extra), len(cases), complete=complete, bound=MAX_SIMULATED_CASES)
+    return result, None, simulated
+
+
+class _HarmfulPodSearch:
+    """Finds hypothetical new pods that could take the nodes which a rollout needs.
+
+    A pod can take a node if it fits there or can preempt there.
+    """
+
+    def __init__(self, simulated: SimulatedRollout) -> None:
+        self._world = world = simulated.world
+        self._pods = simulated.pods
+        self._freed = [
+            (old, cluster)
+            for old, cluster in world.freed
+            if world.store.workload_of(old) == simulated.owner
+        ]
+        left = {old.node for old, _ in self._freed}
+        self._moved_to = sorted({live.node for live in self._pods} - left - {""})
+
+    def search(self, extra: ExtraPods) -> tuple[list[tuple[Owner, str]], bool]:
+        """Return the cases in which a new pod could harm the rollout, and whether all were found.
+
+        A case is a pair: the workload that gets a new pod, and the key of the old pod that stops at
+        that moment. Cases that leave no capacity for the old pod's replacement come first.
+        """
+        blocking: list[tuple[Owner, str]] = []
+        others: list[tuple[Owner, str]] = []
+        is_enough = extra_work_limit()
+        for workload, pod in extra.items():
+            for old, cluster in self._freed:
+                if len(blocking) > MAX_SIMULATED_CASES:
+                    return blocking, False
+                if is_enough():
+                    return [*blocking, *others], False
+                blocks = self._blocks(pod, old, cluster)
+                if blocks is not None:
+                    (blocking if blocks else others).append((workload, old.key))
+        return [*blocking, *others], len(self._world.freed) < MAX_FREED_SLOTS
+
+    def _blocks(self, pod: PodView, old: LivePod, cluster: ClusterView) -> bool | None:
+        """Return whether `pod` could take the capacity that the replacement of `old` needs.
+
+        `pod` is a hypothetical new pod, and `old` is a pod that the rollout replaces. The check
+        covers the node of `old`, and any node to which the rollout moved a pod. Returns None if
+        `pod` can use none of these nodes, even by preemption.
+        """
+        rules = self._world.scheduler.rules_if_tried(pod, cluster)
+        names = (old.node, *(name for name in self._moved_to if name != old.node))
+        nodes = [cluster.nodes[name] for name in names if name in cluster.nodes]
+        if rules is None:
+            return None
+        fitting = [node for node in nodes if rules.fits(node)]
+        if not fitting:
+            evicts = any(
+                rules.fits(node, removed=lower)
+                for node in nodes
+                if (lower := _preemptible_pods(pod, node))
+            )
+            return True if evicts else None
+        replacement = self._world.scheduler.rules_if_tried(self._replacement(old, cluster), cluster)
+        return replacement is None or not all(replacement.fits(n, added=(pod,)) for n in fitting)
+
+    def _replacement(self, old: LivePod, cluster: ClusterView) -> PodView:
+        """Return the pod that replaces `old` in the rollout, as a pending pod.
+
+        This is the new pod with the same name, if there is one. Otherwise it is any new pod of the
+        workload.
+        """
+        named = [live for live in self._pods if live.key == old.key] or [*self._pods, old]
+        return cluster.view(_as_pending(named[0].pod))
+
+
+def _preemptible_pods(pod: PodView, node: NodeView) -> tuple[PodView, ...]:
+    if pod.pod.spec.preemption_policy == PREEMPT_NEVER:
+        return ()
+    return tuple(other for other in node.pods if other.priority < pod.priority)

@@ -1,0 +1,78 @@
+"""Two proposed scheduler changes that aim to prevent deadlocks in StatefulSet rollouts.
+
+With `hold`, the pods of a rollout are scheduled before all others. Deleting an old pod does not
+make the scheduler retry pending pods. With `reserve`, the capacity of a deleted old pod stays
+reserved until its replacement has a node.
+"""
+
+from typing import ClassVar
+
+from kschedx.base.record import replace
+from kschedx.changes.scenarios.rollout.report import PolicyOutcome, RolloutOutcome
+from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.model.cluster.ownership import owner_of
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.replay.simulate.controllers.statefulset import stateful_set_revisions
+from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.world import SchedulingPolicy, World
+
+
+def _has_old_revision(world: World, live: LivePod) -> bool:
+    revisions = stateful_set_revisions(world, live.owner)
+    return revisions is not None and live.revision != revisions.update
+
+
+class Hold(SchedulingPolicy):
+    """A policy that schedules the pods of a StatefulSet rollout before all other pods.
+
+    When a pod of the old revision leaves its node, pending pods are not retried.
+    """
+
+    name: ClassVar[str] = "hold"
+
+    def rank(self, world: World, pod: PodView) -> int:
+        revisions = stateful_set_revisions(world, owner_of(pod.pod.metadata))
+        return 0 if revisions is not None and revisions.current != revisions.update else 1
+
+    def on_removed(self, world: World, live: LivePod) -> None:
+        if _has_old_revision(world, live):
+            world.record("not-woken", live)
+        else:
+            world.wake(live)
+
+
+class Reserve(SchedulingPolicy):
+    """A policy that reserves an old pod's capacity until its replacement has a node."""
+
+    name: ClassVar[str] = "reserve"
+
+    def on_removed(self, world: World, live: LivePod) -> None:
+        if _has_old_revision(world, live):
+            # The old pod keeps counting as nominated to its node.
+            pod = live.pod.with_spec(node_name="")
+            status = replace(pod.status, phase="Pending", nominated_node_name=live.node)
+            placeholder = world.cluster.view(replace(pod, status=status))
+            world.cluster = world.cluster.with_reservation(_reservation_key(live), placeholder)
+            world.record("reserved", live)
+        world.wake(live)
+
+    def on_assumed(self, world: World, live: LivePod) -> None:
+        if _reservation_key(live) in world.cluster.waiting:
+            world.cluster = world.cluster.without_waiting(_reservation_key(live))
+
+
+def _reservation_key(live: LivePod) -> str:
+    return f"{live.key} (reserved)"
+
+
+def compare_policies(stuck: StuckRollout, outcome: RolloutOutcome) -> tuple[PolicyOutcome, ...]:
+    """Return the rollout's outcome under the real scheduler, `outcome`, and under each policy."""
+    compared = [PolicyOutcome("today", outcome, stuck.run.ending)]
+    for policy in (Hold(), Reserve()):
+        if stuck.item.has_ordinals and not (stuck.item.members or stuck.item.name_label):
+            run = stuck.with_policy(policy).run
+            ending = outcome if run.outcome is RolloutOutcome.DEADLOCK else run.outcome
+            compared.append(PolicyOutcome(policy.name, ending, run.ending))
+        else:
+            compared.append(PolicyOutcome(policy.name, None, "only for StatefulSets"))
+    return tuple(compared)

@@ -1,0 +1,337 @@
+"""The result types of a simulated rollout."""
+
+from collections.abc import Mapping
+from enum import StrEnum
+
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record, field
+from kschedx.base.words import agree, format_count, join_names
+from kschedx.model.cluster.clock import Seconds
+from kschedx.model.cluster.names import name_owner, relative_name
+from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.pod_creation import CreationRefusal
+from kschedx.model.cluster.readiness import WorkloadReadiness
+from kschedx.replay.simulate.controllers.facts import StrategyStep
+from kschedx.replay.simulate.outcome import Outcome
+
+
+class RolloutOutcome(StrEnum):
+    """The outcome of a rollout. The values are listed from worst to best."""
+
+    DEADLOCK = "deadlock"
+    """The rollout gets stuck in every order of events."""
+    AT_RISK = "at-risk"
+    """The rollout gets stuck in some orders of events, or if pods that are not Ready stay so."""
+    NOT_CHECKED = "not-checked"
+    """The outcome depends on something that is missing from the snapshot or not modelled."""
+    HELD = "held"
+    """The rollout stops on purpose, for example at a partition or because it is paused."""
+    COMPLETES = "completes"
+
+    @property
+    def finding(self) -> bool:
+        return self in (RolloutOutcome.DEADLOCK, RolloutOutcome.AT_RISK)
+
+    @property
+    def stops(self) -> bool:
+        """Whether the rollout gets stuck, may get stuck, or could not be checked."""
+        return self not in (RolloutOutcome.HELD, RolloutOutcome.COMPLETES)
+
+
+class TimelineEntry(Record):
+    """One event in the timeline of a rollout."""
+
+    at_seconds: Seconds
+    event: str
+    """The type of the event.
+
+    The normal steps in a pod's life are `created`, `bound`, `ready`, `deleted` and `stopped`.
+    `arrived` is the creation of a hypothetical extra pod. After `updated-in-place` a pod has the
+    new revision, but the same name and node.
+
+    A pod's problems are `unschedulable`, `not-ready`, `cannot-start` (its node or a provisioner is
+    broken), `refused` (by the kubelet), `volume-in-use` (on another node),
+    `quota` (forbids the pod), `not-created` (the API server refuses it for
+    another reason) and `backoff` (the controller delays its retry).
+
+    The other types are `preempts`, `node-added`, `not-woken` (pending pods are not retried) and
+    `reserved` (the pod's capacity is kept for its replacement).
+    """
+    pod: str
+    node: str
+    message: str
+    detail: str = ""
+    until: Hidden[Seconds | None] = None
+    """For a `deleted` event, the time at which the pod stops.
+
+    It is None if the pod never stops, and for all other types of event.
+    """
+
+
+class KeyEvent(Record):
+    """One line of the short timeline, which shows how a rollout gets stuck."""
+
+    at_seconds: Seconds
+    message: str
+
+
+class Competitor(Record):
+    """A pod of another workload that took capacity which the rollout had freed."""
+
+    pod: str
+    owner: str
+    """The pod's controller; empty if it has none."""
+    node: str
+    priority: int
+    takes: str
+    """The pod's resource requests, such as "3 cpu"."""
+    waiting_seconds: Seconds | None = None
+    """Time that the pod had been pending; null if the snapshot does not show it."""
+
+
+class Wait(Record):
+    """One reason why a rollout is stuck, such as "db-2 waits for room held by report-x"."""
+
+    who: tuple[str, ...]
+    waits_for: str
+    held_by: tuple[str, ...] = ()
+    competitors: Hidden[tuple[str, ...]] = ()
+    """The keys of the pods in `held_by`, if they have taken the room that the rollout freed."""
+
+    @published
+    def message(self) -> str:
+        """The dependency as a sentence, such as "db-2 waits for room held by report-x"."""
+        held = f" held by {join_names(self.held_by)}" if self.held_by else ""
+        verb = agree(len(self.who), "waits", "wait")
+        return f"{join_names(self.who)} {verb} for {self.waits_for}{held}"
+
+
+class Undo(Record):
+    """The result of restoring the old template after the rollout got stuck."""
+
+    helps: bool
+    message: str
+    needs_deletion: Hidden[bool] = False
+    """Whether the controller waits for the stuck pod after a rollback, until it is deleted."""
+    target: Hidden[str] = ""
+    """The revision that it returns to, such as "revision 2", if the rollout is under way."""
+    abort: Hidden[str] = ""
+    """A sentence on the result of the controller's own abort; empty if it does not abort."""
+
+
+class RolloutRun(Record):
+    """The result of a rollout in one order of events."""
+
+    outcome: RolloutOutcome
+    end_state: Hidden[Outcome]
+    old: int
+    seconds: Seconds
+    """Time until the last event that involves one of the workload's pods.
+
+    If the rollout does not complete, this is the time until the last event of any pod.
+    """
+    stuck: tuple[str, ...] = ()
+    """The workload's pods that are not Ready at the end."""
+    reason: str = ""
+    """The reason why the rollout is stuck, or why it stops on purpose, such as at a partition."""
+    thieves: tuple[Competitor, ...] = ()
+    """The pods that took the freed room. If it is stuck, a run without them has got further."""
+    has_more_competitors: Hidden[bool] = False
+    """Whether other waiting pods would take that room if the `thieves` did not."""
+    waits: tuple[Wait, ...] = ()
+    evicted: tuple[str, ...] = ()
+    """Pods that are preempted during the rollout."""
+    timeline: tuple[TimelineEntry, ...] = ()
+    remaining: Mapping[str, str] = field(default_factory=dict)
+    """The node of each old pod that the rollout has not replaced by the end."""
+    room_holders: Hidden[tuple[tuple[str, str], ...]] = ()
+    """The other pod that holds the most of what the stuck pod lacks, with the node."""
+    undo: Undo | None = None
+    notes: tuple[str, ...] = ()
+    """Further remarks, such as a missed progress deadline or why the autoscaler adds no node."""
+    not_checked: tuple[str, ...] = ()
+    unchanged: Hidden[int] = 0
+    """Number of pods to which the change does not apply.
+
+    They count as updated, but are no steps.
+    """
+    strategy_step: StrategyStep | None = None
+    """The step that an Argo Rollout has reached, and its peak need; null for other kinds."""
+    not_modelled: Hidden[tuple[str, ...]] = ()
+    """The scheduler's plugins that the pods depend on, and that the simulation has left out."""
+    is_refused: Hidden[bool] = False
+    """Whether the API server refuses the template itself, so that nothing rolls out."""
+    refusals: Hidden[tuple[CreationRefusal, ...]] = ()
+    """The reasons why the API server refuses the next pod or ReplicaSet of a stuck rollout."""
+
+    @published
+    def workload_outcome(self) -> Outcome | None:
+        """How far the workload gets, in the form that the outcome of every fix has."""
+        return None if self.is_refused or self.not_modelled else self.end_state
+
+    @published
+    def wanted(self) -> int:
+        return self.end_state.wanted
+
+    @published
+    def updated(self) -> int:
+        """Number of pods of the new revision that are available at the end."""
+        return self.end_state.ready
+
+    @published
+    def broken_budgets(self) -> tuple[str, ...]:
+        """The PodDisruptionBudgets that preemption violates, as "namespace/name"."""
+        return self.end_state.broken_budgets
+
+    @published
+    def displaced(self) -> tuple[str, ...]:
+        """Pods of other workloads that ran before and are Pending at the end."""
+        return self.end_state.displaced
+
+    @published
+    def ready(self) -> WorkloadReadiness | None:
+        """The number of the workload's Ready pods before the rollout, at its lowest and after."""
+        end_state = self.end_state
+        counts = end_state.ready_before, end_state.lowest_ready, end_state.ready_after
+        return None if self.is_refused else WorkloadReadiness(str(end_state.workload), *counts)
+
+    @property
+    def steps(self) -> int:
+        return self.wanted - self.unchanged
+
+    @property
+    def named_step(self) -> str:
+        return self.strategy_step.name if self.strategy_step is not None else ""
+
+    @property
+    def deadlock_point(self) -> str:
+        """The words after "would deadlock": `where`, and whether the workload is then down."""
+        is_down = self.end_state.ready_before and self.wanted and not self.end_state.ready_after
+        return f"{self.where}, with no Ready pod" if is_down else self.where
+
+    @property
+    def where(self) -> str:
+        """The end of "would deadlock", such as " at its first pod"; empty for a single pod."""
+        if self.named_step:
+            return f" at {self.named_step}"
+        if self.step > 1:
+            return f" after {self.step - 1} of {self.steps} pods"
+        return " at its first pod" if self.steps > 1 else ""
+
+    @property
+    def ending(self) -> str:
+        return self.step_and_reason if self.outcome.stops else self.reason
+
+    @property
+    def step_and_reason(self) -> str:
+        """The step at which the rollout stops and the reason, such as "step 1 of 3: ..."."""
+        return f"{self.named_step or f'step {self.step} of {self.steps}'}: {self.reason}"
+
+    @published
+    def step(self) -> int:
+        """The step at which the rollout stops, counted from 1. Each step updates one pod."""
+        return min(max(self.updated - self.unchanged, 0) + 1, self.steps)
+
+
+class PolicyOutcome(Record):
+    """The rollout's outcome under the real scheduler, or under one proposed change to it."""
+
+    policy: str
+    """The name of the scheduling policy.
+
+    `today` is the real scheduler. The other two are proposed changes for StatefulSet rollouts.
+    `hold` schedules the rollout's pods before all others. `reserve` keeps an old pod's capacity for
+    its replacement.
+    """
+    outcome: RolloutOutcome | None
+    """The rollout's outcome; null if the policy does not apply to this workload."""
+    reason: str = ""
+
+
+class FailedEdits(Record):
+    """A candidate fix that was simulated and does not help."""
+
+    codes: tuple[str, ...]
+    message: str
+    reason: str
+
+
+class Search(Record):
+    """A summary of how many possible orders of events were simulated."""
+
+    runs: int
+    complete: bool
+    """Whether all possible orders of events were simulated."""
+    bound: int
+    """Maximum number of orders of events that are simulated."""
+
+    @property
+    def orders(self) -> str:
+        return f"{format_count(self.runs, 'order')} of events"
+
+    @published
+    def message(self) -> str:
+        """A phrase that says what was simulated, such as "all 3 possible orders of events"."""
+        if not self.complete:
+            return f"{self.orders}; more are possible"
+        if self.runs == 1:
+            return "the only possible order of events"
+        return f"all {self.runs} possible orders of events"
+
+    @property
+    def caveats(self) -> tuple[str, ...]:
+        """A sentence for the report's last line, unless all orders of events were simulated."""
+        return () if self.complete else ("Not every order of events was tried.",)
+
+
+class NewPod(Record):
+    """A hypothetical extra pod that competes with the rollout.
+
+    It belongs to an existing workload, and is created at the moment when a pod of the rollout
+    stops.
+    """
+
+    pod: str
+    """An invented name for the extra pod, as "namespace/name"."""
+    like: str
+    """The workload that gets the extra pod, such as "Deployment prod/web"."""
+    at_end_of: str
+    """The pod of the rollout that stops at the moment when the extra pod is created."""
+    priority: int
+    needs: str
+    owner: Hidden[Owner]
+    """The workload that `like` names."""
+
+    def condition(self, namespace: str) -> str:
+        """Return a clause such as "if Deployment web gets one more pod when db-0 stops".
+
+        Objects in `namespace` are named without their namespace.
+        """
+        ended = relative_name(self.at_end_of, namespace)
+        return f"if {name_owner(self.owner, namespace)} gets one more pod when {ended} stops"
+
+
+class ArrivalSearch(Record):
+    """A summary of the search for a pod that would block the rollout if created during it.
+
+    It tells how many cases the search covered.
+    """
+
+    workloads: int
+    """Number of workloads whose next pod would fit no node, before the rollout starts."""
+    runs: int
+    complete: bool
+    """Whether all new pods that could block the rollout were simulated."""
+    bound: int
+    """Maximum number of new pods that are simulated."""
+
+    @published
+    def message(self) -> str:
+        """A sentence that says which new pods were taken into account."""
+        if not self.workloads:
+            return "no other workload would create a pod that needs the freed room"
+        pods = f"new pods of {format_count(self.workloads, 'workload')} would need the freed room"
+        if self.complete and not self.runs:
+            return f"{pods}, but none could stop the rollout"
+        more = "" if self.complete else ", and more are possible"
+        return f"{pods}: {format_count(self.runs, 'case')} simulated{more}"

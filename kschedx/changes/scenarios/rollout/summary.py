@@ -1,0 +1,274 @@
+"""The summary of a simulated rollout: its cause, its harm, and the state in which it ends."""
+
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from itertools import islice
+
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.words import agree, few_names, format_count
+from kschedx.changes.risks.risk import ChangeOutcome, Risk, RiskCode, would
+from kschedx.changes.scenarios.margin import room_rows
+from kschedx.changes.scenarios.pods import name_pods
+from kschedx.changes.scenarios.rollout.deadlock import DeadlockCause
+from kschedx.changes.scenarios.rollout.report import NewPod, RolloutOutcome, RolloutRun
+from kschedx.changes.scenarios.summary import (
+    ENDLESS,
+    Summary,
+    preemption_rows,
+    side_effect,
+    undecided,
+)
+from kschedx.diagnosis.fixes.edits.edit import Wording
+from kschedx.diagnosis.fixes.outcome_rows import growth
+from kschedx.diagnosis.fixes.prices import Dip
+from kschedx.diagnosis.rows.effects import has_table
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.clock import format_age, format_duration
+from kschedx.model.cluster.daemon_pods import misspelled_selector
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.replay.simulate.change import waits_for_deletion
+from kschedx.replay.simulate.effect import Effect, harmed_in
+from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.rollout import SimulatedRollout
+
+
+class RolloutSummarizer(Record, dict=True):
+    """Summarizes the worst of a rollout's simulations."""
+
+    rollout: SimulatedRollout
+    run: RolloutRun
+    outcome: RolloutOutcome
+    """The verdict over all orders of events."""
+    effects: tuple[Effect, ...]
+    new_pod: NewPod | None = None
+    replicas_drop: bool = False
+    """Whether the apply lowers the replicas until an autoscaler raises them."""
+
+    def summary(self, subject: str) -> Summary:
+        """Return the summary. `subject` names the change, such as "a restart of Deployment a/b"."""
+        if self.run.is_refused:
+            return self._refused(subject)
+        if self.outcome is RolloutOutcome.NOT_CHECKED:
+            summary = self._not_checked()
+            summary = replace(summary, doubts=(summary.as_doubt,))
+        elif self.outcome.finding:
+            summary = self._stuck(subject)
+        elif self.outcome is RolloutOutcome.HELD:
+            summary = self._held()
+            pods = f"{self.run.updated} of {format_count(self.run.wanted, 'pod')}"
+            clause = f"{subject} would be held after {pods}"
+            summary = summary.with_risks(Risk(RiskCode.HELD, self._name, clause, summary.reason))
+        else:
+            summary = self._completes().with_rows(*self._room())
+        summary = replace(summary.with_risks(*self._further_risks(subject)), dips=(*self._dip(),))
+        return summary.with_rows(*self._other_harm(), *self._method_rows(), *self._doubts())
+
+    @property
+    def _name(self) -> ObjectName:
+        return ObjectName(*self.rollout.owner)
+
+    @cached_property
+    def _words(self) -> Wording:
+        return Wording(Pod(), self.rollout.world.initial.cluster, self.rollout.owner.namespace)
+
+    @cached_property
+    def _counts(self) -> Counter[str]:
+        """The number of events of the workload's pods, by code. Pending pods are not "deleted"."""
+        events = (e for e in self.rollout.own_events if e.workload == self.rollout.owner)
+        return Counter(e.code for e in events if e.node or e.code != "deleted")
+
+    @property
+    def _needs_deletions(self) -> bool:
+        before = self.rollout.world.initial.store.workloads.get(self.rollout.owner)
+        is_assumed = self.rollout.rollout.deletes_old_pods and self._counts["deleted"] > 0
+        return is_assumed and waits_for_deletion(self.rollout.item, before)
+
+    # Outcomes
+
+    def _refused(self, subject: str) -> Summary:
+        cause = DeadlockCause(self.rollout, self.run, None).summary().cause
+        summary = Summary(cause, outlook="No pod is replaced.", symptom="its template is invalid")
+        risk = Risk(RiskCode.REFUSED, self._name, f"{subject} would be refused", summary.reason)
+        return summary.with_risks(replace(risk, outcome=ChangeOutcome.STUCK))
+
+    def _stuck(self, subject: str) -> Summary:
+        summary = DeadlockCause(self.rollout, self.run, self.new_pod).summary()
+        is_certain = self.outcome is RolloutOutcome.DEADLOCK
+        when = " if another pod arrives" if self.new_pod else self.run.deadlock_point
+        clause = f"{subject} {would(is_certain=is_certain)} deadlock{when}"
+        risk = Risk(RiskCode.STUCK, self._name, clause, summary.reason, is_certain)
+        outlook = " ".join((*self._serving(), *self._rollback()))
+        return replace(summary, outlook=outlook).with_risks(risk)
+
+    def _not_checked(self) -> Summary:
+        rollout, world = self.rollout, self.rollout.world
+        if plugins := self.run.not_modelled:
+            cause = f"the simulation leaves out {few_names(plugins)}"
+            result = "completes" if rollout.succeeds else "gets stuck"
+            doubt = f"it {result} in the simulation, but the real scheduler may decide otherwise"
+            return Summary(cause, (Row(Label.UNSURE, doubt),))
+        if not world.settled:
+            return ENDLESS
+        if world.not_checked:
+            return undecided(world, rollout.owner.namespace)
+        cause = f"only {len(rollout.pods)} of its {rollout.wanted} pods were simulated"
+        return Summary(cause, (Row(Label.UNSURE, "those get a node, but the others may not"),))
+
+    def _held(self) -> Summary:
+        run = self.run
+        if wait := self.rollout.lasting_wait:
+            outlook = f"The new pods fit, so it can go on once {wait.until}."
+            return Summary(run.reason, outlook=outlook, symptom="it has to wait")
+        outlook = (
+            f"{format_count(run.old, 'pod')} {agree(run.old, 'keeps', 'keep')} the old revision."
+        )
+        return Summary(run.reason, outlook=outlook, symptom="that is on purpose")
+
+    def _completes(self) -> Summary:
+        end_state, counts = self.run.end_state, self._counts
+        started, stopped = counts["ready"], counts["deleted"]
+        if not (started or stopped or counts["updated-in-place"]):
+            if typo := misspelled_selector(self.rollout.item, self.rollout.world.cluster):
+                risk = side_effect(f"{self._name} gets no pod", self._name)
+                return Summary(rows=(Row(Label.WHY, typo),), risks=(risk,))
+            return Summary(outlook="No running pod has to be replaced.")
+        is_in_table = has_table(self.effects) or 2 * end_state.ready_after < end_state.ready_before
+        is_known = self.rollout.owner not in self.rollout.world.starts.doubts
+        if end_state.ready_after != end_state.ready_before and is_known and not is_in_table:
+            pods = format_count(end_state.ready_after, "Ready pod")
+            return Summary(outlook=f"{self._name} goes from {end_state.ready_before} to {pods}.")
+
+        return Summary()
+
+    def _room(self) -> Iterator[Row]:
+        """Yield the room that is left after a change that adds pods or requests."""
+        rollout = self.rollout
+        before = pods_under(rollout.owner, rollout.world.initial.store)
+        placed = [live for live in rollout.new if live.node]
+        grows = len(placed) > len(before) or _requests(placed) - _requests(before)
+        if grows and not harmed_in(self.effects):
+            yield from room_rows(rollout.world, placed[-1])
+
+    def _serving(self) -> Iterator[str]:
+        """Yield a sentence on the pods of a stuck rollout, unless it has lost some."""
+        end_state, old = (
+            self.run.end_state,
+            sum(live.active and live.ready for live in self.rollout.old),
+        )
+        if not old or self._ends_lower:
+            return
+        if old == end_state.ready_after:
+            yield agree(old, "The old pod keeps serving.", f"The {old} old pods keep serving.")
+        else:
+            yield f"{end_state.ready_after} pods keep serving, {old} of them with the old revision."
+
+    def _rollback(self) -> Iterator[str]:
+        undo, live = self.run.undo, self.rollout.stuck_pod
+        if undo is None:
+            return
+        rollback = f"A rollback{undo.target and f' to {undo.target}'}"
+        has_room = not any(wait.competitors for wait in self.run.waits)
+        if undo.abort:
+            yield undo.abort
+        elif undo.helps and undo.target:  # before it is under way, there is nothing to roll back
+            yield f"{rollback} would work."
+        elif undo.needs_deletion and live and has_room and self.rollout.item.has_ordinals:
+            yield f"{rollback} alone would not help: you must also delete {live.pod.name}."
+        elif not undo.helps:
+            yield f"{rollback} would not help."
+
+    # Rows
+
+    @cached_property
+    def _own_effect(self) -> Effect:
+        own = (each for each in self.effects if each.owner == self.rollout.owner)
+        return next(own, None) or self.rollout.result.reader.effect(self.rollout.owner)
+
+    @property
+    def _ends_lower(self) -> bool:
+        return self.outcome.stops and self._own_effect.is_short
+
+    def _further_risks(self, subject: str) -> Iterator[Risk]:
+        rollout = self.rollout
+        if self.outcome is RolloutOutcome.COMPLETES and self._needs_deletions:
+            clause = f"{subject} completes only if somebody deletes the old pods one by one"
+            cause = "its strategy is OnDelete"
+            yield Risk(RiskCode.HELD, self._name, clause, cause, outcome=ChangeOutcome.COMPLETES)
+        if rollout.controller.warning:
+            yield side_effect(rollout.controller.warning, self._name)
+        if rollout.complete and (missed := rollout.missed_deadline) is not None:
+            takes = f"{subject} may take about {format_age(int(self.run.seconds))}"
+            late = f"miss its progress deadline of {format_duration(missed.deadline_seconds)}"
+            clause = f"{takes} and {late}, which fails kubectl rollout status"
+            yield Risk(RiskCode.DEADLINE, self._name, clause, is_certain=False)
+
+    def _displaced(self) -> Iterator[Row]:
+        """Yield the Pending pods of the workloads that change together with this one."""
+        world = self.rollout.world
+        displaced = world.store.pods.with_keys(self.run.end_state.displaced)
+        if pods := [live for live in displaced if world.store.workload_of(live) in world.subjects]:
+            names = name_pods(pods, world, self._words.namespace)
+            yield Row(Label.HARM, f"{names} {agree(len(pods), 'stays', 'stay')} Pending")
+
+    def _dip(self) -> Iterator[Row]:
+        """Yield a passing drop in Ready pods."""
+        own = self._own_effect
+        if own.lowest.min == own.lowest.max and 0 < own.lowest.min < own.after.min:
+            dip = Dip.of(replace(self.run.end_state, lowest_ready=own.lowest.min), self._words)
+            yield from [dip.row] if dip and not self.replicas_drop else []
+
+    def _other_harm(self) -> Iterator[Row]:
+        rollout, stuck = self.rollout, self.rollout.stuck_pod
+        yield from preemption_rows(self.run.end_state, self._words)
+        yield from self._displaced()
+        is_pending = self.outcome.stops and stuck is not None and not stuck.node
+        has_old_pods = self.run.old > 1 or stuck in rollout.old
+        if is_pending and has_old_pods and (risk := rollout.controller.risk_when_stuck()):
+            yield Row(Label.HARM, risk)
+
+    def _method_rows(self) -> Iterator[Row]:
+        """Yield what the rollout needs, how it replaces pods, and what delays it."""
+        step, counts = self.run.strategy_step, self._counts
+        if added := growth(self.run.end_state):
+            text = f"{added}, and until then a pod is Pending"
+            yield Row(Label.AUTOSCALER, text, is_replayed=True)
+        if step is not None and step.name and step.peak_pods > self.run.wanted:
+            peak = f"room for {step.peak_pods} pods at its peak, instead of {self.run.wanted}"
+            yield Row(Label.STRATEGY, f"needs {peak}", is_detail=not self.outcome.finding)
+        if self.outcome is not RolloutOutcome.COMPLETES:
+            return
+        if method := self.rollout.controller.method():
+            yield Row(Label.STRATEGY, method)
+        if in_place := counts["updated-in-place"]:
+            pods = format_count(in_place, "pod")
+            yield Row(Label.STRATEGY, f"updates {pods} in place, which needs no room")
+            yield Row(Label.UNSURE, "only images, labels and annotations can change in place")
+        refusals = [e.facts["refusal"] for e in self.rollout.own_events if e.code == "quota"]
+        if refusals and (counts["quota"] or counts["backoff"]):
+            quota = f"ResourceQuota {refusals[0].name} runs out of {refusals[0].resource} at times"
+            yield Row(Label.QUOTA, f"{quota}, which delays new pods")
+        elif counts["volume-in-use"]:
+            yield Row(Label.WHY, "a new pod waits until its volume is detached from another node")
+
+    def _doubts(self) -> Iterator[Row]:
+        rollout = self.rollout
+        if self.outcome is RolloutOutcome.AT_RISK and not (self.new_pod or rollout.doubted_pods):
+            other = (
+                "if the autoscaler is slow" if self.replicas_drop else "in another order of events"
+            )
+            yield Row(Label.UNSURE, f"depends on timing: {other}, it is not stuck")
+        if self.outcome is RolloutOutcome.HELD:
+            plane = rollout.rollout.control_plane
+            admission = Admission(rollout.world.snapshot, plane.server)
+            for refusal in islice(plane.refusals.of(rollout.item, admission), 1):
+                yield Row(Label.THEN, f"its new pods may be refused: {refusal.message}")
+
+
+def _requests(pods: Iterable[LivePod]) -> Counter[str]:
+    total = Counter[str]()
+    for live in pods:
+        total.update(live.view.requests)
+    return total

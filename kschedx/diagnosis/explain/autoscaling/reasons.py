@@ -1,0 +1,193 @@
+"""The words for the reasons why an autoscaler adds no node, each as a clause."""
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Final
+
+from kschedx.base.words import agree, format_count, join_names, noun_and_names
+from kschedx.model.cluster.clock import format_age
+from kschedx.model.ecosystem.karpenter import NODE_POOL
+from kschedx.model.ecosystem.node_groups import EXPENDABLE_PRIORITY_CUTOFF
+from kschedx.replay.autoscalers.reasons import Reason, Why
+from kschedx.replay.engine.causes.cause import Cause
+
+
+def in_words(reason: Reason | None) -> str:
+    """Return the reason as a clause, such as "it is being deleted"; empty for None."""
+    if reason is None:
+        return ""
+    words, values = _WORDS[reason.why], {name: _value(each) for name, each in reason.values.items()}
+    return words.format(**values) if isinstance(words, str) else words(**values)
+
+
+def _value(value: object) -> object:
+    if isinstance(value, tuple):
+        return [_value(each) for each in value]
+    return in_words(value) if isinstance(value, Reason) else value
+
+
+def _optional(template: str, value: object) -> str:
+    """Return the template with the value; empty without a value."""
+    return template.format(value) if value else ""
+
+
+def _not_for_sale(kinds: Sequence[str], zones: Sequence[str], offered: Sequence[str]) -> str:
+    where = _optional(" in {}", join_names(zones, "or"))
+    if offered:
+        return f"it has no subnet{where}, only in {join_names(offered)}"
+    return f"there is no {_optional('{} ', join_names(kinds, 'or'))}capacity for sale{where}"
+
+
+def _sold_out(kinds: Sequence[str], launches: int, error: str) -> str:
+    kind = f"{kinds[0]} " if len(kinds) == 1 else ""
+    quote = _optional(' ("{}")', error)
+    return f"the cloud has refused its last {launches} {kind}launches{quote}"
+
+
+def _cause(cause: Cause) -> str:
+    return "; ".join(cause.clauses())
+
+
+def _backoff(cause: str) -> Callable[..., str]:
+    return lambda error: f"it is in backoff, since {cause}{_optional(' ({})', error)}"
+
+
+_IGNORES_EXPENDABLE: Final = f"it ignores pods with a priority below {EXPENDABLE_PRIORITY_CUTOFF}"
+_NO_TEMPLATE: Final = ", so the labels, taints and size of a new one are not known"
+_IN_USE: Final = "limits.{resource} is {limit} with {used} in use, and the smallest type"
+_WORDS: Final[Mapping[Why, str | Callable[..., str]]] = {
+    Why.QUOTED: "{text}",
+    Why.CAUSE: _cause,
+    Why.DAEMON_POD: "it leaves pods of DaemonSets and static pods alone",
+    Why.AWAITS_PREEMPTION: "the pod waits for a preemption",
+    Why.AVOIDS_KARPENTER: f"it ignores pods that require or prefer nodes without {NODE_POOL}",
+    Why.INVALID_POD: "it ignores the pod: {error}",
+    Why.EXPECTED_ON: "it expects the pod to fit {node}, where the scheduler rejects it",
+    Why.EXPENDABLE: _IGNORES_EXPENDABLE,
+    Why.ROOM_OF_EXPENDABLE: _IGNORES_EXPENDABLE + ", so to it {node} has room",
+    Why.CLUSTER_UNHEALTHY: "it does nothing while so many nodes of the cluster are not ready",
+    Why.INITIALIZING: "it is still initializing, and has not reported its node groups",
+    Why.STILL_INITIALIZING: lambda age: (
+        f"it has been initializing for {format_age(age)}, and may not reach the cloud"
+    ),
+    Why.POOL_NOT_READ: "it was not read",
+    Why.KIND_NOT_READ: "no {kind} objects were read",
+    Why.ZONES_NOT_READ: "its zones are not known, since {kind} {name} was not read",
+    Why.LABEL_NOT_KNOWN: "the value of {label} is not known for its instance types",
+    Why.OTHER_PROVIDER: lambda group: (
+        f"kschedx does not know its provider{_optional(', {}', group)}"
+    ),
+    Why.STATUS_NOT_READ: "its status was not read, and may list pools without nodes",
+    Why.GROUPS_ON_DEMAND: (
+        "{product} creates node groups as pods need them, within limits that are not known"
+    ),
+    Why.MAY_BE_UNMANAGED: "it is not known whether the autoscaler manages it",
+    Why.NODES_DIFFER: (
+        "its nodes differ, and a new one like some of them would not take the pod: {reason}"
+    ),
+    Why.ZONE_BY_CHANCE: lambda count, zones: (
+        f"its next node may come in any of {format_count(count, 'zone')}, "
+        f"and the pod needs {join_names(zones, 'or')}"
+    ),
+    Why.MAY_TAKE_STARTING: lambda reason, starting: (
+        f"{reason}, but {starting} {agree(starting, 'node starts', 'nodes start')} now "
+        "and may take the pod"
+    ),
+    Why.WINNER_UNKNOWN: (
+        "other waiting pods need it too, and it is not known which of them get a node"
+    ),
+    Why.NO_NODES: "it has no nodes" + _NO_TEMPLATE,
+    Why.NO_READY_NODE: "none of its nodes is ready" + _NO_TEMPLATE,
+    Why.NODES_NOT_MATCHED: "nothing shows which nodes are its own" + _NO_TEMPLATE,
+    Why.FIRST_NODES_STARTING: "its first nodes are starting" + _NO_TEMPLATE,
+    Why.IN_OTHER_ZONE: "it is in zone {zone}, and the pod needs another",
+    Why.OTHER_POOL_SELECTED: "the pod selects another pool",
+    Why.TAINT_IN_EVENTS: "the autoscaler's events name the taint {key}={value} for it",
+    Why.UNMANAGED: "Cluster Autoscaler does not manage it",
+    Why.UNHEALTHY: "too many of its nodes are unhealthy",
+    Why.AT_MAXIMUM: lambda maximum, pool: (
+        f"{'its pool' if pool else 'it'} is at its maximum of {format_count(maximum, 'node')}"
+    ),
+    Why.BACKOFF_FOR_TIMEOUT: "it is in backoff, since its last new nodes did not join in time",
+    Why.BACKOFF_FOR_QUOTA: _backoff("a quota of the cloud is exceeded"),
+    Why.BACKOFF_FOR_STOCK: _backoff("the cloud has no such machine now"),
+    Why.BACKOFF_FOR_FAULT: _backoff("the cloud refused it a node"),
+    Why.SKIPPED_BUT_SUITS: "{reason}",
+    Why.NEW_NODE_REJECTS: "a new node would not take the pod: {reason}",
+    Why.REJECTS_AFTER_OTHERS: (
+        "a new node would not take the pod once other waiting pods have their nodes"
+    ),
+    Why.FILLED_BY_OTHERS: lambda maximum, pool: (
+        f"other waiting pods fill {'its pool' if pool else 'it'} to its maximum of "
+        f"{format_count(maximum, 'node')}"
+    ),
+    Why.STATIC: "it keeps a fixed number of nodes",
+    Why.BEING_DELETED: "it is being deleted",
+    Why.NO_KNOWN_TYPES: "no instance type is known for it",
+    Why.ALL_TYPES_FILTERED_OUT: "its requirements leave no instance type for sale",
+    Why.NO_SUBNET: lambda allowed, subnets: (
+        f"it allows {join_names(allowed)}, but its subnets are in {join_names(subnets)}"
+    ),
+    Why.TOO_FEW_VALUES: lambda keys: (
+        f"there is too little choice for minValues of {join_names(keys)}"
+    ),
+    Why.NOT_READY: lambda state: (
+        f"it is not ready ({state or 'its status has no Ready condition'})"
+    ),
+    Why.CONDITION: "{type} is {state}",
+    Why.ONCE_READY: "{reason}",
+    Why.UNTOLERATED: lambda taints: f"the pod does not tolerate {noun_and_names('taint', taints)}",
+    Why.POD_LABEL_UNDEFINED: "the pod requires label {label}, which the NodePool does not define",
+    Why.VOLUME_LABEL_UNDEFINED: (
+        "the volume needs label {label}, which the NodePool does not define"
+    ),
+    Why.POD_LABEL_CLASH: "the pod requires {label} {wanted}, but the NodePool has {offered}",
+    Why.VOLUME_LABEL_CLASH: "the volume needs {label} {wanted}, but the NodePool has {offered}",
+    Why.VALUES: "({text})",
+    Why.IN: "in ({text})",
+    Why.NOT_IN: "not in ({text})",
+    Why.NODE_LIMIT: "limits.nodes is {limit}, all in use",
+    Why.LIMIT_OF_ZERO: "limits.{resource} is {limit}, so it makes no nodes",
+    Why.LIMIT: _IN_USE + " has {smallest}",
+    Why.LIMIT_FOR_POD: _IN_USE + " for the pod has {smallest}",
+    Why.LIMITS: "every instance type would exceed its limits",
+    Why.TOO_MANY_VOLUMES: "no instance type can attach so many volumes",
+    Why.NO_DOMAIN: lambda rule, label, counts: (
+        f"{rule} allows no {label} that its nodes can have{_optional(': {}', join_names(counts))}"
+    ),
+    Why.DOMAIN_HAS: "{domain} has {count}",
+    Why.NO_PLACE: "its nodes can be in no place that the pod's topology rules allow",
+    Why.RESERVATION_HELD: "its capacity reservation is full or held for another new node",
+    Why.HOST_PORT: "a DaemonSet uses the pod's host port on every new node",
+    Why.NO_TYPE_HAS: "none of its instance types has {requirement}",
+    Why.NO_TYPE_HAS_ALL: lambda count: (
+        f"none of {format_count(count, 'instance type')} has all labels"
+    ),
+    Why.NOT_FOR_SALE: _not_for_sale,
+    Why.RESOURCE_UNKNOWN: "none of its instance types is known to have {resource}",
+    Why.TOO_LARGE: lambda resource, asked, daemons, largest: (
+        f"the pod needs {asked} {resource}{_optional(' and DaemonSets {}', daemons)}, "
+        f"but the largest type has {largest} for pods"
+    ),
+    Why.TOO_LARGE_TOGETHER: "no instance type has enough of everything",
+    Why.SOLD_OUT: _sold_out,
+    Why.LAUNCHES_FAILED: lambda pool, error: (
+        f"the last launches of NodePool {pool} failed{_optional(': {}', error)}"
+    ),
+    Why.NEVER_JOINED: "the last machines of NodePool {pool} never joined the cluster",
+    Why.SCHEDULER_REJECTS: "the scheduler would not put the pod on it: {reason}",
+    Why.TAKEN_BY_OTHERS: "other waiting pods take it",
+    Why.NODE_IS_LATE: lambda age: f"it has not joined in {format_age(age)}",
+    Why.NONE_HAS_JOINED: lambda age: f"none has joined in {format_age(age)}",
+    Why.BROKEN: "it {text}",
+    Why.GROUP_PER_ZONE: "one node group for each zone",
+    Why.DESCRIBE_NODE: "describe a node of it: --with node.yaml",
+    Why.TYPES_FROM_FILE: "instance types: from your file",
+    Why.TYPES_FROM_EC2: "instance types: EC2's, with prices of us-east-1",
+    Why.TYPES_FROM_NODES: "instance types: those of the existing nodes",
+    Why.AWAITS_LAUNCH: (
+        "Karpenter makes no other node until the cloud has answered for its newest NodeClaim"
+    ),
+    Why.MISLEADING_EVENT: (
+        "Karpenter's own event lists three possible causes; the one above is the true one"
+    ),
+}

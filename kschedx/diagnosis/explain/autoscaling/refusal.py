@@ -1,0 +1,101 @@
+"""The clause of a verdict on an autoscaler whose refusal is what keeps a pod Pending."""
+
+from kschedx.base.words import join_names
+from kschedx.diagnosis.explain.autoscaling.cloud_errors import quota_name
+from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.model.cluster.names import domain_word
+from kschedx.model.ecosystem.karpenter import NODE_POOL
+from kschedx.model.ecosystem.node_groups import KARPENTER
+from kschedx.replay.autoscalers.reasons import Reason, Why
+from kschedx.replay.autoscalers.scale_up import Obstacle
+
+
+def refusal_clause(evidence: Evidence) -> str:
+    """Return why the autoscaler adds no node, if that is the deciding cause; otherwise "".
+
+    A pool at its limit decides only if no full node shows why the pod needs a new one.
+    """
+    scale_up = evidence.scale_up
+    if scale_up is None or (scale_up.obstacle is Obstacle.LIMIT and evidence.shortage is not None):
+        return ""
+    return held_back_clause(scale_up) if scale_up.obstacle else _unsuitable_pool(scale_up)
+
+
+def is_outside_node_pools(evidence: Evidence) -> bool:
+    """Return whether the pod waits for room on nodes that it selects, and that Karpenter lacks.
+
+    No NodePool is to blame then, although each has a reason to refuse the pod.
+    """
+    scale_up, nodes = evidence.scale_up, evidence.cluster.nodes
+    if scale_up is None or scale_up.autoscaler != KARPENTER or scale_up.adds is not False:
+        return False
+    forecast = scale_up.forecast
+    if scale_up.event or forecast.reason or any(pool.is_selected for pool in forecast.own_pools):
+        return False
+    usable = [name for group in evidence.left if not group.stage.permanent for name in group.nodes]
+    return bool(usable) and all(NODE_POOL not in nodes[name].labels for name in usable)
+
+
+def held_back_clause(scale_up: ScaleUpReport) -> str:
+    """Return the autoscaler's obstacle in a few words, such as "Karpenter is at its cpu limit"."""
+    autoscaler, nearest = scale_up.autoscaler, None if scale_up.event else scale_up.forecast.nearest
+    match scale_up.obstacle, nearest and nearest.reason:
+        case Obstacle.LIMIT, Reason(
+            why=Why.LIMIT | Why.LIMIT_FOR_POD, values={"resource": resource}
+        ):
+            return f"{autoscaler} is at its {resource} limit"
+        case Obstacle.LIMIT, _:
+            return f"{autoscaler} is at its limit"
+        case Obstacle.QUOTA, _:
+            name = quota_name(scale_up.failure)
+            quota = f"the cloud's quota {name}" if name else "a quota of the cloud"
+            return f"{quota} allows no new node"
+        case Obstacle.NO_MACHINE, Reason(why=Why.SOLD_OUT, values={"kinds": (kind,)}):
+            return f"the cloud has no {kind} capacity for a new node"
+        case Obstacle.NO_MACHINE, _:
+            return "the cloud has no capacity for a new node"
+        case Obstacle.NOT_READY, _:
+            return f"{autoscaler} adds none to a pool that is not ready"
+        case _, Reason(why=Why.ONCE_READY) if nearest:
+            return f"NodePool {nearest.name} is not ready"
+        case _, Reason(Why.SKIPPED_BUT_SUITS, {"reason": Reason(Why.BACKOFF_FOR_TIMEOUT)}):
+            return "new nodes do not join the cluster"
+    return f"{autoscaler} fails to get a new node"
+
+
+def pool_fault(scale_up: ScaleUpReport) -> str:
+    """Return the message of a NodePool that is not ready, such as on a missing image; else ""."""
+    nearest = None if scale_up.event else scale_up.forecast.nearest
+    match nearest and nearest.reason:
+        case Reason(Why.ONCE_READY, {"reason": Reason(Why.NOT_READY, {"state": str(message)})}):
+            return message
+    return ""
+
+
+def _unsuitable_pool(scale_up: ScaleUpReport) -> str:
+    """Return why the NodePool that the pod is meant for has no node for it; else empty."""
+    nearest = scale_up.forecast.nearest
+    if nearest is None or not scale_up.pool_advice:
+        return ""
+    if not any(pool.name == nearest.name and pool.suits for pool in scale_up.forecast.own_pools):
+        return ""
+    pool = f"NodePool {nearest.name}"
+    match nearest.reason:
+        case Reason(
+            why=Why.VOLUME_LABEL_CLASH,
+            values={"label": str(key), "wanted": Reason(Why.IN, {"text": value})},
+        ):
+            return f"{pool} does not allow {domain_word(key)} {value}, where its volume is"
+        case Reason(
+            why=Why.POD_LABEL_CLASH,
+            values={"label": str(key), "wanted": Reason(Why.IN, {"text": value})},
+        ):
+            return f"{pool} does not allow {domain_word(key)} {value}, which the pod requires"
+        case Reason(why=Why.NOT_FOR_SALE, values={"zones": tuple(zones), "offered": (_, *_)}):
+            return f"{pool} has no subnet in zone {join_names([*map(str, zones)], 'or')}"
+        case Reason(why=Why.NO_SUBNET):
+            return f"{pool} has no subnet in a zone that it allows"
+        case Reason(why=Why.TOO_LARGE | Why.TOO_LARGE_TOGETHER):
+            return f"no instance type of {pool} is large enough"
+    return f"{pool} can add no node for it"

@@ -1,0 +1,277 @@
+"""What an autoscaler does about a pod, in words. It is published as `scaleUp`."""
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING
+
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record, field, replace
+from kschedx.base.words import format_count, join_names
+from kschedx.diagnosis.explain.autoscaling.reasons import in_words
+from kschedx.model.cluster.clock import format_age
+from kschedx.model.cluster.events import Reported
+from kschedx.model.cluster.statements import Origin
+from kschedx.model.ecosystem.node_groups import KARPENTER
+from kschedx.replay.autoscalers.reasons import Reason, Why
+from kschedx.replay.autoscalers.scale_up import OTHERS, ExpectedNode, GroupAnswer, Obstacle, ScaleUp
+
+if TYPE_CHECKING:
+    from kschedx.diagnosis.fixes.fix import Fixes
+
+
+class ScaleUpEvent(Record):
+    """The newest event of an autoscaler on the pod."""
+
+    reason: str
+    """The event's reason, such as "NotTriggerScaleUp"."""
+    message: str
+    """What the event says that the autoscaler did, such as "has failed to add a node"."""
+    adds: bool
+    """Whether the event says that a node is on its way."""
+    summary: Hidden[str] = ""
+    """The `message` without the event's own words; empty if it has none."""
+    report: Hidden[Reported | None] = None
+    """The part of the event that is about the pod's pools, if its words are worth quoting."""
+    obstacle: Hidden[Obstacle | None] = None
+    mismatch: Hidden[str] = ""
+    """The pod's requirements that no node group meets, such as "volume and node selector"."""
+    taint: Hidden[str] = ""
+    """Words such as "the taint gpu=true" or "a taint", if taints are the only reason to decline."""
+    taint_key: Hidden[str] = ""
+    """The key of the first taint that the event names; empty if it names none."""
+    names_selector: Hidden[bool] = False
+    """Whether the pod's node selector is among those requirements."""
+    is_cluster_limit: Hidden[bool] = False
+    """Whether the obstacle is a limit that no node group's size lifts."""
+    unsuitable_groups: Hidden[int] = 0
+    """The number of node groups that the event says do not suit the pod, or a lower limit."""
+    may_be_limit: Hidden[bool] = False
+    """Whether the event names a maximum, and nothing shows that it is that of the pod's pool."""
+    is_repeated: Hidden[bool] = False
+    """Whether the event announces a node, as it has done again and again."""
+
+
+class NewNode(Record):
+    """The node that the autoscaler would add."""
+
+    group: str
+    instance_types: tuple[str, ...]
+    """The possible instance types, cheapest first; empty if the node group determines the type."""
+    price: float
+    """The hourly on-demand price of the cheapest instance type in US dollars; 0 if unknown."""
+    pods: tuple[str, ...]
+    """Other pending pods that would run on the same new node."""
+    starting: str
+    """The name of the NodeClaim or node if it is already starting; otherwise empty."""
+
+
+class GroupReport(Record):
+    """The autoscaler's result for the pod in one NodePool or node group."""
+
+    name: str
+    reason: str
+    """The reason why this group adds no node for the pod; empty if it adds one."""
+    decided: bool
+    """Whether the snapshot has enough information about the group to decide."""
+    remedy: str
+    """A change, verified by simulation, that makes the group add a node; empty if none is known."""
+
+
+class ScaleUpReport(Record):
+    """The expected reaction of the cluster's autoscaler to a pod that fits no node."""
+
+    forecast: Hidden[ScaleUp]
+    event: ScaleUpEvent | None = None
+    """The autoscaler's event on the pod, if it corrects or adds to the prediction; else null."""
+    overdue: Hidden[bool] = False
+    """Whether the autoscaler should have begun to add `node` long ago."""
+    remarks: Hidden[tuple[str, ...]] = ()
+    """The notes that come from events and from the search for fixes."""
+    remedies: Hidden[Mapping[str, str]] = field(default_factory=dict)
+    """The change of each group that makes it add a node, by the group's name."""
+    failure: Hidden[Reported | None] = None
+    """The event that says why the autoscaler has failed or declined; None if none says more."""
+    events_read: Hidden[tuple[Origin | None, ...]] = ()
+    """The events that the report has taken into account, so that no answer quotes them whole."""
+
+    def with_fixes(self, fixes: Mapping[str, "Fixes"]) -> "ScaleUpReport":
+        """Return the report with the first fix of each group as its `remedy`."""
+        from kschedx.diagnosis.fixes.edits.autoscaler import AutoscalerEdit
+
+        remedies = {
+            name: " and ".join(e.change for e in fix.edits if isinstance(e, AutoscalerEdit))
+            for name, found in fixes.items()
+            for fix in found.items[:1]
+        }
+        stopped = (
+            f"the search stopped at its limit, so a larger change of {self.groups} {name} may help"
+            for name, found in fixes.items()
+            if found.limit_hit
+        )
+        return replace(self, remedies=remedies, remarks=(*self.remarks, *stopped))
+
+    @published
+    def autoscaler(self) -> str:
+        """The autoscaler's name: "Karpenter" or "Cluster Autoscaler"."""
+        return self.forecast.autoscaler
+
+    @property
+    def groups(self) -> str:
+        """The autoscaler's term for a group of nodes."""
+        return "NodePool" if self.autoscaler == KARPENTER else "node group"
+
+    @published
+    def reported(self) -> bool:
+        """Whether the snapshot shows which node groups the autoscaler may scale up."""
+        return self.forecast.reported
+
+    @published
+    def node(self) -> NewNode | None:
+        """The node that the autoscaler would add; null if it adds none, or if that is unknown."""
+        if (node := self.forecast.node) is None:
+            return None
+        group = f"{self.groups} {join_names(node.pools, 'or')}"
+        return NewNode(group, node.instance_types, node.price, node.pods, _starting(node))
+
+    @published
+    def trouble(self) -> str:
+        """The reason why the new node may never run the pod; usually empty."""
+        return in_words(self.forecast.trouble)
+
+    @published
+    def answers(self) -> tuple[GroupReport, ...]:
+        """The result for each NodePool or node group, the pod's own first; empty with a node."""
+        in_order = sorted(self.forecast.answers, key=lambda each: not each.is_own)
+        return tuple(map(self._of_group, in_order))
+
+    def _of_group(self, answer: GroupAnswer) -> GroupReport:
+        remedy = self.remedies.get(answer.name) or in_words(answer.remedy)
+        return GroupReport(answer.name, in_words(answer.reason), answer.decided, remedy)
+
+    @published
+    def reason(self) -> str:
+        """The reason why the autoscaler considers no group at all for the pod; usually empty."""
+        return in_words(self.forecast.reason)
+
+    @published
+    def notes(self) -> tuple[str, ...]:
+        """Notes on the data behind this prediction, and on autoscaler messages that may mislead."""
+        other = ScaleUpReport(self.forecast.other).headline if self.forecast.other else ""
+        return tuple(filter(None, (*map(in_words, self.forecast.notes), other, *self.remarks)))
+
+    @published
+    def adds(self) -> bool | None:
+        """Whether the autoscaler would add a node that runs the pod; null if that is uncertain."""
+        return self.forecast.adds if self.event is None else self.event.adds
+
+    @property
+    def retries(self) -> bool:
+        return self.forecast.retries
+
+    @property
+    def undecided(self) -> bool:
+        return self.event is None and self.forecast.undecided
+
+    @property
+    def obstacle(self) -> Obstacle | None:
+        return self.forecast.obstacle if self.event is None else self.event.obstacle
+
+    @property
+    def nearest(self) -> GroupReport | None:
+        nearest = self.forecast.nearest
+        return self._of_group(nearest) if nearest else None
+
+    @property
+    def pool_advice(self) -> str:
+        """How to change the pod's NodePool, if its nodes do not suit the pod; else empty."""
+        forecast, nearest = self.forecast, self.forecast.nearest
+        if nearest is None or self.adds is not False or self.obstacle or forecast.reason:
+            return ""
+        if all(pool.name != nearest.name or pool.untolerated for pool in forecast.own_pools):
+            return ""
+        match nearest.reason:
+            case Reason(why=Why.POD_LABEL_UNDEFINED, values={"label": label}):
+                return f"Add a NodePool whose nodes have the label {label} that the pod requires"
+            case Reason(why=Why.NOT_FOR_SALE, values={"zones": (zone,), "offered": (_, *_)}):
+                return f"Let the EC2NodeClass of NodePool {nearest.name} select a subnet in {zone}"
+        return f"Change NodePool {nearest.name}, or add one, so that its nodes suit the pod"
+
+    @property
+    def has_joined(self) -> bool:
+        """Whether the new node has registered already, and only has to finish starting."""
+        return self.forecast.node is not None and self.forecast.node.has_registered
+
+    @property
+    def verb(self) -> str:
+        """What the autoscaler does about the new node: "is adding" or "would add"."""
+        return "would add" if self.node and not self.node.starting else "is adding"
+
+    @property
+    def new_node(self) -> str:
+        """The new node as text, such as "NodePool default, m5.xlarge or 11 other types"."""
+        node, named = self.forecast.node, self.node
+        if node is None or named is None:
+            return ""
+        text = f"{named.starting} of {named.group}" if named.starting else named.group
+        if node.instance_types:
+            first, *others = node.instance_types
+            text += f", {first}"
+            if others:
+                text += f" or {format_count(len(others), 'other type')}"
+        if node.delay_seconds:
+            age = format_age(node.delay_seconds)
+            text += f", once the pod is {age} old, as its annotation asks"
+        if node.price:
+            text += f", from ${node.price:.3g} an hour"
+        if node.pods:
+            text += f", together with {format_count(len(node.pods), 'other pod')}"
+        return text
+
+    @published
+    def message(self) -> str:
+        """One sentence that says whether the autoscaler would add a node."""
+        if self.node is not None and self.adds:
+            return f"{self.autoscaler} {self.verb} a node: {self.new_node}"
+        if self.node is not None and (self.reported or self.event is not None):
+            return f"{self.headline}; the expected node: {self.new_node}"
+        if self.node is not None or self.event is not None:
+            return self.headline
+        if self.reason:
+            return f"{self.autoscaler} would add no node: {self.reason}"
+        if self.adds is None:
+            return f"{self.autoscaler} may or may not add a node"
+        if not self.forecast.answers:
+            return f"{self.autoscaler} would add no node: there is no {self.groups}"
+        return f"{self.autoscaler} would add no node"
+
+    @property
+    def headline(self) -> str:
+        """The autoscaler's reaction with its main reason, as a clause or sentence; may be empty."""
+        if self.event is not None:
+            return f"{self.autoscaler} {self.event.message}"
+        if self.node is not None:
+            if not self.reported:
+                return (
+                    f"{self.autoscaler} may or may not add a node: one of {self.new_node} "
+                    "would take the pod, but the autoscaler's status was not read"
+                )
+            but = f", but {self.trouble}" if self.trouble else ""
+            return f"{self.autoscaler} {self.verb} a node{but}"
+        if self.forecast.reason == Reason(Why.DAEMON_POD):
+            return ""  # nobody expects a new node for a pod that is tied to its own
+        nearest = self.nearest
+        if self.reason or nearest is None:
+            return f"{self.autoscaler} adds no node: {self.reason or f'there is no {self.groups}'}"
+        group = f"to {self.groups} {nearest.name}"
+        if not nearest.decided:
+            where = "" if nearest.name == OTHERS else f" {group}"
+            return f"{self.autoscaler} may or may not add a node{where}: {nearest.reason}"
+        return f"{self.autoscaler} adds no node {group}: {nearest.reason}"
+
+
+def _starting(node: ExpectedNode) -> str:
+    """Return words such as "NodeClaim default-x2k" or "3 new nodes"; empty if none is starting."""
+    if not node.starting:
+        return ""
+    if not node.source:
+        return format_count(node.starting, "new node")
+    return f"{'node' if node.has_registered else 'NodeClaim'} {node.source}"

@@ -1,0 +1,218 @@
+"""The diagnoses for nodes that run their maximum of pods, and an autoscaler that can add none."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final, Self
+
+from kschedx.base.record import Record
+from kschedx.diagnosis.explain.autoscaling.refusal import held_back_clause, pool_fault
+from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
+from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
+    LacksRoom,
+    about_nodes,
+    lacking_nodes,
+    shortage_of,
+)
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.remark import Remark, amount_fact, remark
+from kschedx.diagnosis.explain.resources.rows import room_rows
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.quantity import CPU, PODS, show_each
+from kschedx.model.cluster.needs import Need, NeedKind
+from kschedx.model.cluster.node_kinds import has_addresses_for
+from kschedx.model.cluster.ownership import is_one_per_node
+from kschedx.replay.autoscalers.scale_up import Obstacle
+from kschedx.replay.engine.causes.room import TooManyPods
+
+_MIN_PODS: Final = 10
+"""A smaller group is no sign of a leak, even if it fills a small node."""
+_MAX_NODES: Final = 20
+"""The number of nodes whose pods are counted, which keeps large clusters fast."""
+
+
+class SlotHolders(Record):
+    """Pods of one namespace that have an owner, a name prefix or a label in common."""
+
+    words: str
+    """What the pods have in common, such as "of Deployment web" or "named solver-*"."""
+    pods: Sequence[Pod]
+    total: int
+    """The number of all pods on the nodes that were counted."""
+    nodes: int
+    """The number of nodes that were counted."""
+    selector: str = ""
+
+
+def slot_holders(nodes: Sequence[str], evidence: Evidence) -> SlotHolders | None:
+    """Return the group that holds more than half of the nodes' slots; None if there is none."""
+    nodes = nodes[:_MAX_NODES]
+    pods = [view.pod for name in nodes for view in evidence.cluster.nodes[name].pods]
+    movable = [pod for pod in pods if not is_one_per_node(pod)]
+
+    def by_owner(pod: Pod) -> Iterator[str]:
+        if pod.metadata.controller is not None:
+            yield evidence.workload_of(pod)
+
+    ways: tuple[tuple[str, Callable[[Pod], Iterator[str]]], ...] = (
+        ("of {}", by_owner),
+        ("named {}-*", _prefixes),
+        ("with the label {}", _labels),
+    )
+    for words, keys_of in ways:
+        groups: dict[tuple[str, str], list[Pod]] = {}
+        for pod in movable:
+            for key in keys_of(pod):
+                groups.setdefault((key, pod.namespace), []).append(pod)
+        most = [key for key, members in groups.items() if len(members) * 2 > len(pods)]
+        if most := [key for key in most if len(groups[key]) >= _MIN_PODS]:
+            best = max(most, key=lambda key: (len(key[0]), key))  # the longest says the most
+            selector = best[0] if keys_of is _labels else ""
+            return SlotHolders(words.format(best[0]), groups[best], len(pods), len(nodes), selector)
+    return None
+
+
+def _prefixes(pod: Pod) -> Iterator[str]:
+    parts = pod.name.split("-")
+    return ("-".join(parts[:end]) for end in range(1, len(parts)))
+
+
+def _labels(pod: Pod) -> Iterator[str]:
+    return (f"{key}={value}" for key, value in pod.metadata.labels.items())
+
+
+class NoPodSlot(LacksRoom):
+    """The nodes already run their maximum number of pods, so free cpu and memory do not help.
+
+    On EKS, AKS and GKE, that maximum reflects the number of IP addresses that a node has for pods.
+    """
+
+    code = "no-pod-slot"
+    needs_nodes = True
+    helps = (
+        "Add a node, or use nodes that allow more pods. Raise maxPods only if there are enough "
+        "addresses."
+    )
+
+    limit: int
+    """The maximum number of pods on the node that is closest to fitting."""
+    by_addresses: bool
+    """Whether the node's number of IP addresses probably determines the limit."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        shortage = evidence.shortage
+        if shortage is None or shortage.resource != PODS or not shortage.common:
+            return None
+        node = evidence.cluster.nodes[shortage.closest]
+        limit = node.allocatable.get(PODS, 0)
+        return cls(PODS, limit, not has_addresses_for(limit + 1, node))
+
+    @classmethod
+    def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
+        """Yield a remark if a node has free cpu but already runs its maximum number of pods."""
+        for name, full in evidence.causes.on_nodes(TooManyPods):
+            if len(evidence.causes.by_node[name]) != 1:
+                continue
+            node = evidence.cluster.nodes[name]
+            total = node.allocatable.get(CPU, 0)
+            free = total - node.requested.get(CPU, 0)
+            if free > 0:
+                left, in_all = show_each(CPU, free, total)
+                yield remark(
+                    "slots-not-usage",
+                    f"{name} runs its maximum of {full.allocatable} pods, "
+                    f"although {left} of its {in_all} cpu are not requested",
+                    node.node,
+                    pods=full.pods,
+                    allocatable_pods=full.allocatable,
+                    **amount_fact("free_cpu", CPU, free),
+                )
+                return
+
+    def lack(self, evidence: Evidence) -> str:
+        return about_nodes(evidence, "has no free pod slot", "have no free pod slot")
+
+    def shared_reason(self, evidence: Evidence) -> str:
+        return f"the nodes{evidence.scope} run their maximum number of pods"
+
+    def resource_rows(self, evidence: Evidence) -> Iterator[Row]:
+        shortage = shortage_of(evidence)
+        node = evidence.cluster.nodes[shortage.closest]
+        yield from room_rows(evidence)
+        if held := slot_holders(shortage.nodes, evidence):
+            where = "" if held.nodes == len(shortage.nodes) else f" on {held.nodes} of the nodes"
+            slots = f"{len(held.pods)} of {held.total} slots{where}"
+            yield Row(Label.USED_BY, f"pods {held.words} ({slots})")
+        daemons = sum(is_one_per_node(pod.pod) for pod in node.pods)
+        if daemons and daemons * 2 >= self.limit:
+            slots = f"{daemons} of {self.limit} slots on {node.name}"
+            yield Row(Label.USED_BY, f"DaemonSets and static pods ({slots})")
+
+
+OBSTACLE_STEPS: Final = {
+    Obstacle.LIMIT: "Raise the {limit} of {group}",
+    Obstacle.QUOTA: "Raise the quota in your cloud account, or free some of it",
+    Obstacle.NO_MACHINE: (
+        "Allow another instance type or zone, as the cloud has no such machine now"
+    ),
+    Obstacle.NOT_READY: (
+        "Repair or remove the group's nodes that are not Ready, unless they are new"
+    ),
+    Obstacle.FAULT: "Find out why {autoscaler} gets no working node",
+}
+
+
+class AutoscalerHeldBack(LacksRoom):
+    """No node has room for the pod, and the autoscaler cannot add a node.
+
+    The autoscaler is stopped by a limit, a quota or a fault.
+    """
+
+    code = "autoscaler-held-back"
+    needs_nodes = True
+    helps = (
+        "Raise the maximum, limit or quota that the answer names, or allow other instance types."
+    )
+
+    autoscaler: str
+    obstacle: str
+    """What stops the autoscaler: "limit", "quota", "no-machine", "not-ready" or "fault"."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        shortage = evidence.shortage
+        scale_up = evidence.scale_up if shortage is not None else None
+        if shortage is None or scale_up is None or scale_up.obstacle is None:
+            return None
+        if scale_up.event and scale_up.obstacle is Obstacle.LIMIT and shortage.too_small:
+            return None  # the event does not show that the group at its limit has larger nodes
+        return cls(shortage.resource, scale_up.autoscaler, scale_up.obstacle.value)
+
+    def lack(self, evidence: Evidence) -> str:
+        if shortage_of(evidence).too_small:
+            return about_nodes(evidence, "is too small", "are too small")
+        return lacking_nodes(evidence)
+
+    def why_no_new_node(self, evidence: Evidence) -> str:
+        return held_back_clause(scale_up_of(evidence))
+
+    def shared_reason(self, evidence: Evidence) -> str:
+        pools = evidence.home.name(shortage_of(evidence).nodes)
+        nodes = f"no node of {pools}" if pools else "no usable node"
+        fault = pool_fault(scale_up_of(evidence))
+        return f"{nodes} has room, and {self.why_no_new_node(evidence)}{fault and f' ({fault})'}"
+
+    def short_resource(self, evidence: Evidence) -> None:
+        return None
+
+    def needs(self, evidence: Evidence) -> Iterator[Need]:
+        if self.obstacle in (Obstacle.NOT_READY, Obstacle.FAULT):
+            yield Need(NeedKind.NODE, self.autoscaler, certain=False)
+
+
+def scale_up_of(evidence: Evidence) -> ScaleUpReport:
+    """Return the autoscaler's report, which the diagnosis has found."""
+    assert evidence.scale_up is not None
+    return evidence.scale_up

@@ -1,0 +1,143 @@
+"""The base class and the shared clauses of the diagnoses for nodes that lack a resource."""
+
+from collections.abc import Iterable, Iterator
+
+from kschedx.base.words import agree, all_nodes, few_names
+from kschedx.diagnosis.explain.autoscaling.refusal import refusal_clause
+from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.explain.diagnoses.storage.claims import Place
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.rejections.funnel_rows import obstacle
+from kschedx.diagnosis.explain.rejections.node_rows import (
+    named_or_counted,
+    node_rows,
+    rejection_rows,
+)
+from kschedx.diagnosis.explain.resources.rows import room_rows
+from kschedx.diagnosis.explain.resources.shortage import Shortage
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.quantity import PODS
+from kschedx.model.cluster.accounting import is_extended
+from kschedx.replay.engine.causes.claims import VolumeInOtherZone, VolumeOutOfReach
+
+
+def shortage_of(evidence: Evidence) -> Shortage:
+    """Return what the nodes lack. Call it only for a pod with a capacity diagnosis."""
+    assert evidence.shortage is not None
+    return evidence.shortage
+
+
+def about_nodes(evidence: Evidence, singular: str, plural: str) -> str:
+    """Say which nodes lack room, such as "all 3 nodes are too small"."""
+    shortage = shortage_of(evidence)
+    count, predicate = len(shortage.nodes), agree(len(shortage.nodes), singular, plural)
+    if others := shortage.others:
+        rest = agree(sum(len(group.nodes) for group in others), others[0].nodes[0], "the others")
+        why = obstacle(others, evidence) if _verdict_covers_others(evidence) else ""
+        nodes = named_or_counted(shortage.nodes, evidence)
+        if why:
+            return f"{nodes} {predicate}, and {named_or_counted(others[0].nodes, evidence)} {why}"
+        return f"{nodes} {predicate}, and it cannot use {rest}"
+    if evidence.scope and count == 1:
+        return f"{shortage.nodes[0]}, the only node{evidence.scope}, {predicate}"
+    if evidence.scope:
+        return f"the nodes{evidence.scope} {predicate}"
+    return f"{all_nodes(count)} {predicate}"
+
+
+def _verdict_covers_others(evidence: Evidence) -> bool:
+    """Return whether the verdict says why the pod cannot use the nodes that do not lack room."""
+    return evidence.scale_up is None and bool(obstacle(shortage_of(evidence).others, evidence))
+
+
+def too_little(shortage: Shortage, evidence: Evidence) -> str:
+    """Return what the nodes lack, such as "too little free cpu" or "no free pod slot"."""
+    if shortage.common == (PODS,):
+        return "no free pod slot"
+    names = shortage.common or shortage.resources
+    if shortage.common and is_extended(shortage.resource):
+        names = (shortage.resource,)  # whoever holds the GPUs holds the cpu beside them too
+    nouns = ["pod slots" if name == PODS else evidence.unit(name).noun for name in names]
+    few = "few" if all(name == PODS or evidence.unit(name).is_gpu for name in names) else "little"
+    return f"too {few} free {few_names(nouns, 'and' if shortage.common else 'or')}"
+
+
+def lacking_nodes(evidence: Evidence) -> str:
+    """Say which nodes lack what, such as "all 3 nodes have too little free cpu"."""
+    lack = too_little(shortage_of(evidence), evidence)
+    return about_nodes(evidence, f"has {lack}", f"have {lack}")
+
+
+class LacksRoom(Diagnosis):
+    """Base class of the diagnoses for nodes that have too little of a resource."""
+
+    resource: str
+    """The resource that is short, or "pods" for pod slots."""
+
+    def lack(self, evidence: Evidence) -> str:
+        """Return a clause for the verdict, such as "all 3 nodes have too little free cpu"."""
+        raise NotImplementedError
+
+    def reason(self, evidence: Evidence) -> str:
+        lack, scale_up = self.lack(evidence), evidence.scale_up
+        if scale_up is not None and scale_up.adds:
+            if scale_up.has_joined:
+                return f"{lack}, but a new node has joined and is still starting"
+            return f"{lack}, but {scale_up.autoscaler} {scale_up.verb} a node"
+        if not (no_node := self.why_no_new_node(evidence)):
+            return lack
+        if shortage_of(evidence).others:  # `lack` has two clauses
+            return f"no usable node has room for it, and {no_node}"
+        return f"{lack}, and {no_node}"
+
+    def why_no_new_node(self, evidence: Evidence) -> str:
+        """Return the second clause of the `reason`; empty unless the autoscaler decides."""
+        scale_up = evidence.scale_up
+        if scale_up is not None and scale_up.event is not None and scale_up.event.taint:
+            return f"{scale_up.autoscaler} adds no node because of {scale_up.event.taint}"
+        if scale_up is not None and scale_up.event is not None and scale_up.event.mismatch:
+            return f"no autoscaled {scale_up.groups} suits it"
+        return refusal_clause(evidence)
+
+    def autoscaler_clause(self, evidence: Evidence) -> str:
+        return ""  # the reason has it
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        yield from self.resource_rows(evidence)
+        yield from _volume_rows(evidence)
+        shortage = shortage_of(evidence)
+        covered = evidence.funnel.left_nodes if _verdict_covers_others(evidence) else shortage.nodes
+        yield from node_rows(evidence, covered)
+        if len(evidence.left) > 1:  # or else `common_rows` would repeat the verdict
+            yield from (row.as_detail() for row in rejection_rows(covered, evidence))
+        if (owner := evidence.template_owner) is not None and owner.paused:
+            name = f"{owner.kind} {owner.name}"
+            yield Row(Label.WHY, f"{name} is paused, so it rolls out no change until it is resumed")
+
+    def resource_rows(self, evidence: Evidence) -> Iterable[Row]:
+        """Return the rows on what the pod requests, and what the nodes have."""
+        return room_rows(evidence)
+
+    def short_resource(self, evidence: Evidence) -> tuple[str, str] | None:
+        shortage = shortage_of(evidence)
+        if self.resource == PODS or shortage.too_small or _has_one_user(shortage, evidence):
+            return None
+        return shortage.closest, self.resource
+
+
+def _volume_rows(evidence: Evidence) -> Iterator[Row]:
+    """Yield where a volume ties the pod to, although the other nodes reject it anyway."""
+    examples = evidence.causes.examples
+    causes: list[VolumeOutOfReach | VolumeInOtherZone]
+    causes = [*examples(VolumeOutOfReach), *examples(VolumeInOtherZone)]
+    for cause in causes[:1]:
+        place = Place.of(cause, evidence.snapshot)
+        yield Row(Label.NEEDS, f"to run {place}, where its volume is")
+
+
+def _has_one_user(shortage: Shortage, evidence: Evidence) -> bool:
+    """Return whether the only node that lacks room has a single pod that uses the resource."""
+    if len(shortage.nodes) > 1 or evidence.cluster.nominated.get(shortage.closest):
+        return False
+    pods = evidence.cluster.nodes[shortage.closest].pods
+    return sum(bool(pod.requests.get(shortage.resource)) for pod in pods) == 1

@@ -1,0 +1,209 @@
+"""The diagnoses for a resource that the nodes do not offer, or only in part."""
+
+from collections.abc import Iterator
+from typing import Final, Self
+
+from kschedx.base.record import replace
+from kschedx.base.similar import closest_names, meant_name
+from kschedx.base.words import agree, few_names, join_names
+from kschedx.diagnosis.explain.diagnoses.capacity.device_plugins import plugin_remarks
+from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
+    LacksRoom,
+    about_nodes,
+    shortage_of,
+)
+from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, is_worth_waiting
+from kschedx.diagnosis.explain.leads.actors import Actor, ActorState
+from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.explain.resources.rows import KUBELET_RESOURCES, needs_row
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.quantity import PODS, amount
+from kschedx.model.cluster.accounting import is_extended
+from kschedx.model.cluster.needs import Need, NeedKind
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.ecosystem.actors import known_actor
+from kschedx.replay.engine.causes.room import InsufficientResource
+
+
+class DevicesUnhealthy(Diagnosis):
+    """A node has enough devices for the pod, but its kubelet does not count them as healthy.
+
+    The node then reports fewer devices in `status.allocatable` than in `status.capacity`. This also
+    happens for a few minutes after the device plugin has stopped.
+    """
+
+    code = "devices-unhealthy"
+    helps = "Read the device plugin's log. If devices are broken, repair or replace the node."
+
+    resource: str
+    node: str
+    capacity: int
+    healthy: int
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        if evidence.shortage is None:
+            return None
+        short = evidence.causes.on_nodes_if(InsufficientResource, lambda c: is_extended(c.resource))
+        for name, cause in short:
+            if len(evidence.causes.by_node[name]) == 1:
+                status = evidence.cluster.nodes[name].node.status
+                capacity = amount(cause.resource, status.capacity.get(cause.resource, 0))
+                if cause.used + cause.requested <= capacity:
+                    return cls(cause.resource, name, capacity, cause.allocatable)
+        return None
+
+    @classmethod
+    def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
+        return plugin_remarks(evidence)
+
+    def reason(self, evidence: Evidence) -> str:
+        offered = f"only {self.healthy}" if self.healthy else "none"
+        total = evidence.unit(self.resource).amount(self.capacity)
+        return f"the kubelet of {self.node} offers {offered} of its {total}"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        yield needs_row(self.resource, evidence)
+        healthy = f"{self.healthy} of {self.capacity} {self.resource}"
+        yield Row(Label.FOUND, f"{healthy} on {self.node} count as healthy")
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return _unless_it_stays(super().outlook(evidence))
+
+    def needs(self, evidence: Evidence) -> tuple[Need]:
+        return (Need(NeedKind.RESOURCE, self.resource, (self.node,), certain=False),)
+
+
+def _unless_it_stays(outlook: Outlook | None) -> Outlook | None:
+    """Return None instead of STAYS, as a device plugin may only be starting or restarting."""
+    return None if outlook == STAYS else outlook
+
+
+HUGE_PAGES: Final = "hugepages-"
+
+
+def _names_vendor(node: NodeView, resource: str) -> bool:
+    """Return whether a label such as accelerator=nvidia-t4 names the vendor of a resource."""
+    vendor = resource.partition(".")[0]
+    labels = node.labels.items()
+    return any(key.endswith("accelerator") and value.startswith(vendor) for key, value in labels)
+
+
+class ResourceMissing(LacksRoom):
+    """The pod requests a resource, such as nvidia.com/gpu, that none of its usable nodes offers.
+
+    The hardware is absent, its device plugin does not work, or the resource has another name.
+    Huge pages are missing until they are reserved on the host.
+    """
+
+    code = "resource-missing"
+    helps = (
+        "Install or repair the device plugin, correct the name, or add a node with that hardware."
+    )
+
+    hardware: tuple[str, ...] = ()
+    """The nodes whose labels or status suggest that they have the hardware."""
+    plugin: str = ""
+    """A pod of the device plugin on these nodes, as "namespace/name"; empty if there is none."""
+    similar: str = ""
+    """A resource with a similar name that the nodes do have; empty if there is none."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        shortage = evidence.shortage
+        if shortage is None or not shortage.common or shortage.resource == PODS:
+            return None
+        resource = shortage.resource
+        if shortage.allocatable(resource):
+            return None
+        nodes = [evidence.cluster.nodes[name] for name in shortage.nodes]
+        offered = sorted({name for node in nodes for name, has in node.allocatable.items() if has})
+        family = HUGE_PAGES if resource.startswith(HUGE_PAGES) else f"{resource.split('/')[0]}/"
+        known = known_actor(NeedKind.RESOURCE, resource)
+        alike = (n for n in offered if known.shares_devices_with(known_actor(NeedKind.RESOURCE, n)))
+        related = [name for name in alike if name.startswith(family)]
+        similar = meant_name(resource, offered) or "".join(
+            (closest_names(resource, related, 1) or related)[:1]
+        )
+        if not is_extended(resource):
+            return cls(resource, similar=similar)
+        labels = known.hardware_labels
+        hardware = [
+            node
+            for node in nodes
+            if (labels and resource in node.node.status.capacity)
+            or any(node.labels.get(key, "false") != "false" for key in labels)
+            or any(taint.key == resource for taint in node.node.spec.taints)
+            or _names_vendor(node, resource)
+        ]
+        found = cls(resource, tuple(node.name for node in hardware), similar=similar)
+        actor = found.actor(evidence)
+        has_pod_there = actor.pod is not None and not actor.lacks_pod
+        return replace(found, plugin=actor.facts[1] if has_pod_there else "")
+
+    def actor(self, evidence: Evidence) -> Actor:
+        nodes = self.hardware or tuple(shortage_of(evidence).nodes)
+        is_selected = evidence.pod.spec.node_selector and nodes[0] in evidence.home.access.selected
+        is_meant = self.hardware or len(evidence.cluster.nodes) == 1 or is_selected
+        return evidence.actor(Need(NeedKind.RESOURCE, self.resource, nodes, certain=bool(is_meant)))
+
+    def needs(self, evidence: Evidence) -> Iterator[Need]:
+        if is_extended(self.resource) and not self.similar and not is_worth_waiting(evidence):
+            actor = self.actor(evidence)
+            if actor.need.certain or not actor.lacks_pod:  # it rightly avoids nodes without devices
+                yield actor.need
+
+    @classmethod
+    def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
+        silent: dict[str, list[NodeView]] = {}
+        absent = evidence.causes.on_nodes_if(InsufficientResource, lambda c: not c.allocatable)
+        for name, cause in absent:
+            node, resource = evidence.cluster.nodes[name], cause.resource
+            if resource in KUBELET_RESOURCES and resource not in node.node.status.allocatable:
+                silent.setdefault(resource, []).append(node)
+        for resource, nodes in silent.items():
+            kubelets = agree(len(nodes), "its kubelet does", "their kubelets do")
+            yield remark(
+                "resource-not-reported",
+                f"{join_names([node.name for node in nodes])}: {resource} is missing in "
+                f"status.allocatable, because {kubelets} not report it, not because it is used up",
+                *(node.node for node in nodes),
+                resource=resource,
+                node_count=len(nodes),
+            )
+
+    def lack(self, evidence: Evidence) -> str:
+        if shortage_of(evidence).others:
+            return about_nodes(evidence, f"has no {self.resource}", f"have no {self.resource}")
+        allowed = evidence.scope if evidence.funnel.excluded else ""
+        return f"no node{allowed} has {self.resource}"
+
+    def resource_rows(self, evidence: Evidence) -> Iterator[Row]:
+        yield needs_row(self.resource, evidence)
+        if self.similar:
+            yield Row(Label.FOUND, self.similar)
+        elif self.resource in KUBELET_RESOURCES:
+            nodes = few_names(shortage_of(evidence).nodes)
+            yield Row(Label.FOUND, f"no {self.resource} in status.allocatable of {nodes}")
+        elif is_extended(self.resource) and not is_worth_waiting(evidence):
+            yield from self._plugin_rows(evidence)
+
+    def _plugin_rows(self, evidence: Evidence) -> Iterator[Row]:
+        actor = self.actor(evidence)
+        if self.hardware:
+            nodes = few_names(self.hardware)
+            yield Row(Label.FOUND, f"the hardware on {nodes}, going by labels, taints or status")
+        if actor.state is ActorState.READY:
+            pod = f"the device plugin's pod {evidence.name(self.plugin)} on {actor.node}"
+            yield Row(Label.FOUND, f"{pod} is Ready, but publishes no such device")
+        elif actor.state is ActorState.ABSENT:
+            yield Row(Label.FOUND, f"no sign of {actor.name}, which publishes that resource")
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        outlook = super().outlook(evidence)
+        if self.similar or not is_extended(self.resource):
+            return outlook
+        may_start = (ActorState.UNKNOWN, ActorState.NOT_READY, ActorState.PENDING)
+        return _unless_it_stays(outlook) if self.actor(evidence).state in may_start else outlook

@@ -1,0 +1,253 @@
+"""The diagnoses for a pod that has a node and does not start, although it reports no error."""
+
+from collections.abc import Iterator
+from typing import Final, Self
+
+from kschedx.base.similar import nearest_first
+from kschedx.base.words import format_count, join_names
+from kschedx.diagnosis.explain.diagnoses.kubelet.placed import (
+    PlacedDiagnosis,
+    progress_of,
+    reported_row,
+    time_on_node_rows,
+)
+from kschedx.diagnosis.explain.diagnoses.nodes.state import condition_of
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waits_until
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.event import Event
+from kschedx.model.api.node import NO_EXECUTE, Node
+from kschedx.model.api.pod import MIRROR
+from kschedx.model.cluster.events import Reported, latest_event
+from kschedx.model.cluster.needs import AGENT_SECONDS, Need, NeedKind
+from kschedx.model.cluster.start_progress import StartProgress
+from kschedx.model.cluster.statements import Origin
+from kschedx.model.ecosystem.taints import NOT_READY, UNREACHABLE
+
+_REASONS: Final = {
+    "Gone": "its node does not exist",
+    "Unknown": "its node has stopped reporting",
+    "False": "its node is not Ready",
+}
+_TAINTS: Final = {"Unknown": UNREACHABLE, "False": NOT_READY}
+_READY_AGAIN: Final = "the node has become Ready again since it got the pod"
+_PULLED: Final = waits_until("its image is pulled")
+
+
+class OwnNodeDown(PlacedDiagnosis):
+    """The pod is assigned to a node that is deleted, unreachable or not Ready."""
+
+    code = "own-node-down"
+    helps = "Repair the node, or let the pod's controller create it on another one."
+
+    ready: str
+    """The status of the node's Ready condition, or "Gone" if the node was deleted."""
+    pinned: bool = False
+    """Whether the template of the pod's workload names that node in spec.nodeName."""
+
+    @classmethod
+    def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
+        # A kubelet that is not Ready still reports, and its pod may be the missing network plugin.
+        explained = progress.container is not None or progress.setback is not None
+        not_ready = progress.node_ready == "False" and not explained and not progress.normal
+        if progress.node_down or not_ready:
+            node, owner = evidence.pod.spec.node_name, evidence.template_owner
+            pinned = owner is not None and owner.template.spec.node_name == node
+            return cls(node, progress.node_ready, pinned)
+        return None
+
+    def reason(self, evidence: Evidence) -> str:
+        if self.pinned and self.ready == "Gone":
+            return "its template sets nodeName to that node, which does not exist"
+        return _REASONS[self.ready]
+
+    def origin(self, evidence: Evidence) -> Origin | None:
+        node = evidence.snapshot.get(Node, self.node)
+        return None if node is None else Origin.of(node, "status.conditions[Ready]")
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        view = evidence.cluster.nodes.get(self.node)
+        if view is not None and (ready := condition_of(view.node, "Ready")) and ready.message:
+            yield Row.of(
+                Label.REPORTED,
+                Reported.of_condition(view.node, ready).summary(evidence.cluster.calendar),
+            )
+        if self.pinned and view is None and (nodes := evidence.cluster.nodes):
+            yield Row(Label.FOUND, join_names(nearest_first(self.node, nodes)))
+        if self.pinned:
+            owner = evidence.own_workload
+            yield Row(
+                Label.WHY, f"each new pod of {owner} bypasses the scheduler and gets that node"
+            )
+        elif self._is_never_evicted(evidence):
+            yield Row(Label.WHY, "the pod is not evicted: it tolerates this state without limit")
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        if self.ready == "Gone":
+            return waits_until("a node of that name joins the cluster") if self.pinned else None
+        stays = self.pinned or self._is_never_evicted(evidence)
+        return waits_until("that node is Ready again") if stays else None
+
+    def _is_never_evicted(self, evidence: Evidence) -> bool:
+        return self.ready != "Gone" and any(
+            toleration.key in ("", _TAINTS[self.ready])
+            and toleration.effect in ("", NO_EXECUTE)
+            and toleration.toleration_seconds is None
+            for toleration in evidence.pod.spec.tolerations
+        )
+
+
+class Starting(PlacedDiagnosis):
+    """The pod got its node a short time ago and is starting. Nothing shows a problem yet."""
+
+    code = "starting"
+    helps = "Wait. Large images and new volumes can take a few minutes."
+
+    @classmethod
+    def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
+        return cls(evidence.pod.spec.node_name) if progress.normal else None
+
+    def reason(self, evidence: Evidence) -> str:
+        return "it is starting" if progress_of(evidence).exact else "it reports no error so far"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        progress = progress_of(evidence)
+        if progress.exact:
+            yield from time_on_node_rows(progress)
+        else:
+            yield Row(
+                Label.UNSURE, "the pod's age is not known: the input does not say when it was saved"
+            )
+        if progress.container is None and progress.setback is not None:
+            yield reported_row(evidence)
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        progress = progress_of(evidence)
+        if progress.container is not None:
+            return waits_until(f"its init container {progress.container.name} is done")
+        return (
+            _PULLED if progress.pulling else waits_until("the kubelet has started its containers")
+        )
+
+
+class NotStarted(PlacedDiagnosis):
+    """The pod has a node, its containers are still not created, and no error says why."""
+
+    code = "not-started"
+    helps = (
+        "Read the pod's events. If you use -f, include them in the file. If they name no error, "
+        "delete the pod so that its controller recreates it."
+    )
+
+    is_open = True
+
+    pulling: bool
+    sandbox_ready: bool | None
+    """Whether the volumes are mounted and the sandbox has its network; null if unknown."""
+    interrupted: bool = False
+    """Whether the node or the pod's sandbox seems to have restarted since the pod got its node."""
+
+    @classmethod
+    def of(cls, progress: StartProgress, evidence: Evidence) -> Self:
+        sandbox = evidence.pod.condition("PodReadyToStartContainers")
+        ready = None if sandbox is None else sandbox.status == "True"
+        interrupted = _was_interrupted(progress, evidence)
+        return cls(evidence.pod.spec.node_name, progress.pulling, ready, interrupted)
+
+    def reason(self, evidence: Evidence) -> str:
+        if evidence.pod.runs_its_containers:
+            inits = evidence.pod.status.init_container_statuses
+            stated = (f"waits for init container {each.name}" for each in inits if not each.ready)
+            return (
+                f"its containers are already running, but its status {next(stated, 'is Pending')}"
+            )
+        if self.pulling:
+            return "the node is still pulling its image"
+        some = "all " if evidence.pod.has_started_container else ""
+        return f"the kubelet has not created {some}its containers"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        yield from time_on_node_rows(progress_of(evidence))
+        if self.interrupted and not latest_event(evidence.snapshot, evidence.pod, "SandboxChanged"):
+            yield Row(Label.FOUND, _READY_AGAIN)
+        if Event.__name__ in evidence.snapshot.unread:
+            yield Row(Label.UNSURE, "the pod's events could not be listed")
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return _PULLED if self.pulling else None
+
+    def needs(self, evidence: Evidence) -> Iterator[Need]:
+        has_network = self.sandbox_ready or evidence.pod.runs_its_containers
+        if not (self.pulling or has_network or evidence.pod.spec.host_network):
+            yield self.need(NeedKind.NETWORK, "")
+
+
+def _was_interrupted(progress: StartProgress, evidence: Evidence) -> bool:
+    if latest_event(evidence.snapshot, evidence.pod, "SandboxChanged"):
+        return True
+    view = evidence.cluster.nodes.get(evidence.pod.spec.node_name)
+    ready = condition_of(view.node, "Ready") if view is not None else None
+    if view is None or ready is None or ready.status != "True":
+        return False
+    since = evidence.seconds_since(ready.last_transition_time)
+    age = evidence.seconds_since(view.node.metadata.creation_timestamp)
+    if since is None or progress.seconds is None or since >= progress.seconds:
+        return False
+    return age is not None and age - since > AGENT_SECONDS  # not its first start
+
+
+class KubeletSilent(PlacedDiagnosis):
+    """The pod has a node, but its kubelet has reported no status for any of its containers."""
+
+    code = "kubelet-silent"
+    helps = (
+        "Delete the pod if the kubelet has missed only this one. "
+        "Otherwise read the kubelet's log on the node, and restart the kubelet."
+    )
+
+    @classmethod
+    def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
+        return cls(evidence.pod.spec.node_name) if progress.silent else None
+
+    def reason(self, evidence: Evidence) -> str:
+        if is_export(evidence):
+            return "the input has no status for it, so its state is not known"
+        return "the kubelet of its node has not picked it up"
+
+    def origin(self, evidence: Evidence) -> Origin | None:
+        return None
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        if is_export(evidence):
+            return
+        yield from time_on_node_rows(progress_of(evidence))
+        node = evidence.cluster.nodes.get(self.node)
+        pods = [pod.pod for pod in node.pods if pod.key != evidence.pod.key] if node else []
+        others = sum(pod.pending and not pod.status.container_statuses for pod in pods)
+        also = f", nor for {format_count(others, 'other pod')} there" if others else ""
+        yield Row(Label.FOUND, f"no container status for the pod{also}")
+        if sign := why_kubelet_missed_pod(evidence):
+            yield Row(Label.FOUND, sign)
+
+
+def is_export(evidence: Evidence) -> bool:
+    """Return whether the pod comes from a manifest, which never has a status."""
+    metadata = evidence.pod.metadata
+    return not (metadata.uid or metadata.creation_timestamp or evidence.pod.status.conditions)
+
+
+def why_kubelet_missed_pod(evidence: Evidence) -> str:
+    """Return why the kubelet seems to work and to have missed the pod; empty without evidence."""
+    progress = progress_of(evidence)
+    node = evidence.cluster.nodes.get(evidence.pod.spec.node_name)
+    if node is None or progress.node_ready != "True" or not progress.seconds:
+        return ""
+    ages = (
+        evidence.seconds_since(pod.pod.metadata.creation_timestamp)
+        for pod in node.pods
+        # A kubelet starts static pods even if it does not hear from the API server.
+        if pod.pod.status.container_statuses and MIRROR not in pod.pod.metadata.annotations
+    )
+    if any(age is not None and age < progress.seconds for age in ages):
+        return "the kubelet has picked up newer pods"
+    return _READY_AGAIN if _was_interrupted(progress, evidence) else ""

@@ -1,0 +1,100 @@
+"""The base class and the shared rows of the diagnoses for Pending pods that have a node."""
+
+from collections.abc import Iterable, Iterator, Set
+from typing import ClassVar, Self
+
+from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.clock import format_duration, format_roughly
+from kschedx.model.cluster.events import Reported, events_of
+from kschedx.model.cluster.needs import Need, NeedKind
+from kschedx.model.cluster.start_progress import StartProgress
+from kschedx.model.cluster.statements import Origin
+from kschedx.model.ecosystem.event_phrases import Meaning
+from kschedx.model.ecosystem.start_failures import LASTING, PULL_ADVICE
+
+
+class PlacedDiagnosis(Diagnosis):
+    """A reason why a pod that has a node is still Pending."""
+
+    fixed_state = "is Pending on {node}"
+    lasting_errors: ClassVar[Set[Meaning | str]] = LASTING
+    """The errors for which the pod's outlook is that it stays."""
+
+    node: str
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        placement = evidence.placement
+        if placement is None or placement.progress is None or placement.volumes:
+            return None
+        return cls.of(placement.progress, evidence)
+
+    @classmethod
+    def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
+        """Return the diagnosis for a Pending pod that has a node, or None if it does not apply."""
+        raise NotImplementedError
+
+    def origin(self, evidence: Evidence) -> Origin | None:
+        progress = progress_of(evidence)
+        return progress.symptom.source if progress.symptom else Origin.of(evidence.pod, "status")
+
+    def rows(self, evidence: Evidence) -> Iterable[Row]:
+        return (reported_row(evidence),)
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        symptom = progress_of(evidence).symptom
+        if symptom is None or symptom.is_stale(evidence.cluster.calendar):
+            return None
+        return None if self.lasting_errors.isdisjoint((symptom.reason, symptom.meaning)) else STAYS
+
+    def need(self, kind: NeedKind, name: str) -> Need:
+        """Return something that the pod needs on its node."""
+        return Need(kind, name, (self.node,))
+
+
+def progress_of(evidence: Evidence) -> StartProgress:
+    """Return the pod's startup progress. Call it only for a Pending pod that has a node."""
+    assert evidence.progress is not None
+    return evidence.progress
+
+
+def phrase_of(reported: Reported | None) -> str:
+    """Return the most specific known error phrase in an event or status; empty if there is none."""
+    return reported.phrases[0].text if reported is not None and reported.phrases else ""
+
+
+def failure_clause(failure: str, evidence: Evidence) -> str:
+    """Return what fails, with the deciding words of the message. Of an old error, give the age."""
+    symptom, calendar = symptom_of(evidence), evidence.cluster.calendar
+    alike = symptom, *events_of(evidence.snapshot, evidence.pod, symptom.reason)
+    is_old = all(each.is_stale(calendar) for each in alike)
+    if is_old and symptom.reason != "FailedAttachVolume":  # that is sent once
+        return (
+            f"its last error was {symptom.reason}, {format_roughly(symptom.age(calendar) or 0)} ago"
+        )
+    gist = symptom.gist or (symptom.reason if symptom.reason in PULL_ADVICE else "")
+    return f'{failure} ("{gist}")' if gist else failure
+
+
+def reported_row(evidence: Evidence) -> Row:
+    """Return the row that quotes the pod's error."""
+    return Row.of(Label.REPORTED, symptom_of(evidence).summary(evidence.cluster.calendar))
+
+
+def time_on_node_rows(progress: StartProgress) -> Iterator[Row]:
+    """Yield how long ago the pod got its node, if that is known."""
+    if minutes := (progress.seconds or 0) // 60:
+        ago = f"{'' if progress.exact else 'at least '}{format_duration(minutes * 60)}"
+        yield Row(Label.FOUND, f"the pod got its node {ago} ago")
+    elif progress.exact and progress.seconds is not None:
+        yield Row(Label.FOUND, "the pod got its node less than a minute ago")
+
+
+def symptom_of(evidence: Evidence) -> Reported:
+    """Return the error of a container, or else the event on the volumes or the sandbox."""
+    symptom = progress_of(evidence).symptom
+    assert symptom is not None
+    return symptom

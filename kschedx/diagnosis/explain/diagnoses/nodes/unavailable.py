@@ -1,0 +1,346 @@
+"""The diagnoses for nodes that are unhealthy, cordoned, leaving, or still wait for an agent."""
+
+from collections.abc import Iterator, Sequence
+from typing import Self
+
+from kschedx.base.published import Hidden
+from kschedx.diagnosis.explain.diagnoses.nodes.state import (
+    NodeStateDiagnosis,
+    State,
+    condition_of,
+    node_age,
+    nodes_in,
+    taint_keys,
+)
+from kschedx.diagnosis.explain.diagnoses.nodes.taints import tainted_nodes
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
+from kschedx.diagnosis.explain.leads.actors import Actor, ActorState
+from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted
+from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.node import Taint
+from kschedx.model.api.policy import PodDisruptionBudget
+from kschedx.model.cluster.budgets import BudgetIndex
+from kschedx.model.cluster.clock import format_duration
+from kschedx.model.cluster.needs import AGENT_SECONDS, Need, NeedKind
+from kschedx.model.cluster.node_kinds import (
+    is_dedicated_control_plane,
+)
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.ownership import is_one_per_node
+from kschedx.model.ecosystem.taints import (
+    LEAVING,
+    NOT_READY,
+    TROUBLES,
+    UNINITIALIZED,
+    is_startup_taint,
+)
+
+
+class DrainHeldUp(NodeStateDiagnosis):
+    """The pod needs a cordoned node, and a PodDisruptionBudget probably blocks that node's drain.
+
+    kschedx infers this if all pods that the drain still has to evict have a budget that allows no
+    eviction.
+    """
+
+    code = "drain-held-up"
+    helps = (
+        "Add a node for the pod, or loosen the budget so that the drain ends. Uncordoning the node "
+        "also helps, but undoes the drain."
+    )
+    fixed_shared_reason = "it needs a cordoned node, where budget {budget} holds up the drain"
+
+    budget: str
+    pods: tuple[str, ...]
+    """The pods on the node that the budget protects."""
+    waits_for_pod: bool
+    """Whether the budget also covers the Pending pod, so the drain and the pod block each other."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        budgets = evidence.snapshot.all(PodDisruptionBudget)
+        cordoned = nodes_in(State.CORDONED, evidence) if budgets else ()
+        if not cordoned:
+            return None
+        closed = {key: each for key, each in budgets.items() if not each.status.disruptions_allowed}
+        index = BudgetIndex(closed)
+        for node in cordoned:
+            pods = [
+                view.pod
+                for view in evidence.cluster.nodes[node].pods
+                if not is_one_per_node(view.pod) and not view.terminating
+            ]
+            if pods and all(map(index.of, pods)):
+                budgets_of_pod = index.of(evidence.pod)
+                budget = min(
+                    (k for pod in pods for k in index.of(pod)),
+                    key=lambda k: k not in budgets_of_pod,
+                )
+                held = tuple(pod.key for pod in pods if budget in index.of(pod))
+                return cls((node,), budget, held, budget in budgets_of_pod)
+        return None
+
+    def node_state(self, evidence: Evidence) -> str:
+        return f"cordoned for a drain that budget {evidence.name(self.budget)} holds up"
+
+    def state_rows(self, evidence: Evidence) -> Iterator[Row]:
+        budget, pods = evidence.name(self.budget), name_pods(self.pods, evidence)
+        text = f"{pods} on {self.names}, which PodDisruptionBudget {budget} does not let go"
+        yield Row(Label.FOUND, text)
+        if self.waits_for_pod:
+            text = "the budget counts the Pending pod, so the drain and the pod wait for each other"
+            yield Row(Label.WHY, text)
+
+
+class UnhealthyNodes(NodeStateDiagnosis):
+    """Nodes that the pod needs are unreachable, not ready, or low on disk space or memory.
+
+    Kubernetes marks such a node with a taint, and removes the taint when the node recovers.
+    """
+
+    code = "unhealthy-nodes"
+    helps = (
+        "Repair or replace the node. A toleration would put the pod on a node that does not work."
+    )
+
+    key: str
+    """The key of the taint that marks the problem."""
+    condition: str
+    """The node condition behind the taint, such as "Ready=Unknown"; empty if there is none."""
+    seconds: int | None
+    """Seconds since the first of the nodes got the unhealthy condition."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        keys = {n: taint_keys(n, evidence) for n in nodes_in(State.UNHEALTHY, evidence)}
+        for key, trouble in TROUBLES.items() if keys else ():
+            if nodes := tuple(node for node, node_keys in keys.items() if key in node_keys):
+                found = condition_of(evidence.cluster.nodes[nodes[0]].node, trouble.condition)
+                if found is None:
+                    return cls(nodes, key, "", None)
+                seconds = evidence.seconds_since(found.last_transition_time)
+                return cls(nodes, key, f"{found.type}={found.status}", seconds)
+        return None
+
+    def is_new(self, evidence: Evidence) -> bool:
+        """Return whether the nodes are not ready only because they have just joined."""
+        age = node_age(self.nodes, evidence)
+        return self.key == NOT_READY and age is not None and 0 < age <= AGENT_SECONDS
+
+    def node_state(self, evidence: Evidence) -> str:
+        return TROUBLES[self.key].words
+
+    def shared_reason(self, evidence: Evidence) -> str:
+        return f"it needs nodes that are {TROUBLES[self.key].words}"
+
+    def state_rows(self, evidence: Evidence) -> Iterator[Row]:
+        least = "" if evidence.snapshot.taken_at else "at least "
+        since = f" for {least}{format_duration(self.seconds)}" if self.seconds else ""
+        example = self.agree("", f", for example on {self.nodes[0]}")
+        if self.condition:
+            yield Row(Label.FOUND, f"condition {self.condition}{since}{example}")
+        yield Row(Label.FOUND, f"taint {self.key}")
+
+    def recovery(self, evidence: Evidence) -> str:
+        return f"{self.any_node} {'is Ready' if self.is_new(evidence) else 'has recovered'}"
+
+    @classmethod
+    def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
+        for taint, nodes in tainted_nodes(evidence).items():
+            if removal := _removal(taint, nodes):
+                yield remark(
+                    "taint-of-condition",
+                    f"{removal}; a toleration would put the pod on a node that does not work",
+                    *(node.node for node in nodes),
+                    key=taint.key,
+                    value=taint.value,
+                    effect=taint.effect,
+                    node_count=len(nodes),
+                )
+
+
+def _removal(taint: Taint, nodes: Sequence[NodeView]) -> str:
+    """Say who will remove a temporary taint, such as not-ready; return "" for other taints."""
+    if taint.key == UNINITIALIZED:
+        return f"the cloud controller manager removes taint {taint} when it initializes the node"
+    if taint.key in TROUBLES and (kind := TROUBLES[taint.key].condition):
+        found = condition_of(nodes[0].node, kind)
+        reason = f" ({nodes[0].name} reports {found.reason})" if found and found.reason else ""
+        return f"Kubernetes removes taint {taint}{reason} once the node has recovered"
+    if not is_startup_taint(taint.key):
+        return ""
+    return f"an agent removes taint {taint} once it works on the node"
+
+
+class CordonedNodes(NodeStateDiagnosis):
+    """The nodes that could take the pod are cordoned, usually for a drain or an upgrade."""
+
+    code = "cordoned-nodes"
+    helps = "Find out why the nodes were cordoned, and uncordon them when you can."
+    fixed_shared_reason = "it needs nodes that are cordoned"
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        nodes = nodes_in(State.CORDONED, evidence)
+        return cls(nodes) if nodes else None
+
+    def node_state(self, evidence: Evidence) -> str:
+        return "cordoned"
+
+    def state_rows(self, evidence: Evidence) -> Iterator[Row]:
+        if all(is_dedicated_control_plane(node, evidence.cluster) for node in self.nodes):
+            are = self.agree("is a control-plane node", "are control-plane nodes")
+            yield Row(Label.NODES, f"{self.names} {are}")
+
+    def recovery(self, evidence: Evidence) -> str:
+        return f"{self.any_node} is uncordoned"
+
+
+class LeavingNodes(NodeStateDiagnosis):
+    """The nodes that could take the pod are about to be removed by an autoscaler or the cloud."""
+
+    code = "leaving-nodes"
+    helps = (
+        "Wait for the autoscaler's replacement, or add a node. Do not tolerate or remove the taint."
+    )
+    fixed_shared_reason = "it needs nodes that are about to be removed"
+
+    keys: tuple[str, ...]
+    """Keys of the taints that announce the removal."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        nodes = nodes_in(State.LEAVING, evidence)
+        keys = (key for node in nodes for key in taint_keys(node, evidence) if key in LEAVING)
+        return cls(nodes, tuple(dict.fromkeys(keys))) if nodes else None
+
+    def node_state(self, evidence: Evidence) -> str:
+        return "about to be removed"
+
+    def state_rows(self, evidence: Evidence) -> Iterator[Row]:
+        for key in self.keys:
+            nodes = [node for node in self.nodes if key in taint_keys(node, evidence)]
+            where = f" on {named_or_counted(nodes, evidence)}" if self.keys[1:] else ""
+            yield Row(Label.FOUND, f"taint {key}{where}: {LEAVING[key]}")
+
+    def recovery(self, evidence: Evidence) -> str:
+        return f"a new node replaces {self.any_node}"
+
+
+class NoNetworkPlugin(NodeStateDiagnosis):
+    """Nodes are not ready, because their kubelets find no working network plugin (CNI).
+
+    This is the normal state of a new kubeadm cluster.
+    """
+
+    code = "no-network-plugin"
+    helps = "Install a network plugin, or repair its pod on these nodes."
+    fixed_shared_reason = "it needs nodes on which no network plugin works"
+
+    agent_state: str
+    """The state of the network plugin's pod on the node, as in `Actor.facts`."""
+    agent_pod: str
+    works_elsewhere: Hidden[bool] = False
+    """Whether the plugin is known, and another node is Ready."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        nodes = nodes_in(State.NO_NETWORK, evidence)
+        if not nodes:
+            return None
+        actor = evidence.actor(Need(NeedKind.NETWORK, "", nodes))
+        ready = any(node.node.readiness == "True" for node in evidence.cluster.nodes.values())
+        return cls(nodes, *actor.facts, bool(actor.pod) and ready)
+
+    def actor(self, evidence: Evidence) -> Actor:
+        return evidence.actor(Need(NeedKind.NETWORK, "", self.nodes))
+
+    def needs(self, evidence: Evidence) -> Iterator[Need]:
+        yield self.actor(evidence).need
+
+    def needs_no_plugin(self, evidence: Evidence) -> bool:
+        """Return whether the pod uses the node's network, and the not-ready taint keeps it out."""
+        return evidence.pod.spec.host_network and NOT_READY in taint_keys(self.nodes[0], evidence)
+
+    def may_install(self, evidence: Evidence) -> bool:
+        """Return whether the pod may be what installs the plugin, which has left no trace yet."""
+        actor = self.actor(evidence)
+        return actor.is_asker or (actor.program is None and self.needs_no_plugin(evidence))
+
+    def node_state(self, evidence: Evidence) -> str:
+        return "not ready for lack of a network plugin"
+
+    def state_rows(self, evidence: Evidence) -> Iterator[Row]:
+        if self.needs_no_plugin(evidence):
+            text = f"a toleration of {NOT_READY}, but no plugin: it uses hostNetwork"
+            yield Row(Label.NEEDS, text)
+        if self.agent_state == ActorState.READY:
+            pod = evidence.name(self.agent_pod)
+            yield Row(Label.FOUND, f"the plugin's pod {pod} on {self.nodes[0]}, which is Ready")
+        elif self.agent_state == ActorState.ABSENT:
+            yield Row(Label.FOUND, "no pod of a well-known network plugin")
+
+    def recovery(self, evidence: Evidence) -> str:
+        if self.agent_state == ActorState.ABSENT or self.may_install(evidence):
+            return ""
+        return f"the network plugin works on {self.any_node}"
+
+
+class StartupTaint(NodeStateDiagnosis):
+    """Nodes have a startup taint, which is removed once an agent such as Cilium works there.
+
+    On a new node that is normal. On an older one, the agent is broken or no longer installed.
+    """
+
+    code = "startup-taint"
+    helps = (
+        "Wait if the node is new, and otherwise repair the agent. Remove the taint by hand only if "
+        "the agent was uninstalled. Never tolerate it."
+    )
+    fixed_shared_reason = "it needs nodes that still have the startup taint {key}"
+
+    key: str
+    agent_state: str
+    """The state of the pod of the agent that the taint waits for, as in `Actor.facts`."""
+    agent_pod: str
+    node_age_seconds: int | None
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        starting = nodes_in(State.STARTING, evidence)
+        if not starting:
+            return None
+        keys = filter(is_startup_taint, taint_keys(starting[0], evidence))
+        key = min(keys, key=lambda each: each != UNINITIALIZED)  # other agents wait for this one
+        nodes = tuple(node for node in starting if key in taint_keys(node, evidence))
+        age = node_age(nodes, evidence)
+        return cls(nodes, key, *evidence.actor(Need(NeedKind.TAINT, key, nodes, age)).facts, age)
+
+    @property
+    def need(self) -> Need:
+        return Need(NeedKind.TAINT, self.key, self.nodes, self.node_age_seconds)
+
+    @property
+    def is_absent(self) -> bool:
+        return self.agent_state == ActorState.ABSENT
+
+    def needs(self, evidence: Evidence) -> Iterator[Need]:
+        yield self.need
+
+    def node_state(self, evidence: Evidence) -> str:
+        agent = evidence.actor(self.need).name
+        absent = ", which has no pod" if self.need.overdue and self.is_absent else ""
+        return f"still waiting for {agent}{absent}"
+
+    def state_rows(self, evidence: Evidence) -> Iterator[Row]:
+        actor = evidence.actor(self.need)
+        until = "works there" if actor.known.per_node else "has initialized the node"
+        yield Row(Label.FOUND, f"taint {self.key}, which stays until {actor.name} {until}")
+        if self.node_age_seconds and not self.need.overdue:
+            which = self.agree(self.names, "the newest of these nodes")
+            yield Row(Label.NODES, f"{which} joined {format_duration(self.node_age_seconds)} ago")
+
+    def recovery(self, evidence: Evidence) -> str:
+        return "" if self.need.overdue else f"the taint is removed from {self.any_node}"

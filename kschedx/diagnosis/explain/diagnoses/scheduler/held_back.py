@@ -1,0 +1,201 @@
+"""The diagnoses for a pod that the scheduler holds back, because of a gate or of its gang."""
+
+from collections.abc import Iterable, Iterator
+from typing import Self
+
+from kschedx.base.words import (
+    agree,
+    few_names,
+    join_names,
+    noun_and_names,
+)
+from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.explain.diagnoses.scheduler.decision import (
+    early_causes,
+    fitting_nodes,
+    if_tried,
+)
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waits_until
+from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.events import Reported
+from kschedx.model.cluster.kube_gangs import count_members, gang_of
+from kschedx.model.cluster.needs import Need, NeedKind
+from kschedx.model.cluster.ownership import workload_kind
+from kschedx.model.ecosystem.gates import Gate, known_gate
+from kschedx.replay.engine.causes.never_tried import SchedulingGated
+
+
+class Gated(Diagnosis):
+    """The pod has a scheduling gate, so the scheduler does not try it.
+
+    The controller that set the gate, such as Kueue, removes it when the pod may run. kschedx names
+    that controller, but does not simulate it.
+    """
+
+    code = "scheduling-gated"
+    shows_if_tried = True
+    helps = (
+        "Find out what the gate's controller waits for. Removing the gate by hand bypasses its "
+        "quota or its checks."
+    )
+
+    gates: tuple[str, ...]
+    holders: tuple[str, ...]
+    """The controllers that remove the gates; for an unknown gate, the domain of its name."""
+    queue: str = ""
+    """The queue that the pod's labels name, such as a Kueue LocalQueue; empty if there is none."""
+    missing_label: str = ""
+    """The name of the queue label, if the gate's controller needs one and the pod has none.
+
+    Otherwise it is empty. Kueue, for example, needs such a label to choose a LocalQueue.
+    """
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        gates = _gates(evidence)
+        if not gates:
+            return None
+        known = {name: known_gate(name) for name in gates}
+        holders = tuple(dict.fromkeys(g.holder if g else _domain(n) for n, g in known.items()))
+        label = next((gate.queue_label for gate in known.values() if gate), "")
+        queue = evidence.pod.labels.get(label, "")
+        # A manifest may still get a default queue, and the pods of a Job are queued through it.
+        of_job = workload_kind(evidence.pod.metadata.controller).runs_to_completion
+        lacks = not queue and evidence.pod.metadata.uid and not of_job
+        return cls(gates, holders, queue, label if lacks else "")
+
+    @classmethod
+    def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
+        if gates := _gates(evidence):
+            owners = list(dict.fromkeys(map(_domain, gates)))
+            yield remark(
+                "gates-by-owner",
+                "the scheduler does not remove scheduling gates; "
+                f"the controllers that set them have to, here {join_names(owners)}",
+                gates=list(gates),
+                owners=owners,
+            )
+
+    @property
+    def known(self) -> Gate | None:
+        return next(filter(None, map(known_gate, self.gates)), None)
+
+    @property
+    def _named(self) -> str:
+        return f"scheduling {noun_and_names('gate', self.gates)}"
+
+    def reason(self, evidence: Evidence) -> str:
+        gate = self.known
+        if gate is None:
+            return f"it waits for the {self._named}"
+        but = ", but names no queue" if self.missing_label else ""
+        return f"it waits for {gate.holder} to {gate.action}{but}"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        if gate := self.known:
+            yield Row(Label.FOUND, f"it has the {self._named}")
+            yield from self._queue_rows(gate, evidence.pod)
+        yield from if_tried(evidence, f"without the {agree(len(self.gates), 'gate', 'gates')}")
+
+    def needs(self, evidence: Evidence) -> Iterable[Need]:
+        return (Need(NeedKind.GATE, gate) for gate in self.gates)
+
+    def _queue_rows(self, gate: Gate, pod: Pod) -> Iterator[Row]:
+        if self.missing_label:
+            yield Row(Label.NEEDS, f"the label {self.missing_label}, which names its queue")
+        elif self.queue:
+            group = pod.labels.get(gate.group_label)
+            together = f", with the other pods of group {group}" if group else ""
+            yield Row(Label.FOUND, f"it waits in queue {self.queue}{together}")
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        if self.missing_label:
+            return STAYS
+        release = agree(len(self.holders), "releases", "release")
+        return waits_until(f"{few_names(self.holders)} {release} it")
+
+
+def _gates(evidence: Evidence) -> tuple[str, ...]:
+    causes = () if evidence.pod.terminating else early_causes(evidence)
+    return next((cause.gates for cause in causes if isinstance(cause, SchedulingGated)), ())
+
+
+def _domain(gate: str) -> str:
+    return gate.rpartition("/")[0] or gate
+
+
+class GangIncomplete(Diagnosis):
+    """kube-scheduler holds the pod back, because its gang's group is missing or has too few pods.
+
+    The pod names its group in `schedulingGroup`, or in `workloadRef` in Kubernetes 1.35. While it
+    is held back, it gets no event and no condition.
+    """
+
+    code = "gang-incomplete"
+    helps = "Create the group or the missing pods, or lower the group's `minCount`."
+
+    group: str
+    min_count: int
+    """The number of pods that must start together; 0 if the group does not exist."""
+    pod_count: int
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        pod = evidence.pod
+        gang = gang_of(pod, evidence.snapshot)
+        if gang is None or gang.exists is None or not pod.metadata.uid or pod.spec.node_name:
+            return None
+        if pod.terminating or pod.terminal or evidence.attempt.batch is not None:
+            return None
+        count = count_members(pod, evidence.snapshot)
+        if gang.exists and (count >= gang.min_count or not evidence.snapshot.read(Pod)):
+            return None
+        return cls(gang.name, gang.min_count, count)
+
+    def reason(self, evidence: Evidence) -> str:
+        if not self.min_count:
+            return f"its {self.group} does not exist"
+        exist = agree(self.pod_count, "exists", "exist")
+        return f"its gang needs {self.min_count} pods, and only {self.pod_count} {exist}"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        if self.min_count:
+            yield Row(Label.NEEDS, f"{self.min_count} pods, the minCount of {self.group}")
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return waits_until("its gang is complete" if self.min_count else "that group exists")
+
+
+class GangNotChecked(Diagnosis):
+    """The pod fits on its own, but it is part of a gang, and kschedx does not check the whole gang.
+
+    kube-scheduler places the gang only if enough of its pods fit at the same time.
+    """
+
+    code = "gang-not-checked"
+    helps = "Read the group's condition, and make room for all of its pods."
+    fixed_shared_reason = "it fits alone, but its gang was not checked"
+
+    group: str
+    min_count: int
+    """The number of pods that must start together; 0 if the group was not read."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        gang = gang_of(evidence.pod, evidence.snapshot) if evidence.attempt.winners else None
+        return None if gang is None else cls(gang.name, gang.min_count)
+
+    def reason(self, evidence: Evidence) -> str:
+        return f"alone it fits {fitting_nodes(evidence)}, but its gang was not checked"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        gang = gang_of(evidence.pod, evidence.snapshot)
+        if self.min_count:
+            yield Row(Label.NEEDS, f"room for {self.min_count} pods of {self.group} at once")
+        else:
+            yield Row(Label.UNSURE, f"{self.group} was not read, and may need other pods to fit")
+        if gang is not None and gang.condition:
+            yield Row(Label.REPORTED, f'"{Reported.of("", gang.condition).quote}"')

@@ -1,0 +1,99 @@
+"""The causes that an input without nodes shows, although the scheduler's message names others."""
+
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from kschedx.base.record import replace
+from kschedx.base.words import agree, few_names, format_count
+from kschedx.diagnosis.explain.diagnoses.scheduler.shown_states import ShownState
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.reported.recorded import recorded_message
+from kschedx.diagnosis.fixes import checks
+from kschedx.diagnosis.fixes.edits.manual import reading_step
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.events import events_of
+from kschedx.model.cluster.needs import NeedKind
+from kschedx.model.cluster.placement import HOSTNAME
+from kschedx.model.ecosystem.actors import known_actor
+from kschedx.model.ecosystem.event_phrases import NOMINATED
+from kschedx.model.ecosystem.scheduler_advice import (
+    AGAINST_ANTI_AFFINITY,
+    INSTALL_NETWORK,
+    TROUBLE_REASON,
+)
+from kschedx.model.ecosystem.taints import NOT_READY
+
+_STATIC_POD: Final = "kube-apiserver-"
+"""The start of the name of a pod which shows that its owner has set the cluster up by hand."""
+
+
+def replica_on_every_node(evidence: Evidence) -> Iterator[ShownState]:
+    """Yield a state if the pod's anti-affinity excludes as many nodes as the scheduler counts."""
+    recorded, view = recorded_message(evidence.pod), evidence.attempt.pod
+    terms = [term for term in view.affinity.required_anti if term.topology_key == HOSTNAME]
+    if recorded is None or not terms or evidence.cluster.nodes:
+        return
+    others = [
+        pod
+        for _, pod in sorted(evidence.snapshot.all(Pod).items())
+        if pod.spec.node_name and not (pod.terminal or pod.terminating)
+        if any(pod.namespace in t.namespaces and t.selector.matches(pod.labels) for t in terms)
+    ]
+    count = len({pod.spec.node_name for pod in others})
+    if not count or count != recorded.node_count:
+        return
+    nodes = agree(count, "the only node", f"each of the {count} nodes")
+    names = evidence.names(pod.key for pod in others)
+    step = replace(reading_step(AGAINST_ANTI_AFFINITY), result="the pod may then get a node")
+    check = checks.get("nodes", look_for="a node that has joined since")
+    yield ShownState(
+        f"its anti-affinity excludes {nodes}",
+        (Row(Label.FOUND, f"a pod that its anti-affinity selects on {nodes}: {names}"),),
+        (step.with_check(check),),
+        keeps_message=True,
+    )
+
+
+def nodes_in_vain(evidence: Evidence) -> Iterator[ShownState]:
+    """Yield a state if Karpenter has expected the pod on one node after another."""
+    pod, calendar = evidence.pod, evidence.cluster.calendar
+    events = [event for event in events_of(evidence.snapshot, pod, NOMINATED) if event.nominee]
+    nominees = list(dict.fromkeys(event.nominee for event in reversed(events)))
+    if pod.spec.node_name or not nominees[1:]:
+        return
+    rows = [Row(Label.AUTOSCALER, f"has nominated {few_names(nominees)}", source=events[0].source)]
+    failures = events_of(evidence.snapshot, pod, "FailedScheduling")
+    troubled = (event for event in failures[1:] if re.search(TROUBLE_REASON, event.text))
+    rows += [Row.of(Label.REPORTED, event.summary(calendar)) for event in troubled][:1]
+    step = reading_step("Find out why the new nodes do not take the pod, or go away again")
+    check = checks.get("nodeclaims,nodes", look_for="new ones that are not Ready, or are replaced")
+    nodes = format_count(len(nominees), "node")
+    yield ShownState(
+        f"Karpenter has expected it on {nodes} in turn, and none has taken it",
+        rows,
+        (step.with_check(check),),
+        events[0].source,
+        keeps_message=True,
+    )
+
+
+def no_network_plugin(evidence: Evidence) -> Iterator[ShownState]:
+    """Yield a state if no node is ready, while static pods run and no network plugin does."""
+    recorded, pods = recorded_message(evidence.pod), evidence.snapshot.all(Pod).values()
+    if recorded is None or not all(NOT_READY in reason.text for reason in recorded.reasons):
+        return
+    running = (pod.name for pod in pods if pod.status.phase == "Running")
+    static = next((name for name in running if name.startswith(_STATIC_POD)), "")
+    plugins = known_actor(NeedKind.NETWORK, "").pods
+    if not static or any(re.search(plugins, pod.name) for pod in pods):
+        return
+    step = replace(reading_step(INSTALL_NETWORK), result="the nodes can become Ready")
+    check = checks.get("nodes", "-o", "yaml", look_for="NetworkPluginNotReady")
+    yield ShownState(
+        "no node is ready, and the input has no pod of a well-known network plugin",
+        (Row(Label.FOUND, f"{static} runs, so its kubelet and container runtime work"),),
+        (step.with_check(check),),
+        keeps_message=True,
+    )

@@ -1,0 +1,334 @@
+"""The diagnoses for a pod whose scheduler is not replayed, or does not exist."""
+
+from collections.abc import Iterable, Iterator
+from typing import Self
+
+from kschedx.base.record import replace
+from kschedx.base.similar import meant_name
+from kschedx.base.words import agree, few_names, join_names
+from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.explain.diagnoses.foreign_rules import ForeignRule
+from kschedx.diagnosis.explain.diagnoses.scheduler.decision import (
+    decision,
+    early_causes,
+    event_rows,
+    if_tried,
+    recorded_rows,
+)
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waits_until
+from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.explain.reported.recorded import quoted_reason
+from kschedx.diagnosis.explain.situation import Situation
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.quantity import CPU, MEMORY
+from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass
+from kschedx.model.cluster.claims import claim_name, class_of, volume_of
+from kschedx.model.cluster.events import Reported, latest_event
+from kschedx.model.cluster.needs import Need
+from kschedx.model.cluster.ownership import is_one_per_node
+from kschedx.model.cluster.programs import programs_of
+from kschedx.model.ecosystem.node_kinds import (
+    BY_MEANING,
+    EFS_DRIVER,
+    RESTRICTIONS,
+    SCHEDULER,
+)
+from kschedx.model.ecosystem.schedulers import (
+    DEFAULT_NAME,
+    GANG_KEYS,
+    QUEUE_KEYS,
+    SCHEDULERS,
+    WELL_KNOWN,
+    Independent,
+)
+from kschedx.replay.engine.causes.never_tried import SchedulerNotServed
+
+
+class FargateRefuses(Diagnosis):
+    """The pod was sent to EKS Fargate, which cannot run it.
+
+    Fargate has no EBS volumes, DaemonSets, GPUs, privileged containers, host ports or hostNetwork.
+    """
+
+    code = "fargate-refuses"
+    helps = (
+        "Run the pod on EC2 nodes, outside of the Fargate profiles. For storage, Fargate has EFS."
+    )
+
+    restrictions: tuple[str, ...]
+    """The codes of what Fargate refuses, such as "ebs" or "host-network"."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        waits = evidence.situation is Situation.SCHEDULER_NOT_SERVED
+        if not waits or evidence.pod.spec.scheduler_name != SCHEDULER:
+            return None
+        found = list(unsupported_by_fargate(evidence))
+        if refusal := _refusal(evidence):
+            said = [
+                BY_MEANING[phrase.meaning]
+                for phrase in refusal.phrases
+                if phrase.meaning in BY_MEANING
+            ]
+            if {"ebs", "storage"} & {*found}:
+                said = [code for code in said if code not in ("unbound-claim", "volume")]
+            elif "unbound-claim" in said:
+                said = [code for code in said if code != "volume"]
+            found = [*found, *said] or ["other"]
+        return cls(tuple(dict.fromkeys(found))) if found else None
+
+    def reason(self, evidence: Evidence) -> str:
+        return RESTRICTIONS[self.restrictions[0]].cause
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        if "profile" in self.restrictions or not evidence.exists:
+            yield Row(Label.NEEDS, f"Fargate, as its schedulerName is {SCHEDULER}")
+        else:
+            yield Row(Label.NEEDS, "Fargate and no other node, as a Fargate profile matched it")
+        if "size" in self.restrictions:
+            requests = evidence.attempt.pod.spec_requests
+            amounts = [
+                evidence.unit(n).amount(requests[n]) for n in (CPU, MEMORY) if requests.get(n)
+            ]
+            yield from [Row(Label.NEEDS, join_names(amounts))] if amounts else ()
+        yield from (Row(Label.THEN, RESTRICTIONS[code].cause) for code in self.restrictions[1:3])
+        refusal = _refusal(evidence)
+        if refusal is not None and refusal.is_verbatim:
+            yield Row.of(Label.REPORTED, refusal.summary(evidence.cluster.calendar))
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return None if self.restrictions == ("other",) else STAYS
+
+    def foreign_rule(self, evidence: Evidence) -> ForeignRule | None:
+        return None  # the webhook that sets the scheduler and the priority is part of EKS
+
+
+def unsupported_by_fargate(evidence: Evidence) -> Iterator[str]:
+    """Yield the codes of Fargate's restrictions that the pod's own spec and claims violate."""
+    pod, snapshot = evidence.pod, evidence.snapshot
+    if is_one_per_node(pod):
+        yield "daemon-set"
+    if any(name.endswith("/gpu") and n for name, n in evidence.attempt.pod.requests.items()):
+        yield "gpu"
+    if pod.spec.host_network:
+        yield "host-network"
+    elif any(port.host_port for each in pod.spec.containers for port in each.ports):
+        yield "host-port"
+    for key in (
+        f"{pod.namespace}/{claim_name(pod, pod_volume)}" for pod_volume in pod.spec.volumes
+    ):
+        claim, volume = snapshot.get(PersistentVolumeClaim, key), volume_of(key, snapshot)
+        storage_class = snapshot.get(StorageClass, class_of(claim)) if claim is not None else None
+        driver = storage_class.provisioner if storage_class is not None and volume is None else ""
+        if volume is not None and volume.spec.csi is not None:
+            driver = volume.spec.csi.driver
+        # Volumes that someone creates by hand may well be EFS.
+        if driver not in ("", EFS_DRIVER) and not driver.endswith("/no-provisioner"):
+            yield "ebs" if "ebs" in driver else "storage"
+
+
+def _refusal(evidence: Evidence) -> Reported | None:
+    """Return the event or condition with which Fargate has refused the pod; or else None."""
+    if event := latest_event(evidence.snapshot, evidence.pod, "FailedScheduling"):
+        return event
+    condition = evidence.pod.condition("PodScheduled")
+    if condition is None or condition.status != "False" or not condition.message:
+        return None
+    return Reported.of_condition(evidence.pod, condition)
+
+
+class OtherScheduler(Diagnosis):
+    """The pod belongs to a scheduler that kschedx does not simulate, such as YuniKorn.
+
+    The answer quotes that scheduler's message, and says what kube-scheduler would do.
+    """
+
+    code = "other-scheduler"
+    shows_if_tried = True
+    helps = (
+        "Follow that scheduler's message. If it is a kube-scheduler, pass its configuration with "
+        "`--scheduler-config`."
+    )
+
+    scheduler_name: str
+    queue: str
+    """The queue that the pod's labels name; empty if there is none."""
+    gang: str = ""
+    """The gang that the pod's labels or annotations name; empty if there is none."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        pod = evidence.pod
+        if evidence.situation is not Situation.SCHEDULER_NOT_SERVED:
+            return None
+        known = SCHEDULERS.get(pod.spec.scheduler_name)
+        if not _was_refused(evidence) and (known is None or pod.metadata.uid):
+            return None
+        return cls(pod.spec.scheduler_name, _queue_of(pod), named_by(pod, *GANG_KEYS))
+
+    def state(self, evidence: Evidence) -> str:
+        return "is Pending" if evidence.pod.metadata.uid else "may be Pending"
+
+    def reason(self, evidence: Evidence) -> str:
+        if not _was_refused(evidence):
+            return f"its scheduler {self.scheduler_name} is not replayed"
+        if self.queue:
+            return f"it waits in queue {self.queue} of its scheduler {self.scheduler_name}"
+        return f"its scheduler {self.scheduler_name} has refused it"
+
+    def needs(self, evidence: Evidence) -> Iterator[Need]:
+        yield decision(evidence)
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        yield from event_rows(evidence)
+        yield from recorded_rows(evidence)
+        if self.gang:
+            yield Row(Label.NEEDS, f"room for all pods of gang {self.gang} at once")
+        if ahead := self.ahead(evidence):
+            waits = agree(len(ahead), "waits", "wait")
+            yield Row(Label.FOUND, f"the older {few_names(ahead)} {waits} too")
+        yield from if_tried(evidence, "with kube-scheduler")
+        if _was_refused(evidence):
+            yield Row(Label.UNSURE, f"kschedx does not replay {self.scheduler_name}")
+
+    def ahead(self, evidence: Evidence) -> list[str]:
+        """Return the gangs and workloads that wait longer in the same queue, oldest first."""
+        pod = evidence.pod
+        created = pod.metadata.creation_timestamp or ""
+        older = sorted(
+            (other.metadata.creation_timestamp or "", other.key, _unit_of(other, evidence))
+            for other in (view.pod for view in evidence.cluster.waiting.values())
+            if (self.gang or self.queue)
+            and other.spec.scheduler_name == self.scheduler_name
+            and "" < (other.metadata.creation_timestamp or "") < created
+            and not (other.terminating or other.spec.scheduling_gates)
+            and _queue_of(other) == self.queue
+        )
+        pod_unit = _unit_of(pod, evidence)
+        return list(dict.fromkeys(unit for _, _, unit in older if unit != pod_unit))
+
+
+def _was_refused(evidence: Evidence) -> bool:
+    """Return whether the scheduler has recorded a reason, even if its text is redacted."""
+    condition = evidence.pod.condition("PodScheduled")
+    if evidence.snapshot.redacted and condition is not None:
+        return condition.status == "False" and condition.reason != "SchedulingGated"
+    return bool(quoted_reason(evidence.pod))
+
+
+def named_by(pod: Pod, *keys: str) -> str:
+    """Return the value of the first of `keys` that the pod has as a label or annotation, or ""."""
+    values = (pod.labels.get(key) or pod.metadata.annotations.get(key) for key in keys)
+    return next(filter(None, values), "")
+
+
+def _queue_of(pod: Pod) -> str:
+    known = SCHEDULERS.get(pod.spec.scheduler_name)
+    return named_by(pod, known.queue_label if isinstance(known, Independent) else "", *QUEUE_KEYS)
+
+
+def _unit_of(pod: Pod, evidence: Evidence) -> str:
+    """Return the pod's gang, such as "gang train", or else its workload."""
+    gang = named_by(pod, *GANG_KEYS)
+    return f"gang {evidence.name(f'{pod.namespace}/{gang}')}" if gang else evidence.workload_of(pod)
+
+
+class UnknownScheduler(Diagnosis):
+    """The pod's `schedulerName` names a scheduler that has not tried the pod.
+
+    The name is misspelled, or that scheduler is not installed or not working. Kubernetes accepts
+    any name, and reports nothing.
+    """
+
+    code = "unknown-scheduler"
+    shows_if_tried = True
+    helps = "Correct or remove `schedulerName`, or start that scheduler."
+
+    scheduler_name: str
+    similar: str
+    """The name that was probably meant; empty if there is none."""
+    in_use: bool
+    """Whether that scheduler has placed other pods."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        causes = () if evidence.pod.terminating else early_causes(evidence)
+        cause = next((each for each in causes if isinstance(each, SchedulerNotServed)), None)
+        if cause is None:
+            return None
+        name, pods = cause.scheduler_name, evidence.snapshot.all(Pod).values()
+        if any(pod.spec.node_name and pod.spec.scheduler_name == name for pod in pods):
+            return cls(name, "", in_use=True)
+        others = {*(pod.spec.scheduler_name for pod in pods), *cause.served} - {name, ""}
+        similar = _meant(name, others) or _meant(name, WELL_KNOWN)
+        programs = programs_of(evidence.snapshot) if similar else ()
+        is_installed = any(program.name.startswith(name) for program in programs)
+        return cls(name, "" if is_installed else similar, in_use=False)
+
+    @classmethod
+    def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
+        found, pod = cls.recognize(evidence), evidence.pod
+        if found is None:
+            return
+        if found.similar:
+            yield remark(
+                "similar-scheduler-name",
+                f"did you mean schedulerName {found.similar}?",
+                scheduler_name=found.scheduler_name,
+                similar=found.similar,
+            )
+        if _is_untried(pod):
+            yield remark(
+                "nobody-has-tried",
+                "no scheduler has tried the pod yet: it has no PodScheduled condition",
+                pod,
+                scheduler_name=found.scheduler_name,
+            )
+
+    def state(self, evidence: Evidence) -> str:
+        return "is Pending" if evidence.pod.metadata.uid else "may be Pending"
+
+    def reason(self, evidence: Evidence) -> str:
+        name = self.scheduler_name
+        if self.similar:
+            return f"its schedulerName is {name}, not {self.similar}"
+        if _is_untried(evidence.pod):
+            return f"its scheduler {name} has not tried it"
+        return f"its scheduler {name} is not replayed"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        name = self.scheduler_name
+        is_found = self.similar or evidence.actor(decision(evidence)).program is not None
+        if not (self.in_use or is_found):
+            yield Row(Label.FOUND, f"{name} has placed no pod in the input")
+        if self.similar in ("", DEFAULT_NAME):
+            yield from if_tried(evidence, "with the default scheduler")
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        if self.similar:
+            return STAYS
+        return waits_until("that scheduler tries it") if _is_untried(evidence.pod) else None
+
+    def needs(self, evidence: Evidence) -> Iterator[Need]:
+        if not self.similar:
+            need = decision(evidence)
+            yield replace(need, certain=evidence.actor(need).program is not None)
+
+
+def _meant(name: str, others: Iterable[str]) -> str:
+    """Return the scheduler of which the name seems a misspelling; empty if there is none."""
+    if name == "kube-scheduler":
+        return DEFAULT_NAME
+    # A name such as volcano-2 is rather a second installation, and ai-scheduler a name of its own.
+    if name in WELL_KNOWN or name[-1:].isdigit():
+        return ""
+    by_stem = {other.removesuffix("-scheduler"): other for other in others}
+    stem = name.removesuffix("-scheduler")
+    similar = by_stem.get(stem) or by_stem.get(meant_name(stem, by_stem))
+    return (similar or (meant_name(name, others) if stem == name else "")) if len(stem) > 2 else ""  # noqa: PLR2004
+
+
+def _is_untried(pod: Pod) -> bool:
+    return bool(pod.metadata.uid) and pod.condition("PodScheduled") is None

@@ -1,0 +1,149 @@
+"""The states that an input shows without a replay, which say more than the scheduler does."""
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from kschedx.base.record import replace
+from kschedx.base.words import agree, few_names, noun_and_names
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.reported.recorded import recorded_message
+from kschedx.diagnosis.fixes import checks
+from kschedx.diagnosis.fixes.edits.manual import ManualStep, reading_step
+from kschedx.diagnosis.fixes.remedy_kinds import RemedyKind
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.node import UNSCHEDULABLE
+from kschedx.model.cluster.events import Reported
+from kschedx.model.cluster.placement import untolerated_taints
+from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.model.cluster.start_progress import node_readiness
+from kschedx.model.cluster.statements import Origin
+from kschedx.model.ecosystem.scheduler_advice import OWN_NODES, against_taint, rank_of
+from kschedx.model.snapshot import unknown_fields as unknown
+
+
+class ShownState(NamedTuple):
+    """One state, with what to say and do about it."""
+
+    reason: str
+    """The clause for the headline; empty if the scheduler's message stays there."""
+    rows: Sequence[Row]
+    steps: Sequence[ManualStep]
+    """The steps, which take the place of the usual ones if there is a `reason`."""
+    origin: Origin | None = None
+    keeps_message: bool = False
+    """Whether the rows on the scheduler's message stay beside `rows`."""
+
+
+def _field(evidence: Evidence, path: str) -> str:
+    pod = evidence.pod
+    return kubectl("get", "pod", pod.name, "-n", pod.namespace, "-o", f"jsonpath={{.{path}}}")
+
+
+def nominated(evidence: Evidence) -> Iterator[ShownState]:
+    """Yield the node that the scheduler has nominated for the pod."""
+    pod = evidence.pod
+    if not (node := pod.status.nominated_node_name) or pod.spec.node_name:
+        return
+    # Since 1.35, a pod that only waits for its volumes or a permit is nominated too.
+    is_preempting = recorded_message(pod) is not None
+    why = f"preemption is making room on {node}" if is_preempting else f"it is nominated for {node}"
+    command = kubectl("get", "pods", "--all-namespaces", f"--field-selector=spec.nodeName={node}")
+    action = f"Wait for the pod to be bound to {node}"
+    wait = reading_step(action, command, look_for="Terminating pods, if this lasts")
+    rows = (Row(Label.UNSURE, f"whether it then fits {node} was not checked"),)
+    yield ShownState(why, rows, (wait,), Origin.of(pod, unknown.NOMINATED))
+
+
+def gated(evidence: Evidence) -> Iterator[ShownState]:
+    """Yield a state if a scheduling gate holds the pod."""
+    condition = evidence.pod.condition("PodScheduled")
+    if condition is not None and condition.reason == "SchedulingGated":
+        action = "Look up its gates, and check the program that should remove them"
+        step = reading_step(
+            action,
+            _field(evidence, "spec.schedulingGates"),
+            look_for="the domain in the name of each gate",
+        )
+        origin = Origin.of(evidence.pod, unknown.CONDITIONS)
+        yield ShownState("a scheduling gate holds it", (), (step,), origin)
+
+
+def untried(evidence: Evidence) -> Iterator[ShownState]:
+    """Yield a state if no scheduler has tried the pod."""
+    pod, lacks = evidence.pod, evidence.snapshot.unknown_of(evidence.pod)
+    if pod.spec.node_name or pod.status.conditions or not lacks or unknown.CONDITIONS in lacks:
+        return
+    action = "Check the pod's schedulerName, and that a scheduler of this name runs"
+    step = reading_step(
+        action,
+        _field(evidence, "spec.schedulerName"),
+        look_for="another name than default-scheduler",
+    )
+    rows = (
+        Row(Label.FOUND, "neither the condition PodScheduled nor an event, which a try leaves"),
+    )
+    yield ShownState("no scheduler has tried it", rows, (step,), Origin.of(pod, unknown.CONDITIONS))
+
+
+def unready_nodes(evidence: Evidence) -> Iterator[ShownState]:
+    """Yield the pod's own node, or those that a taint or their state rules out."""
+    pod, nodes, recorded = evidence.pod, evidence.cluster.nodes, recorded_message(evidence.pod)
+    reasons = [reason.text for reason in recorded.reasons] if recorded else []
+    is_hidden = any(re.search(r"taint\(s\)|had taints", reason) for reason in reasons)
+    is_named = any(re.search("not.ready|unreachable", reason) for reason in reasons)
+    names = [pod.spec.node_name] if pod.spec.node_name else list(nodes)
+    down = [n for n in names if node_readiness(n, evidence.snapshot) in ("False", "Unknown")]
+    if not down or not (pod.spec.node_name or is_hidden or is_named or not reasons):
+        return
+    first = nodes[down[0]].node
+    origin = Origin.of(first, "status.conditions[Ready]")
+    state = f"{noun_and_names('node', down)} {agree(len(down), 'is', 'are')} not Ready"
+    action = f"Check the kubelet, the container runtime and the network plugin of {down[0]}"
+    is_described = unknown.TAINTS not in evidence.snapshot.unknown_of(first)
+    check = checks.kubelet_log(down[0]) if is_described else checks.node_state(down[0])
+    step = reading_step(action).with_check(check)
+    step = replace(step, result="once it is repaired, the node becomes Ready")
+    ready = next(condition for condition in first.status.conditions if condition.type == "Ready")
+    report = Reported.of_condition(first, ready)
+    quote = Row(
+        Label.REPORTED, f"{first.name} has {report.reason}{report.with_words}", source=origin
+    )
+    rows = (quote,) if ready.message else ()
+    if pod.spec.node_name or (recorded is not None and len(down) >= recorded.node_count):
+        yield ShownState(f"its {state}" if pod.spec.node_name else state, rows, (step,), origin)
+    elif recorded is None and len(down) == len(nodes):
+        yield ShownState(f"{state}, and the input has no other", rows, (step,), origin)
+    else:
+        yield ShownState("", (Row(Label.NODES, state, source=origin), *rows), (step,))
+
+
+def selected_nodes(evidence: Evidence) -> Iterator[ShownState]:
+    """Yield the taint of the nodes that meet the nodeSelector, if each of them has one."""
+    pod, recorded = evidence.pod, recorded_message(evidence.pod)
+    wanted, selected = pod.spec.node_selector.items(), evidence.home.access.selected
+    nodes = [n.node for n in evidence.cluster.nodes.values() if wanted and n.name in selected]
+    taints = [untolerated_taints(node.spec.taints, pod.spec.tolerations) for node in nodes]
+    if pod.spec.node_name or recorded is None or not (nodes and all(taints)):
+        return
+    # With a reason such as "Insufficient cpu", the pod has passed the taints of some other node.
+    passes = any(rank_of(reason.text, 0, 1) == OWN_NODES for reason in recorded.reasons)
+    name, key = nodes[0].name, taints[0][0].key
+    if passes or (
+        unknown.TOLERATIONS in evidence.snapshot.unknown_of(pod) and key not in recorded.text
+    ):
+        return
+    state = "is cordoned" if key == UNSCHEDULABLE.key else f"has the taint {key}"
+    labels = few_names([f"{label}={value}" for label, value in wanted])
+    step = ManualStep(
+        against_taint(key, name),
+        result=f"the pod may use {name}",
+        changes=False,
+        remedy=RemedyKind.OPEN_NODE,
+    )
+    yield ShownState(
+        f"node {name} meets its nodeSelector, but {state}",
+        (Row(Label.NEEDS, f"a node with {labels}"),),
+        (step.with_check(checks.node_pods(name, "the workloads that it is kept for")),),
+        Origin.of(nodes[0], unknown.TAINTS),
+    )

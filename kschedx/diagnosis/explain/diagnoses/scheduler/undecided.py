@@ -1,0 +1,194 @@
+"""The diagnoses for a pod about which the replay cannot decide."""
+
+from collections.abc import Iterable, Iterator
+from typing import Final, Self
+
+from kschedx.base.words import agree, few_names, join_names, quoted
+from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.explain.diagnoses.scheduler.decision import (
+    early_causes,
+    event_rows,
+    fitting_nodes,
+    recorded_rows,
+)
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook
+from kschedx.diagnosis.explain.remark import Remark, ignored_fields_sentence, remark
+from kschedx.diagnosis.explain.situation import Situation
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.optional import (
+    DEVICE_CLASS,
+    POD_GROUP,
+    QUEUE,
+    RESOURCE_CLAIM,
+    RESOURCE_CLAIM_TEMPLATE,
+    RESOURCE_SLICE,
+)
+from kschedx.model.snapshot.kinds import ALL
+from kschedx.replay.engine.causes.cause import NOT_CHECKED, Cause, NotModelled, SnapshotLacks
+
+_READ_TOGETHER: Final = tuple(
+    frozenset(kind.name for kind in kinds)
+    for kinds in (
+        (RESOURCE_CLAIM, RESOURCE_CLAIM_TEMPLATE, RESOURCE_SLICE, DEVICE_CLASS),
+        (POD_GROUP, QUEUE),
+    )
+)
+"""Sets of kinds that refer to each other. If one is missing, the user is told to fetch them all."""
+
+
+class KindsNotRead(Diagnosis):
+    """The result depends on objects that kschedx has not read, such as the pod's volume claims.
+
+    These objects may well exist in the cluster, so kschedx does not assume that they are missing.
+    """
+
+    code = "kinds-not-read"
+    helps = (
+        "Save the missing objects and read them with another `-f`. If the files have all objects "
+        "of the cluster, pass `--complete`."
+    )
+
+    kinds: tuple[str, ...]
+    forbidden: bool
+    """Whether the cluster refused to list one of the kinds."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        is_held = evidence.attempt.held is not None and evidence.attempt.outcome is NOT_CHECKED
+        if evidence.situation is not Situation.NOT_CHECKED and not is_held:
+            return None
+        kinds = sorted({cause.kind for cause in _lacks(evidence)})
+        if not kinds or evidence.attempt.winners:
+            return None
+        return cls(tuple(kinds), forbidden=not evidence.snapshot.unread.isdisjoint(kinds))
+
+    @classmethod
+    def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
+        missing = with_related(cause.kind for cause in evidence.causes.all(SnapshotLacks))
+        if resources := ",".join(kind.resource for kind in ALL if kind.name in missing):
+            yield remark(
+                "kinds-not-read",
+                f"to add what is missing, run kubectl get {resources} -A -o json > FILE, and read "
+                "it with another -f FILE",
+                kinds=sorted(missing),
+            )
+
+    def reason(self, evidence: Evidence) -> str:
+        kinds = join_names(self.kinds, "and no")
+        return f"it was not checked, because no {kinds} objects were read"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        named = (cause.what for cause in _lacks(evidence) if cause.is_named)
+        if needed := few_names(list(dict.fromkeys(named))):
+            yield Row(Label.UNSURE, f"the answer depends on {needed}, which kschedx has not read")
+        yield from recorded_rows(evidence)
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return None
+
+
+def _lacks(evidence: Evidence) -> list[SnapshotLacks]:
+    early = [cause for cause in early_causes(evidence) if isinstance(cause, SnapshotLacks)]
+    return early or evidence.causes.all(SnapshotLacks)
+
+
+def with_related(kinds: Iterable[str]) -> set[str]:
+    """Return the kinds, and those that are of no use without them."""
+    missing = set(kinds)
+    return missing.union(*(together for together in _READ_TOGETHER if missing & together))
+
+
+_MAX_QUOTE_LENGTH: Final = 300
+
+
+class SchedulerError(Diagnosis):
+    """The scheduler fails with an error for this pod, and gives up even if some nodes fit.
+
+    The cause is usually an invalid field in the pod, or in an object that it refers to.
+    """
+
+    code = "scheduler-error"
+    helps = "Correct the field or object that the error names."
+
+    error: str
+    """The scheduler's own message."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        is_error = evidence.situation is Situation.SCHEDULER_ERROR
+        return cls(evidence.attempt.error) if is_error else None
+
+    def reason(self, evidence: Evidence) -> str:
+        return _first_clause(evidence) or "the scheduler fails with an error for it"
+
+    def shared_reason(self, evidence: Evidence) -> str:
+        return _first_clause(evidence) or f"the scheduler fails with {quoted_error(self.error)}"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        error = Row(Label.WHY, f"the error is {quoted_error(self.error)}")
+        yield error.as_detail() if _first_clause(evidence) else error
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return STAYS
+
+
+def quoted_error(error: str) -> str:
+    """Return the first line of the scheduler's error in quotes, shortened if it is long."""
+    return quoted(error.partition("\n")[0], _MAX_QUOTE_LENGTH)
+
+
+def _first_clause(evidence: Evidence) -> str:
+    """Return the cause of the error without its details; empty if the cause is unknown."""
+    cause = evidence.attempt.error_cause
+    return "" if cause is None else cause.clauses()[0]
+
+
+class RuleNotReplayed(Diagnosis):
+    """The pod passes all rules that kschedx checks, but one that it does not model may reject it.
+
+    Examples are an extender, a plugin of a third-party scheduler, and a Volcano plugin.
+    """
+
+    code = "rule-not-replayed"
+    helps = "Read the pod's events. The scheduler names there the rule that refuses."
+
+    rules: tuple[str, ...]
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        if evidence.situation is not Situation.NOT_CHECKED:
+            return None
+        if evidence.attempt.winners:
+            return cls(evidence.attempt.may_reject)
+        causes = (*early_causes(evidence), *evidence.causes.all(Cause))
+        unchecked = (cause for cause in causes if cause.outcome is NOT_CHECKED)
+        rules = (c.what if isinstance(c, NotModelled) else c.sentence() for c in unchecked)
+        return cls(tuple(dict.fromkeys(rules)))
+
+    @classmethod
+    def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
+        attempt = evidence.attempt
+        if attempt.unknown_fields and not evidence.pod.terminating:
+            yield remark(
+                "unknown-fields",
+                ignored_fields_sentence(attempt.scheduler, attempt.unknown_fields),
+                fields=list(attempt.unknown_fields),
+            )
+
+    def reason(self, evidence: Evidence) -> str:
+        rules = few_names(self.rules)
+        if evidence.attempt.winners:
+            return f"it fits {fitting_nodes(evidence)}, but {rules} may reject it"
+        are = agree(len(self.rules), "is", "are")
+        return f"it was not checked, because {rules} {are} not modelled"
+
+    def shared_reason(self, evidence: Evidence) -> str:
+        return f"{few_names(self.rules)} may reject it, which was not checked"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        if evidence.attempt.winners:
+            rules = agree(len(self.rules), "that rule", "these rules")
+            yield Row(Label.UNSURE, f"kschedx does not replay {rules}")
+        yield from event_rows(evidence)
+        yield from recorded_rows(evidence)

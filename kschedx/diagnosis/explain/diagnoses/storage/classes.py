@@ -1,0 +1,389 @@
+"""The diagnoses for a StorageClass that is missing, creates no volume, or excludes the nodes."""
+
+from collections.abc import Iterator
+from typing import Final, Self
+
+from kschedx.base.similar import nearest_first
+from kschedx.base.words import agree, few_names, join_names
+from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.explain.diagnoses.storage.claims import (
+    ClaimDiagnosis,
+    claims_of,
+    decisive,
+    next_obstacle_rows,
+    other_groups,
+    other_node_rows,
+    unbound_claims,
+    volume_needs_row,
+    wanted_volume,
+)
+from kschedx.diagnosis.explain.diagnoses.storage.matching import (
+    labels_to_add,
+    mismatch,
+    nearest_rows,
+    nearest_volumes,
+)
+from kschedx.diagnosis.explain.diagnoses.storage.provisioners import (
+    driver_of,
+    free_volume,
+    is_absent,
+    is_static,
+    usable_classes,
+)
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.outlook import (
+    STAYS,
+    Outlook,
+    controller_need,
+    default_outlook,
+    waits_until,
+)
+from kschedx.diagnosis.explain.rejections.funnel import Stage
+from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted
+from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.storage import (
+    PersistentVolume,
+    PersistentVolumeClaim,
+    StorageClass,
+)
+from kschedx.model.cluster.claims import class_of, volume_class
+from kschedx.model.cluster.clock import format_roughly
+from kschedx.model.cluster.needs import Need
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.replay.engine.attempt import Attempt
+from kschedx.replay.engine.causes.cause import FilterResult
+from kschedx.replay.engine.causes.claims import ClaimNotBound, NoVolumeToBind, TopologyNotAllowed
+
+
+class ClassDiagnosis(ClaimDiagnosis):
+    """Base class of the diagnoses whose fix is to give a claim one of the existing classes."""
+
+    usable_classes: tuple[str, ...]
+    """The StorageClasses whose provisioner is probably installed."""
+
+    def class_rows(self, snapshot: Snapshot, wanted: str = "") -> Iterator[Row]:
+        """Yield the classes that exist, the nearest to `wanted` first, and why none works."""
+        names = nearest_first(wanted, snapshot.all(StorageClass))
+        classes = f"{agree(len(names), 'only StorageClass', 'StorageClasses')} {join_names(names)}"
+        yield Row(Label.FOUND, classes if names else "no StorageClass at all")
+        if absent := self.without_driver(snapshot):
+            driver = driver_of(absent, snapshot)
+            yield Row(Label.FOUND, f"no node has registered {driver}, the driver of {absent.name}")
+
+    def without_driver(self, snapshot: Snapshot) -> StorageClass | None:
+        classes = () if self.usable_classes else sorted(snapshot.all(StorageClass).items())
+        return next((item for _, item in classes if is_absent(item, snapshot)), None)
+
+
+def list_classes(snapshot: Snapshot) -> str:
+    """Return a clause such as "StorageClasses found: gp2 and gp3"."""
+    return f"StorageClasses found: {join_names(sorted(snapshot.all(StorageClass))) or 'none'}"
+
+
+class NoDefaultClass(ClassDiagnosis):
+    """The pod's claim has no StorageClass, not even a default, so nothing creates its volume."""
+
+    code = "no-default-class"
+    helps = (
+        "Mark a StorageClass as the default: waiting claims then get it. A cluster without classes "
+        "needs a provisioner, or PersistentVolumes that are created by hand."
+    )
+
+    default_class: str
+    """The cluster's default StorageClass if it is not yet assigned to the claim; usually empty."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        snapshot = evidence.snapshot
+        for claim in unbound_claims(evidence):
+            is_open = claim.takes_default and not claim.spec.volume_name
+            if is_open and not free_volume(claim, snapshot):
+                defaults = (c.name for c in snapshot.all(StorageClass).values() if c.is_default)
+                return cls(key_of(claim), usable_classes(snapshot), min(defaults, default=""))
+        return None
+
+    @classmethod
+    def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
+        snapshot = evidence.snapshot
+        classes = snapshot.all(StorageClass).values()
+        for cause in dict.fromkeys(evidence.causes.all(ClaimNotBound)):
+            if not cause.storage_class and not cause.volume:
+                defaults = sorted(item.name for item in classes if item.is_default)
+                names = join_names(defaults)
+                default = f"the default is {names}" if defaults else "none is the default"
+                yield remark(
+                    "default-class",
+                    f"{list_classes(snapshot)}; {default}",
+                    snapshot.get(PersistentVolumeClaim, cause.claim),
+                    *classes,
+                    claim=cause.claim,
+                    class_count=len(classes),
+                    default_classes=defaults,
+                )
+
+    def reason(self, evidence: Evidence) -> str:
+        if self.default_class:
+            return f"its claim {self.name} has not got the default StorageClass yet"
+        return f"its claim {self.name} names no StorageClass, and there is no default"
+
+    def shared_reason(self, evidence: Evidence) -> str:
+        if self.default_class:
+            return "its claim has not got the default StorageClass yet"
+        return "there is no default StorageClass"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        claim = self.item(evidence)
+        yield Row(Label.NEEDS, f"a volume {wanted_volume(claim, 'of the default class')}")
+        if self.default_class:
+            yield Row(Label.FOUND, f"the default StorageClass {self.default_class}")
+        else:
+            yield from self.class_rows(evidence.snapshot)
+        yield from nearest_rows(claim, evidence)
+        yield from next_obstacle_rows(evidence)
+
+    def needs(self, evidence: Evidence) -> Iterator[Need]:
+        if default := evidence.snapshot.get(StorageClass, self.default_class):
+            yield controller_need(evidence, self.item(evidence), default)
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return waits_until("Kubernetes assigns the class") if self.default_class else STAYS
+
+
+class ClassMissing(ClassDiagnosis):
+    """The pod's claim names a StorageClass that the cluster does not have."""
+
+    code = "class-missing"
+    helps = (
+        "Create the class, or recreate the claim with one that exists. The class of a claim cannot "
+        "be changed."
+    )
+    fixed_reason = "its claim {name} needs StorageClass {storage_class}, which does not exist"
+    fixed_shared_reason = "its claim needs StorageClass {storage_class}, which does not exist"
+
+    storage_class: str
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        snapshot = evidence.snapshot
+        for claim in unbound_claims(evidence):
+            name = class_of(claim)
+            if not name or claim.spec.volume_name or snapshot.get(StorageClass, name) is not None:
+                continue
+            # Volumes that are created by hand need only the name of a class, not the object.
+            volumes = snapshot.all(PersistentVolume).values()
+            if not any(volume_class(v) == name and v.status.phase != "Bound" for v in volumes):
+                return cls(key_of(claim), usable_classes(snapshot), name)
+        return None
+
+    @classmethod
+    def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
+        snapshot = evidence.snapshot
+        for cause in dict.fromkeys(evidence.causes.all(ClaimNotBound)):
+            if cause.storage_class and not cause.class_exists:
+                message = list_classes(snapshot)
+                if _reports_unbound_claim(evidence.attempt):
+                    message += (
+                        "; the scheduler treats a missing class as Immediate, "
+                        'hence "immediate" in its '
+                        "message"
+                    )
+                yield remark(
+                    "class-unknown",
+                    message,
+                    snapshot.get(PersistentVolumeClaim, cause.claim),
+                    *snapshot.all(StorageClass).values(),
+                    claim=cause.claim,
+                    storage_class=cause.storage_class,
+                    class_count=len(snapshot.all(StorageClass)),
+                )
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        yield volume_needs_row(self.item(evidence))
+        yield from self.class_rows(evidence.snapshot, self.storage_class)
+        yield from next_obstacle_rows(evidence)
+
+
+def _reports_unbound_claim(attempt: Attempt) -> bool:
+    """Return whether the scheduler's message would mention an unbound volume claim.
+
+    The scheduler stops at the first problem that it finds, so another problem can hide the claim.
+    """
+    verdicts = (attempt.prefilter, *(trace.first for trace in attempt.traces.values()))
+    for verdict in filter(None, verdicts):
+        certain = (cause for cause in verdict.causes if cause.outcome > FilterResult.NOT_CHECKED)
+        if isinstance(next(certain, None), ClaimNotBound):
+            return True
+    return False
+
+
+class ClassTopology(Diagnosis):
+    """The claim's StorageClass only creates volumes for nodes that cannot take the pod."""
+
+    code = "class-topology"
+    helps = (
+        "Add a node within the allowedTopologies, or recreate the class with others. That does not "
+        "affect existing volumes."
+    )
+    fixed_reason = "StorageClass {storage_class} creates no volume for a node that could take it"
+
+    claim: str
+    """The PersistentVolumeClaim, as "namespace/name"."""
+    storage_class: str
+    allowed: tuple[str, ...]
+    """The terms of the class's allowedTopologies."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        for cause in decisive(evidence, TopologyNotAllowed).values():
+            return cls(cause.claim, cause.storage_class, cause.wanted)
+        return None
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        allowed = few_names(self.allowed, "or") or "of no node"
+        yield Row(Label.NEEDS, f"a new volume for claim {evidence.name(self.claim)}")
+        yield Row(Label.FOUND, f"the class has the allowedTopologies {allowed}")
+        excluded = decisive(evidence, TopologyNotAllowed)
+        if labels := sorted({label for cause in excluded.values() for label in cause.has}):
+            nodes, have = (
+                named_or_counted([*excluded], evidence),
+                agree(len(excluded), "has", "have"),
+            )
+            yield Row(Label.NODES, f"{nodes} {have} {few_names(labels, 'or')}")
+        yield from other_node_rows(evidence, excluded)
+
+
+_MAX_VOLUMES: Final = 3
+
+
+class NoMatchingVolume(ClassDiagnosis):
+    """The pod's claim needs an existing volume, as no provisioner creates one, but none matches."""
+
+    code = "no-matching-volume"
+    helps = (
+        "Create a PersistentVolume that matches the claim, on a node that can take the pod. A "
+        "Released volume is only used again once its claimRef is removed."
+    )
+
+    storage_class: str
+    nodes_with_volume: int = 0
+    """The number of nodes that have a matching volume, but reject the pod for another reason."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        snapshot = evidence.snapshot
+        for claim in unbound_claims(evidence):
+            storage_class = snapshot.get(StorageClass, class_of(claim))
+            if claim.spec.volume_name or storage_class is None or is_static(storage_class):
+                return cls(key_of(claim), usable_classes(snapshot), class_of(claim))
+        if causes := decisive(evidence, NoVolumeToBind):
+            cause = next(iter(causes.values()))
+            others = len(evidence.causes.by_node) - len(causes)
+            return cls(cause.claim, usable_classes(snapshot), cause.storage_class, others)
+        return None
+
+    @classmethod
+    def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
+        for key in dict.fromkeys(cause.claim for cause in evidence.causes.all(NoVolumeToBind)):
+            claim = evidence.snapshot.all(PersistentVolumeClaim)[key]
+            for volume, found in nearest_volumes(claim, evidence.snapshot)[:_MAX_VOLUMES]:
+                yield remark(
+                    "nearest-volume",
+                    f"PersistentVolume {volume.name} {join_names([text for text, _ in found])}",
+                    volume,
+                    claim,
+                    volume=volume.name,
+                    claim=key,
+                    **{name: value for _, each in found for name, value in each.items()},
+                )
+
+    def reason(self, evidence: Evidence) -> str:
+        if self.nodes_with_volume:
+            return f"no node that could take it has a volume for its claim {self.name}"
+        if self.binds_soon(evidence) or not evidence.snapshot.read(PersistentVolume):
+            return f"its claim {self.name} is not bound to a volume yet"
+        claim = self.item(evidence)
+        if named := claim.spec.volume_name:
+            return f"its claim {self.name} cannot bind to PersistentVolume {named}"
+        for volume, _ in nearest_volumes(claim, evidence.snapshot)[:1]:
+            labels = labels_to_add(claim, volume)
+            if labels and not free_volume(claim, evidence.snapshot):
+                return (
+                    f"volume {volume.name} lacks {agree(len(labels), 'a label', 'labels')} "
+                    "that its claim selects"
+                )
+        return f"no PersistentVolume is available for its claim {self.name}"
+
+    def shared_reason(self, evidence: Evidence) -> str:
+        of_class = f"of class {self.storage_class}" if self.storage_class else "without a class"
+        if self.nodes_with_volume:
+            groups = other_groups(evidence, decisive(evidence, NoVolumeToBind))
+            is_full = all(group.stage is Stage.CAPACITY for group in groups)
+            why = "are too full" if is_full else "cannot take it"
+            return f"the nodes with a free volume {of_class} {why}"
+        return f"its claim waits for a PersistentVolume {of_class}"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        claim = self.item(evidence)
+        yield volume_needs_row(claim)
+        if not evidence.snapshot.read(PersistentVolume):
+            yield Row(Label.UNSURE, "the PersistentVolumes were not read, so one may match")
+        elif claim.spec.volume_name:
+            yield self._named_volume_row(evidence)
+        else:
+            yield from self._existing_volume_rows(evidence)
+        if self.storage_class and not claim.spec.volume_name:
+            yield Row(Label.FOUND, f"no provisioner for class {self.storage_class}")
+        for need in self.needs(evidence):
+            if need.overdue and need.waited:
+                waited = format_roughly(need.waited)
+                yield Row(Label.WHY, f"it has waited for {waited}, although binding takes seconds")
+        yield from next_obstacle_rows(evidence)
+
+    def needs(self, evidence: Evidence) -> Iterator[Need]:
+        if self.binds_soon(evidence):
+            volumes = evidence.snapshot.all(PersistentVolume).values()
+            free = (volume for volume in volumes if volume.status.phase != "Bound")
+            yield controller_need(evidence, self.item(evidence), *free)
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        if self.binds_soon(evidence):
+            is_late = any(need.overdue for need in self.needs(evidence))
+            return None if is_late else waits_until("Kubernetes binds the claim to that volume")
+        if self.nodes_with_volume:
+            return default_outlook(evidence)
+        return STAYS if evidence.snapshot.read(PersistentVolume) else None
+
+    def binds_soon(self, evidence: Evidence) -> bool:
+        """Return whether a volume matches the claim and is bound to it without the scheduler."""
+        claim = self.item(evidence)
+        if claim not in unbound_claims(evidence):
+            return False
+        if claim.spec.volume_name:
+            volume = evidence.snapshot.get(PersistentVolume, claim.spec.volume_name)
+            return volume is not None and not mismatch(claim, volume)
+        return bool(free_volume(claim, evidence.snapshot))
+
+    def _named_volume_row(self, evidence: Evidence) -> Row:
+        claim = self.item(evidence)
+        volume = evidence.snapshot.get(PersistentVolume, claim.spec.volume_name)
+        state = "does not exist" if volume is None else mismatch(claim, volume) or "matches"
+        return Row(Label.FOUND, f"volume {claim.spec.volume_name}, the claim's volumeName, {state}")
+
+    def _existing_volume_rows(self, evidence: Evidence) -> Iterator[Row]:
+        claim, snapshot = self.item(evidence), evidence.snapshot
+        if self.nodes_with_volume:
+            without = decisive(evidence, NoVolumeToBind)
+            nodes = [node for node in evidence.causes.by_node if node not in without]
+            yield Row(Label.FOUND, f"such a volume only on {named_or_counted(nodes, evidence)}")
+            yield from other_node_rows(evidence, without)
+        elif free := free_volume(claim, snapshot):
+            if self.binds_soon(evidence):
+                yield Row(Label.FOUND, f"volume {free}, which matches")
+            elif sum(not c.spec.volume_name for _, c in claims_of(evidence.pod, snapshot)) <= 1:
+                text = (
+                    f"volume {free} matches, but its node affinity allows none of the pod's nodes"
+                )
+                yield Row(Label.FOUND, text)
+        else:
+            yield from list(nearest_rows(claim, evidence)) or [Row(Label.FOUND, "no such volume")]

@@ -1,0 +1,203 @@
+"""The diagnoses for a volume that another pod or another node holds."""
+
+import enum
+from collections.abc import Iterator, Sequence
+from typing import Self
+
+from kschedx.base.words import best_names, noun_and_names
+from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.explain.diagnoses.neighbours.scope import pods_named
+from kschedx.diagnosis.explain.diagnoses.storage.claims import (
+    ClaimDiagnosis,
+    first_cause,
+    on_usable_nodes,
+)
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waits_until
+from kschedx.diagnosis.explain.rejections.node_rows import rejection_rows
+from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.cluster.attachments import AttachedElsewhere, unattachable_nodes
+from kschedx.replay.engine.causes.room import ClaimInUse, DiskInUse
+
+
+class Relation(enum.Enum):
+    """What the pods that hold a volume are to the pod that waits for it."""
+
+    REPLICA = enum.auto()
+    OLD_REVISION = enum.auto()
+    UNRELATED = enum.auto()
+
+
+class VolumeElsewhere(ClaimDiagnosis):
+    """The pod's ReadWriteOnce volume is attached to another node, so the pod cannot start.
+
+    The scheduler does not check this. The pod's events show a Multi-Attach error.
+    """
+
+    code = "volume-elsewhere"
+    helps = (
+        "Stop the pod that holds the volume: a Deployment needs maxSurge 0 or the strategy "
+        "Recreate. Pods that share a volume need one node, or ReadWriteMany."
+    )
+    fixed_shared_reason = "its volume is attached to another node"
+
+    node: str
+    """The node that the volume is attached to."""
+    users: tuple[str, ...]
+    """The first few pods that use the volume there, as "namespace/name"."""
+    unchecked_driver: str
+    """The volume's CSI driver, if kschedx cannot tell whether the driver attaches volumes.
+
+    The Multi-Attach error is then only probable. Otherwise it is empty.
+    """
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        volumes = evidence.placement.volumes if evidence.placement is not None else ()
+        volume = volumes[0] if volumes else _on_all_winners(evidence)
+        return cls(volume.claim, volume.node, volume.pods, volume.driver) if volume else None
+
+    @classmethod
+    def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
+        if (volume := _on_all_winners(evidence)) is not None:
+            yield remark(
+                "volume-in-use-on-another-node",
+                (
+                    "the scheduler ignores where volumes are attached, "
+                    f"but the pod could not start: {volume.message}"
+                ),
+                evidence.snapshot.get(PersistentVolumeClaim, volume.claim),
+                *(evidence.snapshot.get(Pod, key) for key in volume.pods),
+                claim=volume.claim,
+                node=volume.node,
+                pod_count=volume.pod_count,
+            )
+
+    def state(self, evidence: Evidence) -> str:
+        node = evidence.pod.spec.node_name
+        if not node:
+            return f"fits {best_names(evidence.attempt.winners)}, but could not start there"
+        return f"is Pending on {node}" if self.unchecked_driver else f"cannot start on {node}"
+
+    def reason(self, evidence: Evidence) -> str:
+        user = {
+            Relation.REPLICA: ", where another replica uses it",
+            Relation.OLD_REVISION: ", where the old pod uses it",
+        }.get(self.relation(evidence), "")
+        return f"its volume is attached to {self.node}{user}"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        relation, is_leaving = self.relation(evidence), self.leaving(evidence)
+        limit = "only one node can use at a time (Multi-Attach error)"
+        yield Row(Label.NEEDS, f"claim {self.name}, whose volume {limit}")
+        if self.users:
+            users = pod_names(self.users, evidence)
+            yield Row(Label.USED_BY, f"terminating {users}" if is_leaving else users)
+        if self.node_is_down(evidence):
+            yield Row(Label.NODES, f"{self.node} is down, so it cannot release the volume")
+        elif not evidence.pod.spec.node_name:
+            yield from rejection_rows([self.node], evidence)
+        if relation is Relation.OLD_REVISION and not is_leaving:
+            keeps = f"{evidence.own_workload} keeps the old pod until a new one is Ready"
+            yield Row(Label.STRATEGY, keeps)
+        if not evidence.pod.spec.node_name:
+            yield Row(Label.WHY, "the scheduler ignores where volumes are attached")
+        if self.unchecked_driver:
+            yield Row(
+                Label.UNSURE, f"whether {self.unchecked_driver} allows two nodes is not known"
+            )
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        if self.node_is_down(evidence) or self.unchecked_driver:
+            return None
+        if self.leaving(evidence):
+            return waits_until("the volume is detached")
+        if self.relation(evidence) is Relation.UNRELATED:
+            return waits_until(f"no pod on {self.node} uses the volume")
+        return STAYS
+
+    def pods(self, evidence: Evidence) -> list[Pod]:
+        return [pod for key in self.users if (pod := evidence.snapshot.get(Pod, key)) is not None]
+
+    def leaving(self, evidence: Evidence) -> bool:
+        return all(pod.terminating for pod in self.pods(evidence))
+
+    def node_is_down(self, evidence: Evidence) -> bool:
+        node = evidence.cluster.nodes.get(self.node)
+        return node is not None and node.node.readiness == "Unknown"
+
+    def relation(self, evidence: Evidence) -> Relation:
+        pod, users = evidence.pod, self.pods(evidence)
+        if pod.metadata.controller is None:
+            return Relation.UNRELATED
+        if any(user.metadata.controller == pod.metadata.controller for user in users):
+            return Relation.REPLICA
+        same = any(evidence.workload_of(user) == evidence.workload_of(pod) for user in users)
+        return Relation.OLD_REVISION if same else Relation.UNRELATED
+
+
+def pod_names(keys: Sequence[str], evidence: Evidence) -> str:
+    """Return the pods in words, such as "pod db-0"."""
+    return noun_and_names("pod", [evidence.name(key) for key in keys]) if keys else "another pod"
+
+
+def _on_all_winners(evidence: Evidence) -> AttachedElsewhere | None:
+    """Return a volume that would cause a Multi-Attach error on every node that the pod may get."""
+    winners = evidence.attempt.winners
+    if not winners:
+        return None
+    blocked = unattachable_nodes(evidence.pod, winners, evidence.cluster)
+    return blocked[winners[0]] if len(blocked) == len(winners) else None
+
+
+class VolumeInUse(Diagnosis):
+    """Another pod uses the pod's ReadWriteOncePod claim, or a disk that two pods cannot share."""
+
+    code = "volume-in-use"
+    helps = (
+        "Stop the other pod first: a Deployment needs maxSurge 0 or the strategy Recreate. "
+        "Replicas need a claim each, as in a StatefulSet."
+    )
+    fixed_shared_reason = "its {volume} is in use by another pod"
+
+    volume: str
+    """The claim or disk, such as "claim data"."""
+    exclusive_claim: bool
+    """Whether it is a claim with the access mode ReadWriteOncePod."""
+    users: tuple[str, ...]
+    """The pods that use it, as "namespace/name"."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        if (claim := first_cause(evidence, ClaimInUse)) is not None:
+            volume = f"claim {evidence.name(claim.claim)}"
+            return cls(volume, exclusive_claim=True, users=claim.pods)
+        disks = list(on_usable_nodes(evidence, DiskInUse).values())
+        users = tuple(sorted({cause.pod for cause in disks}))
+        return cls(disks[0].disk, exclusive_claim=False, users=users) if disks else None
+
+    def reason(self, evidence: Evidence) -> str:
+        return f"its {self.volume} is in use by {pod_names(self.users, evidence)}"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        if self.exclusive_claim:
+            yield Row(Label.NEEDS, "sole use of the claim, which is ReadWriteOncePod")
+        if (deadlock := evidence.what_if.deadlock) is not None and not self.leaving(evidence):
+            stays = "the old pod stays until this one is Ready"
+            yield Row(Label.STRATEGY, f"with maxUnavailable {deadlock.max_unavailable}, {stays}")
+        elif self.has_twin(evidence):
+            yield Row(
+                Label.USED_BY, f"another replica: all pods of {evidence.own_workload} mount it"
+            )
+
+    def leaving(self, evidence: Evidence) -> bool:
+        pods = pods_named(self.users, evidence)
+        return bool(pods) and all(pod.terminating for pod in pods)
+
+    def has_twin(self, evidence: Evidence) -> bool:
+        owner = evidence.pod.metadata.controller
+        twins = (pod for pod in pods_named(self.users, evidence) if not pod.terminating)
+        return owner is not None and any(pod.metadata.controller == owner for pod in twins)

@@ -1,0 +1,265 @@
+"""The diagnoses for nodes that lack the driver, the storage or a free attachment for a volume."""
+
+from collections.abc import Iterable, Iterator
+from typing import Self
+
+from kschedx.base.words import agree, few_names, format_count, join_names
+from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.explain.diagnoses.storage.claims import (
+    ClaimDiagnosis,
+    Place,
+    decisive,
+    on_usable_nodes,
+    other_node_rows,
+    out_of_reach,
+    volume_needs_row,
+)
+from kschedx.diagnosis.explain.diagnoses.storage.provisioners import is_registered
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waits_until
+from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted
+from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.quantity import STORAGE, show_each
+from kschedx.model.api.storage import CSINode, PersistentVolumeClaim, StorageClass
+from kschedx.model.cluster.claims import bound_volumes
+from kschedx.model.cluster.needs import Need, NeedKind
+from kschedx.replay.engine.causes.claims import StorageExhausted
+from kschedx.replay.engine.causes.room import DriverNotInstalled, VolumeLimitReached
+
+
+class CapacityNotPublished(ClaimDiagnosis):
+    """The claim's CSI driver sets storageCapacity, but publishes no CSIStorageCapacity for it."""
+
+    code = "storage-capacity-not-published"
+    helps = (
+        "Let the driver's provisioner publish CSIStorageCapacity objects, or turn off "
+        "storageCapacity in the CSIDriver."
+    )
+    fixed_shared_reason = "no CSIStorageCapacity is published for class {storage_class}"
+
+    storage_class: str
+    driver: str
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        causes = list(decisive(evidence, StorageExhausted).values())
+        if not causes or any(cause.capacities for cause in causes):
+            return None
+        is_everywhere = len(causes) >= len(evidence.causes.by_node)
+        if not (is_everywhere or on_usable_nodes(evidence, StorageExhausted)):
+            return None
+        storage_class = evidence.snapshot.all(StorageClass)[causes[0].storage_class]
+        return cls(causes[0].claim, storage_class.name, storage_class.provisioner)
+
+    def reason(self, evidence: Evidence) -> str:
+        is_everywhere = len(decisive(evidence, StorageExhausted)) == len(evidence.cluster.nodes)
+        nodes = "any node" if is_everywhere else "its nodes"
+        return f"its storage driver {self.driver} publishes no CSIStorageCapacity for {nodes}"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        nodes = named_or_counted([*decisive(evidence, StorageExhausted)], evidence)
+        yield volume_needs_row(self.item(evidence))
+        yield Row(Label.FOUND, f"no figure for {nodes}, so the scheduler assumes no free storage")
+        yield Row(Label.FOUND, "storageCapacity: true in the CSIDriver", is_detail=True)
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return waits_until("the driver publishes its capacity")
+
+    def needs(self, evidence: Evidence) -> Iterator[Need]:
+        yield Need(NeedKind.VOLUME, self.driver)
+
+
+class DriverNotOnNode(Diagnosis):
+    """The CSI driver of the pod's volume is not registered on the nodes that could take the pod.
+
+    The driver's CSIDriver object tells the scheduler to avoid nodes without the driver.
+    """
+
+    code = "driver-not-on-node"
+    helps = (
+        "Get the driver's pod running on those nodes. "
+        "Check the selector and tolerations of its DaemonSet."
+    )
+
+    drivers: tuple[str, ...]
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        for cause in decisive(evidence, DriverNotInstalled).values():
+            return cls(cause.drivers)
+        return None
+
+    def reason(self, evidence: Evidence) -> str:
+        return f"no node that could take it has the storage driver {few_names(self.drivers)}"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        excluded = decisive(evidence, DriverNotInstalled)
+        nodes = named_or_counted([*excluded], evidence)
+        yield Row(Label.FOUND, f"the driver has not registered on {nodes}")
+        yield from other_node_rows(evidence, excluded)
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return waits_until("the driver has registered on such a node")
+
+    def needs(self, evidence: Evidence) -> Iterable[Need]:
+        nodes = tuple(decisive(evidence, DriverNotInstalled))
+        return (Need(NeedKind.MOUNT, driver, nodes) for driver in self.drivers)
+
+
+class StorageFull(Diagnosis):
+    """The claim's CSI driver reports too little free storage for each node that the pod may use."""
+
+    code = "storage-full"
+    helps = (
+        "Add disks, delete volumes that nobody needs, or recreate the claim with a smaller size."
+    )
+    fixed_shared_reason = "too little storage of class {storage_class} is free"
+
+    claim: str
+    """The PersistentVolumeClaim, as "namespace/name"."""
+    storage_class: str
+    wanted_bytes: int
+    largest_bytes: int
+    """The size of the largest volume that can be created for `node`."""
+    node: str
+    """The node that has the most free storage."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        causes = on_usable_nodes(evidence, StorageExhausted)
+        if not causes:
+            return None
+        node, cause = max(
+            causes.items(), key=lambda item: (item[1].largest_bytes, item[1].capacities)
+        )
+        return cls(cause.claim, cause.storage_class, cause.size_bytes, cause.largest_bytes, node)
+
+    @classmethod
+    def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
+        for cause in dict.fromkeys(evidence.causes.all(StorageExhausted)):
+            code = "capacity-as-published"
+            message = (
+                f"the driver of StorageClass {cause.storage_class} reports this capacity; "
+                "the API does not show the disks themselves"
+            )
+            if not cause.capacities:
+                code = "capacity-not-published"
+                message = (
+                    f"the driver of StorageClass {cause.storage_class} enables storageCapacity but "
+                    "publishes no CSIStorageCapacity for the node: the disk is not necessarily full"
+                )
+            yield remark(
+                code,
+                message,
+                evidence.snapshot.get(StorageClass, cause.storage_class),
+                evidence.snapshot.get(PersistentVolumeClaim, cause.claim),
+                claim=cause.claim,
+                storage_class=cause.storage_class,
+                wanted_bytes=cause.size_bytes,
+                largest_bytes=cause.largest_bytes,
+                capacity_count=cause.capacities,
+            )
+
+    def reason(self, evidence: Evidence) -> str:
+        nodes = f"no node{evidence.scope}" if len(evidence.left) == 1 else "no available node"
+        return f"{nodes} has enough free storage for its claim {evidence.name(self.claim)}"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        wanted, largest = show_each(STORAGE, self.wanted_bytes, self.largest_bytes)
+        yield Row(Label.NEEDS, f"{wanted} of class {self.storage_class}")
+        free = (
+            f"at most {largest} for one volume, on {self.node}" if self.largest_bytes else "nothing"
+        )
+        yield Row(Label.FREE, f"{free}, as the driver reports")
+
+
+def attachments_row(node: str, attached: int, limit: int) -> Row:
+    """Return how close one node is to its limit of attached volumes."""
+    volumes = format_count(attached, "volume")
+    return Row(Label.FOUND, f"{volumes} attached to {node}, whose limit is {limit}")
+
+
+class VolumeLimit(Diagnosis):
+    """The pod's volumes would exceed the limit of attached volumes on the nodes that it may use."""
+
+    code = "volume-limit"
+    needs_nodes = True
+    helps = (
+        "Add a node, or move a pod with volumes away. Larger machines often attach more volumes."
+    )
+    fixed_shared_reason = "it exceeds the nodes' volume limit of {driver}"
+
+    driver: str
+    node: str
+    """The node whose volume limit the pod would exceed by the least."""
+    needed: int
+    attached: int
+    unused: int
+    """The number of attached volumes that no pod on the node uses."""
+    limit: int
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        causes = on_usable_nodes(evidence, VolumeLimitReached)
+        if not causes:
+            return None
+        node, c = min(
+            causes.items(), key=lambda item: (item[1].adding > item[1].limit, item[1].short_by())
+        )
+        return cls(c.driver, node, c.adding, c.attached, c.lingering, c.limit)
+
+    @classmethod
+    def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
+        """Yield a remark if a chosen node lacks the pod's CSI driver, and so a volume limit."""
+        snapshot, winners = evidence.snapshot, evidence.attempt.winners
+        registered = {
+            (driver.name, entry.name)
+            for entry in (snapshot.all(CSINode).values() if winners else ())
+            for driver in entry.spec.drivers
+        }
+        sources = (volume.spec.csi for _, volume in bound_volumes(evidence.pod, snapshot))
+        for driver in dict.fromkeys(csi.driver for csi in sources if csi is not None):
+            nodes = [name for name in winners if (driver, name) not in registered]
+            if nodes and is_registered(driver, snapshot):
+                yield remark(
+                    "driver-not-registered",
+                    f"driver {driver} is not registered on {join_names(nodes)} (CSINode), "
+                    "so the scheduler knows no volume limit there; "
+                    "above the real limit the pod would hang in ContainerCreating",
+                    *(evidence.cluster.nodes[name].node for name in nodes),
+                    driver=driver,
+                    node_count=len(nodes),
+                )
+
+    def reason(self, evidence: Evidence) -> str:
+        if self.needed > self.limit:
+            return (
+                f"it needs {format_count(self.needed, 'volume')} of {self.driver}, "
+                "more than a node can attach"
+            )
+        nodes = f"no node{evidence.scope}" if len(evidence.left) == 1 else "no available node"
+        return (
+            f"{nodes} can attach "
+            f"{agree(self.needed, 'another volume', f'{self.needed} more volumes')} "
+            f"within the limit of {self.driver}"
+        )
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        if self.needed > self.limit:
+            yield Row(
+                Label.FOUND, f"a limit of {format_count(self.limit, 'volume')} on {self.node}"
+            )
+            return
+        elsewhere = out_of_reach(evidence).values()
+        place = next((f" {Place.of(cause, evidence.snapshot)}" for cause in elsewhere), "")
+        yield Row(Label.NEEDS, f"{format_count(self.needed, 'attached volume')}{place}")
+        yield attachments_row(self.node, self.attached, self.limit)
+        if self.unused:
+            unused = format_count(self.unused, "attached volume")
+            yield Row(Label.FOUND, f"{unused} that no pod there uses")
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        if self.unused and self.attached - self.unused + self.needed <= self.limit:
+            return waits_until("an unused volume is detached")
+        return super().outlook(evidence)

@@ -1,0 +1,329 @@
+"""The diagnoses for a volume that no node can reach."""
+
+from collections.abc import Iterator
+from itertools import islice
+from typing import Self
+
+from kschedx.base.similar import nearest_first
+from kschedx.base.words import agree, few_names, join_names, noun_and_names
+from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import meant_node
+from kschedx.diagnosis.explain.diagnoses.storage.claims import (
+    ClaimDiagnosis,
+    Place,
+    decisive,
+    other_groups,
+    other_node_rows,
+    out_of_reach,
+    place_row,
+    unreachable_volume,
+)
+from kschedx.diagnosis.explain.diagnoses.storage.provisioners import is_static
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, default_outlook, waits_until
+from kschedx.diagnosis.explain.rejections.funnel_rows import obstacle
+from kschedx.diagnosis.explain.remark import NAMED_OBJECTS, Remark, remark
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.storage import (
+    PROVISIONED_BY,
+    SELECTED_NODE,
+    PersistentVolume,
+    PersistentVolumeClaim,
+    StorageClass,
+)
+from kschedx.model.cluster.claims import volume_class
+from kschedx.model.cluster.needs import RETRY_SECONDS
+from kschedx.model.cluster.placement import HOSTNAME, ZONE
+from kschedx.replay.engine.causes.claims import (
+    ProvisionedElsewhere,
+    VolumeInOtherZone,
+    VolumeOutOfReach,
+)
+
+
+class ClaimTiedToNode(ClaimDiagnosis):
+    """The pod's unbound claim has a selected node, but that node is gone or cannot take the pod."""
+
+    code = "claim-tied-to-node"
+    helps = "Remove the claim's annotation volume.kubernetes.io/selected-node. It has no data yet."
+
+    node: str
+    node_exists: bool
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        for cause in decisive(evidence, ProvisionedElsewhere).values():
+            return cls(cause.claim, cause.node, cause.node in evidence.cluster.nodes)
+        return None
+
+    def reason(self, evidence: Evidence) -> str:
+        groups = other_groups(evidence, decisive(evidence, ProvisionedElsewhere))
+        state = obstacle(groups, evidence) or "cannot take it"
+        state = state if self.node_exists else "no longer exists"
+        return f"its claim {self.name} is tied to {self.node}, which {state}"
+
+    def shared_reason(self, evidence: Evidence) -> str:
+        return (
+            "its unbound claim is tied to a node that "
+            f"{'rejects it' if self.node_exists else 'is gone'}"
+        )
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        yield Row(Label.NEEDS, f"to run on {self.node}, by the claim's annotation selected-node")
+        yield Row(Label.FOUND, "no volume yet: the scheduler chose that node in an earlier attempt")
+        yield from other_node_rows(evidence, decisive(evidence, ProvisionedElsewhere))
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return (
+            None if self.node_exists else STAYS
+        )  # a provisioner that fails removes the annotation
+
+
+class VolumeNodeGone(ClaimDiagnosis):
+    """The pod's volume is on a disk of a node that is not in the cluster.
+
+    The node was removed, or a volume that was made by hand has a wrong node name.
+    """
+
+    code = "volume-node-gone"
+    helps = (
+        "Bring the node back with its disk and its name. Otherwise delete the claim and then the "
+        "pod, which loses the data. A new node does not help. If the name is wrong, recreate the "
+        "volume."
+    )
+
+    volume: str
+    nodes: tuple[str, ...]
+    """The names of the missing nodes, according to the volume's node affinity."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        cause = unreachable_volume(evidence)
+        nodes = _missing_nodes(cause, evidence) if cause is not None else ()
+        return cls(cause.claim, cause.volume, nodes) if cause is not None and nodes else None
+
+    @classmethod
+    def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
+        for cause in {each.claim: each for each in evidence.causes.all(VolumeOutOfReach)}.values():
+            if missing := _missing_nodes(cause, evidence):
+                yield remark(
+                    "volume-on-missing-node",
+                    f"the data of claim {cause.claim} is on a disk of {join_names(missing, 'or')}; "
+                    "without that node, only a backup or another replica has it",
+                    evidence.snapshot.get(PersistentVolume, cause.volume),
+                    claim=cause.claim,
+                    missing_nodes=list(missing),
+                )
+
+    def reason(self, evidence: Evidence) -> str:
+        if self.may_be_misnamed(evidence):
+            names = agree(len(self.nodes), "that name", "these names")
+            return f"its volume is tied to {few_names(self.nodes, 'or')}, but no node has {names}"
+        exist = agree(len(self.nodes), "exists", "exist")
+        return f"its volume is on {few_names(self.nodes)}, which no longer {exist}"
+
+    def shared_reason(self, evidence: Evidence) -> str:
+        if self.may_be_misnamed(evidence):
+            return self.reason(evidence)
+        return (
+            f"its volume is on {few_names(self.nodes)}, "
+            f"which {agree(len(self.nodes), 'is', 'are')} gone"
+        )
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        nodes = few_names(self.nodes, "or")
+        yield Row(Label.NEEDS, f"to run on {nodes}, for the local volume of claim {self.name}")
+        if self.may_be_misnamed(evidence):
+            names = nearest_first(self.nodes[0], evidence.cluster.nodes)
+            yield Row(Label.FOUND, noun_and_names("node", names))
+            new = f"volume {self.volume} has no provisioner, and its claim is as new as the pod"
+            yield Row(Label.FOUND, new, is_detail=True)
+        if evidence.scale_up is not None and evidence.scale_up.node is not None:
+            yield Row(Label.AUTOSCALER, f"{evidence.scale_up.autoscaler} would add a node in vain")
+
+    def may_be_misnamed(self, evidence: Evidence) -> bool:
+        """Return whether the volume seems made by hand, and no pod can have used it yet."""
+        snapshot = evidence.snapshot
+        volume = snapshot.get(PersistentVolume, self.volume)
+        claim = snapshot.get(PersistentVolumeClaim, self.claim)
+        if volume is None or claim is None or volume.spec.csi is not None:
+            return False
+        is_provisioned = PROVISIONED_BY in volume.metadata.annotations
+        if is_provisioned or SELECTED_NODE in claim.metadata.annotations:
+            return False
+        storage_class = snapshot.get(StorageClass, volume_class(volume))
+        if storage_class is not None and not is_static(storage_class):
+            return False
+        if any(pod.spec.node_name in self.nodes for pod in snapshot.all(Pod).values()):
+            return False
+        if meant_node(self.nodes[0], evidence.cluster):
+            return True
+        claim_age = evidence.seconds_since(claim.metadata.creation_timestamp)
+        pod_age = evidence.seconds_since(evidence.pod.metadata.creation_timestamp)
+        if claim_age is None or pod_age is None:
+            return False
+        return claim_age - pod_age <= 2 * RETRY_SECONDS  # it was created with the pod
+
+
+def _missing_nodes(
+    cause: VolumeOutOfReach | VolumeInOtherZone, evidence: Evidence
+) -> tuple[str, ...]:
+    """Return the nodes to which a local volume is tied, if none of them exists."""
+    place = Place.of(cause, evidence.snapshot)
+    nodes = evidence.cluster.nodes.values()
+    exists = any({node.name, node.labels.get(place.key)} & set(place.values) for node in nodes)
+    return place.values if place.is_local and not exists else ()
+
+
+class VolumeUnreachable(ClaimDiagnosis):
+    """No node matches the node affinity of the pod's volume, usually as its zone has no node."""
+
+    code = "volume-unreachable"
+    helps = (
+        "Add a node in the volume's zone. If there is one, the storage driver has not labelled it: "
+        "check its pod on that node."
+    )
+
+    volume: str
+    label: str
+    """The node label, such as the zone, that confines the volume; empty if it names no values."""
+    values: tuple[str, ...]
+    unlabelled: tuple[str, ...]
+    """The first few nodes in the right place for the volume that lack a label that it needs.
+
+    An example is a node in the volume's zone without the CSI driver's own zone label.
+    """
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        cause = unreachable_volume(evidence)
+        if cause is None:
+            return None
+        place = Place.of(cause, evidence.snapshot)
+        unlabelled = (
+            node.name
+            for node in evidence.cluster.nodes.values()
+            if node.labels.get(place.key) not in place.values
+            and (node.name if place.is_local else node.labels.get(ZONE)) in place.values
+        )
+        first = tuple(islice(unlabelled, NAMED_OBJECTS))
+        return cls(cause.claim, cause.volume, place.key, place.values, first)
+
+    @property
+    def place(self) -> Place:
+        return Place(self.label, self.values)
+
+    def reason(self, evidence: Evidence) -> str:
+        if self.unlabelled:
+            return f"no node has the label {self.label} that its volume requires"
+        if self.is_empty_zone(evidence):
+            return f"its volume is {self.place}, which has no node"
+        return "no node matches the node affinity of its volume"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        if self.is_empty_zone(evidence):
+            yield place_row(self.place, self.claim, evidence)
+            zones = {node.labels.get(self.label, "") for node in evidence.cluster.nodes.values()}
+            if others := sorted(zones - {""}):
+                yield Row(Label.FOUND, f"nodes only in {join_names(others)}")
+            return
+        cause = unreachable_volume(evidence)
+        wanted = few_names(cause.wanted, "or") if cause is not None else ""
+        if wanted:
+            yield Row(Label.NEEDS, f"a node with {wanted}, for claim {self.name}")
+        else:
+            yield Row(Label.FOUND, f"an empty node affinity in the volume of claim {self.name}")
+        if self.unlabelled:
+            yield Row(
+                Label.FOUND, f"{few_names(self.unlabelled)} in the right place, without that label"
+            )
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        if self.unlabelled and self.label != HOSTNAME:
+            return waits_until("the storage driver labels such a node")
+        return default_outlook(evidence)
+
+    def is_empty_zone(self, evidence: Evidence) -> bool:
+        zones = (node.labels.get(self.label) for node in evidence.cluster.nodes.values())
+        return self.place.is_zone and not self.unlabelled and set(self.values).isdisjoint(zones)
+
+
+class VolumeLabelConflict(Diagnosis):
+    """The pod's volume has a zone label and a node affinity, and no node satisfies both."""
+
+    code = "volume-label-conflict"
+    helps = "Find out where the disk is, and correct the PersistentVolume."
+    fixed_reason = "no node satisfies both the zone label and the node affinity of its volume"
+
+    claim: str
+    """The PersistentVolumeClaim, as "namespace/name"."""
+    volume: str
+    label: str
+    """The volume's zone or region label."""
+    values: tuple[str, ...]
+    affinity: str
+    """A phrase on the place that the volume's node affinity names, such as "in zone z1"."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        if not out_of_reach(evidence):
+            return None
+        zoned = evidence.causes.on_nodes(VolumeInOtherZone)
+        far = evidence.causes.on_nodes(VolumeOutOfReach)
+        by_affinity = {cause.volume: cause for _, cause in far}
+        for volume, cause in {cause.volume: cause for _, cause in zoned}.items():
+            nodes = {node for node, each in zoned if each.volume == volume}
+            nodes.update(node for node, each in far if each.volume == volume)
+            if volume in by_affinity and len(nodes) == len(evidence.cluster.nodes):
+                place = Place.of(by_affinity[volume], evidence.snapshot)
+                return cls(cause.claim, volume, cause.label, cause.wanted, str(place))
+        return None
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        label = f"{self.label}={few_names(self.values, 'or')}"
+        yield Row(
+            Label.NEEDS, f"to run on a node with {label}, by the label of volume {self.volume}"
+        )
+        yield Row(Label.NEEDS, f"to run {self.affinity}, by the node affinity of that volume")
+        yield Row(Label.FOUND, f"claim {evidence.name(self.claim)} is bound to it", is_detail=True)
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return STAYS
+
+
+class VolumesApart(Diagnosis):
+    """The pod's volumes are in different zones or on different nodes, so no node reaches all."""
+
+    code = "volumes-apart"
+    helps = (
+        "Copy the data of one volume to a new one beside the others. A class with "
+        "WaitForFirstConsumer creates all volumes of a pod in one place."
+    )
+    fixed_reason = "no node can reach all of its volumes"
+
+    claims: tuple[str, ...]
+    """The claims whose volumes restrict the nodes, as "namespace/name"."""
+    places: tuple[str, ...]
+    """A phrase on the place of each claim's volume, such as "in zone z1"."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        excluded = out_of_reach(evidence)
+        if not excluded or len(excluded) < len(evidence.cluster.nodes):
+            return None
+        causes: list[VolumeOutOfReach | VolumeInOtherZone]
+        causes = [*evidence.causes.all(VolumeInOtherZone), *evidence.causes.all(VolumeOutOfReach)]
+        by_claim = dict(sorted({cause.claim: cause for cause in causes}.items()))
+        places = tuple(str(Place.of(cause, evidence.snapshot)) for cause in by_claim.values())
+        return cls(tuple(by_claim), places) if len(set(places)) > 1 else None
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        by_place: dict[str, list[str]] = {}
+        for claim, place in zip(self.claims, self.places, strict=True):
+            by_place.setdefault(place, []).append(evidence.name(claim))
+        for place, names in by_place.items():
+            yield Row(Label.NEEDS, f"{noun_and_names('claim', names)} {place}")
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return STAYS

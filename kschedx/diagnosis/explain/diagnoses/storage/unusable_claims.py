@@ -1,0 +1,376 @@
+"""The diagnoses for a claim that is missing, being deleted, or unusable for the pod."""
+
+from collections.abc import Iterable, Iterator
+from typing import Final, Self
+
+from kschedx.base.similar import meant_name
+from kschedx.base.words import agree, join_names, noun_and_names
+from kschedx.diagnosis.explain.diagnoses.storage.claims import (
+    ClaimDiagnosis,
+    claims_of,
+    first_cause,
+    is_from_template,
+    next_obstacle_rows,
+    unbound_claims,
+)
+from kschedx.diagnosis.explain.diagnoses.storage.classes import ClassDiagnosis
+from kschedx.diagnosis.explain.diagnoses.storage.provisioners import usable_classes
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.outlook import (
+    STAYS,
+    Outlook,
+    controller_need,
+    waits_until,
+)
+from kschedx.diagnosis.explain.leads.waits import finalizer_needs
+from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.policy import ResourceQuota
+from kschedx.model.api.quantity import amount
+from kschedx.model.api.storage import (
+    SELECTED_NODE,
+    PersistentVolume,
+    PersistentVolumeClaim,
+    StorageClass,
+)
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.claims import class_of, volume_of
+from kschedx.model.cluster.clock import format_roughly
+from kschedx.model.cluster.needs import Need
+from kschedx.model.cluster.ownership import template_owner
+from kschedx.model.cluster.quotas import claim_refusals
+from kschedx.model.cluster.workload_progress import CONTROLLER_MANAGER, waits_for_first_pod
+from kschedx.model.snapshot.snapshot import key_of
+from kschedx.replay.engine.causes.claims import (
+    BoundVolumeMissing,
+    ClaimBeingDeleted,
+    ClaimCause,
+    ClaimLost,
+    ClaimNotFound,
+    ClaimOfAnotherPod,
+    EphemeralClaimPending,
+    VolumeNotFound,
+)
+from kschedx.replay.engine.causes.room import UncountableClaim
+
+_OF_ALL_CLAIMS: Final = (
+    "requests.storage",
+    "persistentvolumeclaims",
+    "count/persistentvolumeclaims",
+)
+"""The resources of a quota that every claim uses."""
+
+
+class ClaimMissing(ClassDiagnosis):
+    """The pod mounts a PersistentVolumeClaim that does not exist in its namespace."""
+
+    code = "claim-missing"
+    helps = (
+        "Create the claim, or correct its name in the pod. If a controller should create it, "
+        "its events say why it does not."
+    )
+
+    creator: str
+    """The controller that should create the claim; empty if people create it."""
+    quota: str = ""
+    """The ResourceQuota that has no room for the claim; empty if there is none."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        cause = first_cause(evidence, ClaimNotFound, EphemeralClaimPending, UncountableClaim)
+        if not isinstance(cause, ClaimCause | UncountableClaim):
+            return None
+        if evidence.what_if.outdated is not None and not is_from_template(cause.claim, evidence):
+            return None  # the current revision no longer has this mistake
+        creator = ""
+        if isinstance(cause, EphemeralClaimPending):
+            creator = CONTROLLER_MANAGER
+        elif is_from_template(cause.claim, evidence):
+            creator = evidence.own_workload
+        quota, _ = next(_full_quotas(cause.claim, evidence), ("", ""))
+        return cls(cause.claim, usable_classes(evidence.snapshot), creator, quota)
+
+    def reason(self, evidence: Evidence) -> str:
+        if self.quota:
+            return (
+                f"its claim {self.name} does not exist, and ResourceQuota {self.quota} forbids it"
+            )
+        return f"its claim {self.name} does not exist"
+
+    def shared_reason(self, evidence: Evidence) -> str:
+        if self.creator:
+            return "its claim has not been created"
+        return f"its claim {self.name} does not exist"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        if self.quota:
+            yield Row(Label.QUOTA, next(_full_quotas(self.claim, evidence))[1])
+        elif self.creator:
+            need = controller_need(evidence)
+            late = f", but has not in {format_roughly(need.waited or 0)}" if need.overdue else ""
+            yield Row(Label.WHY, f"{self.creator} should create the claim from its template{late}")
+        else:
+            yield from self._existing_claim_rows(evidence)
+        yield from next_obstacle_rows(evidence)
+
+    def _existing_claim_rows(self, evidence: Evidence) -> Iterator[Row]:
+        claims = evidence.snapshot.all(PersistentVolumeClaim).values()
+        elsewhere = sorted(claim.namespace for claim in claims if claim.name == self.name)
+        if similar := self.similar(evidence):
+            yield Row(Label.FOUND, f"claim {similar}, with a similar name")
+        elif elsewhere:
+            namespaces = noun_and_names("namespace", elsewhere)
+            yield Row(Label.FOUND, f"that name in {namespaces}, whose claims the pod cannot use")
+        elif names := sorted(c.name for c in claims if c.namespace == evidence.pod.namespace):
+            yield Row(Label.FOUND, f"{noun_and_names('claim', names)} in its namespace")
+
+    def needs(self, evidence: Evidence) -> Iterator[Need]:
+        if self.quota:
+            return
+        if self.creator:
+            yield controller_need(evidence, certain=self.is_ephemeral and evidence.has_no_events)
+        elif not self.similar(evidence):
+            yield Need.of_object("claim", self.name)
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        is_misspelt = not self.creator and self.similar(evidence)
+        if self.quota or is_misspelt or controller_need(evidence).overdue:
+            return STAYS
+        return waits_until(
+            f"{self.creator} creates the claim" if self.creator else "the claim exists"
+        )
+
+    @property
+    def is_ephemeral(self) -> bool:
+        return self.creator == CONTROLLER_MANAGER
+
+    def similar(self, evidence: Evidence) -> str:
+        """Return the name of a claim that the pod may have misspelled, or "" if there is none."""
+        mounted = dict(claims_of(evidence.pod, evidence.snapshot))
+        claims = evidence.snapshot.all(PersistentVolumeClaim).items()
+        others = (
+            c for key, c in claims if key not in mounted and c.namespace == evidence.pod.namespace
+        )
+        return meant_name(self.name, (claim.name for claim in others))
+
+
+def _full_quotas(claim: str, evidence: Evidence) -> Iterator[tuple[str, str]]:
+    """Yield the name of each quota that has no room for a missing claim, with a clause on it."""
+    pod, snapshot = evidence.pod, evidence.snapshot
+    owner = template_owner(pod, snapshot)
+    if isinstance(owner, Workload) and is_from_template(claim, evidence):
+        yield from (
+            (refusal.name, refusal.clause) for refusal in claim_refusals(owner, pod.name, snapshot)
+        )
+    for _, quota in sorted(snapshot.all(ResourceQuota).items()):
+        for resource in _OF_ALL_CLAIMS if quota.namespace == pod.namespace else ():
+            used, hard = quota.status.used.get(resource), quota.spec.hard.get(resource)
+            if used and hard and amount(resource, used) >= amount(resource, hard):
+                yield quota.name, f"{used} of {hard} {resource} used"
+
+
+class ClaimTerminating(ClaimDiagnosis):
+    """The pod's claim is being deleted. It remains while pods use it, but no new pod may use it."""
+
+    code = "claim-terminating"
+    helps = (
+        "A deletion cannot be undone. Save the data first, let the deletion finish, and create "
+        "the claim again."
+    )
+    fixed_reason = "its claim {name} is being deleted"
+    fixed_shared_reason = "its claim is being deleted"
+
+    users: tuple[str, ...]
+    """The scheduled pods that use the claim, even finished ones, as "namespace/name"."""
+    data_lost: bool
+    """Whether the volume is deleted with the claim, because its reclaim policy is Delete."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        cause = first_cause(evidence, ClaimBeingDeleted)
+        if cause is None:
+            return None
+        users = tuple(pod.key for pod in _users(cause.claim, evidence))
+        return cls(cause.claim, users, _loses_data(cause.claim, evidence))
+
+    @classmethod
+    def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
+        for claim in dict.fromkeys(cause.claim for cause in evidence.causes.all(ClaimBeingDeleted)):
+            if users := _users(claim, evidence):
+                names = join_names([f"{pod.key} on {pod.spec.node_name}" for pod in users])
+                yield remark(
+                    "deleted-claim-in-use",
+                    f"claim {claim} exists until {names} no longer uses it",
+                    evidence.snapshot.get(PersistentVolumeClaim, claim),
+                    *users,
+                    claim=claim,
+                    data_lost=_loses_data(claim, evidence),
+                )
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        if self.users:
+            finished = "finished " if self.all_finished(evidence) else ""
+            keep = agree(len(self.users), "keeps", "keep")
+            text = (
+                f"{finished}{self.user_names(evidence)}, which {keep} the deletion from finishing"
+            )
+            yield Row(Label.USED_BY, text)
+        else:
+            yield Row(Label.USED_BY, "no pod on a node")
+        if self.data_lost:
+            yield Row(Label.HARM, "when the claim goes, its volume is deleted and the data is lost")
+        if is_from_template(self.claim, evidence):
+            yield Row(Label.THEN, f"{evidence.own_workload} creates a claim with an empty volume")
+        yield from next_obstacle_rows(evidence)
+
+    def needs(self, evidence: Evidence) -> Iterable[Need]:
+        return finalizer_needs(self.item(evidence), evidence)
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return waits_until("the claim is gone") if is_from_template(self.claim, evidence) else STAYS
+
+    def user_names(self, evidence: Evidence) -> str:
+        return noun_and_names("pod", [evidence.name(key) for key in self.users])
+
+    def all_finished(self, evidence: Evidence) -> bool:
+        pods = evidence.snapshot.all(Pod)
+        return bool(self.users) and all(pods[key].terminal for key in self.users)
+
+
+def _users(claim: str, evidence: Evidence) -> list[Pod]:
+    """Return what blocks the claim's deletion: scheduled pods that use it, even finished."""
+    return [
+        pod
+        for pod in evidence.snapshot.all(Pod).values()
+        if pod.namespace == evidence.pod.namespace and pod.spec.node_name
+        if claim in dict(claims_of(pod, evidence.snapshot))
+    ]
+
+
+def _loses_data(claim: str, evidence: Evidence) -> bool:
+    volume = volume_of(claim, evidence.snapshot)
+    return volume is not None and volume.spec.persistent_volume_reclaim_policy == "Delete"
+
+
+class ForeignClaim(ClaimDiagnosis):
+    """The claim for the pod's ephemeral volume exists already, but was not created for this pod."""
+
+    code = "foreign-claim"
+    helps = "Rename the pod or its volume, or remove the other claim if nobody needs its data."
+    fixed_reason = "claim {name} exists, but was not created for this pod"
+    fixed_shared_reason = "the name for the claim of its ephemeral volume is taken"
+
+    owner: str
+    """The kind and name of the claim's controller; empty if it has none."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        cause = first_cause(evidence, ClaimOfAnotherPod)
+        if cause is None:
+            return None
+        owner = evidence.snapshot.all(PersistentVolumeClaim)[cause.claim].metadata.controller
+        return cls(cause.claim, f"{owner.kind} {owner.name}" if owner is not None else "")
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        owner = f"belongs to {self.owner}" if self.owner else "has no owner"
+        yield Row(Label.NEEDS, "a claim of that name for its ephemeral volume")
+        yield Row(Label.FOUND, f"the existing claim {owner}")
+        yield from next_obstacle_rows(evidence)
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return None if self.owner else STAYS  # the claim goes when its owner does
+
+
+class VolumeLost(ClaimDiagnosis):
+    """The pod's claim is bound to a PersistentVolume that is gone or belongs to another claim."""
+
+    code = "volume-lost"
+    helps = (
+        "If the disk still exists, create the PersistentVolume again. "
+        "Otherwise recreate the claim, and restore its data."
+    )
+    fixed_reason = "its claim {name} has lost its volume"
+    fixed_shared_reason = "its claim has lost its volume"
+
+    volume: str
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        cause = first_cause(evidence, ClaimLost, BoundVolumeMissing, VolumeNotFound)
+        if not isinstance(cause, ClaimLost | BoundVolumeMissing | VolumeNotFound):
+            return None
+        unbound = (key_of(claim) for claim in unbound_claims(evidence))
+        return None if cause.claim in unbound else cls(cause.claim, cause.volume)
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        found = "it is no longer bound to the claim" if self.exists(evidence) else "no such volume"
+        yield Row(Label.NEEDS, f"PersistentVolume {self.volume}")
+        yield Row(Label.FOUND, found)
+        yield from next_obstacle_rows(evidence)
+
+    def exists(self, evidence: Evidence) -> bool:
+        return evidence.snapshot.get(PersistentVolume, self.volume) is not None
+
+
+class ClaimNeedsScheduler(ClaimDiagnosis):
+    """The pod bypasses the scheduler by setting nodeName, so its claim is never bound.
+
+    A WaitForFirstConsumer claim is bound only after the scheduler has chosen a node.
+    """
+
+    code = "claim-needs-scheduler"
+    helps = "Select the node with a nodeSelector on kubernetes.io/hostname instead of nodeName."
+    fixed_reason = "its claim {name} gets no volume, because the pod sets nodeName"
+    fixed_shared_reason = "it sets nodeName, so its claim gets no volume"
+
+    storage_class: str
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        for claim, storage_class in _unbound(evidence):
+            if SELECTED_NODE not in claim.metadata.annotations and not evidence.pod.terminating:
+                return cls(key_of(claim), storage_class.name)
+        return None
+
+    @classmethod
+    def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
+        pod, placement = evidence.pod, evidence.placement
+        if placement is None or placement.volumes or pod.status.phase != "Pending":
+            return
+        unbound = list(_unbound(evidence))
+        for claim, storage_class in unbound:
+            yield remark(
+                "node-named-by-hand",
+                f"claim {key_of(claim)} is not bound until the scheduler chooses a node, "
+                "but the scheduler ignores this pod because its spec.nodeName was set by hand",
+                pod,
+                claim,
+                storage_class,
+                node=pod.spec.node_name,
+                claim=key_of(claim),
+                storage_class=storage_class.name,
+            )
+        if not unbound and pod.spec.node_name:
+            message = "the API does not show whether volumes are attached and devices work"
+            yield remark("kubelet-not-shown", message, pod, node=pod.spec.node_name)
+
+    def state(self, evidence: Evidence) -> str:
+        return f"cannot start on {evidence.pod.spec.node_name}"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        mode = f"StorageClass {self.storage_class} is WaitForFirstConsumer"
+        yield Row(Label.NEEDS, f"a node that the scheduler chooses, as {mode}")
+        yield Row(
+            Label.FOUND, f"nodeName: {evidence.pod.spec.node_name}, which bypasses the scheduler"
+        )
+
+
+def _unbound(evidence: Evidence) -> Iterator[tuple[PersistentVolumeClaim, StorageClass]]:
+    """Yield the unbound WaitForFirstConsumer claims of a Pending pod that has a node."""
+    pod, snapshot = evidence.pod, evidence.snapshot
+    if not pod.spec.node_name or pod.status.phase != "Pending":
+        return
+    for _, claim in claims_of(pod, snapshot):
+        if waits_for_first_pod(claim, snapshot):
+            yield claim, snapshot.all(StorageClass)[class_of(claim)]

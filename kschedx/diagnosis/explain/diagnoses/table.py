@@ -1,0 +1,231 @@
+"""The table of the diagnoses of a pod, in the order in which they are tried."""
+
+from collections.abc import Callable, Iterable, Iterator
+from functools import cache
+from typing import Final
+
+from kschedx.base.deferred import Deferred
+from kschedx.base.record import Record
+from kschedx.diagnosis.explain.diagnoses import fallback, waiting
+from kschedx.diagnosis.explain.diagnoses.capacity import (
+    at_maximum,
+    full,
+    large_request,
+    not_offered,
+)
+from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.explain.diagnoses.kubelet import not_pending
+from kschedx.diagnosis.explain.diagnoses.nodes import changed_rules, labels, taints, unavailable
+from kschedx.diagnosis.explain.diagnoses.scheduler import (
+    fits,
+    held_back,
+    other_schedulers,
+    undecided,
+)
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.remark import Remark, deduplicate
+from kschedx.model.api.optional import DEVICE_CLASS
+from kschedx.model.api.pod import Volume
+from kschedx.replay.engine.causes import neighbours
+from kschedx.replay.engine.causes.room import HostPortTaken
+
+
+class _Rare(Record):
+    """A diagnosis that is loaded only for the pods to which it may apply."""
+
+    kind: Deferred[type[Diagnosis]]
+    may_apply: Callable[[Evidence], bool]
+
+
+def _only_if(may_apply: Callable[[Evidence], bool], folder: str) -> Callable[[str], _Rare]:
+    return lambda name: _Rare(Deferred(f"{__package__}.{folder}.{name}"), may_apply)
+
+
+def _asks_for_devices(evidence: Evidence) -> bool:
+    pod = evidence.attempt.pod
+    served = pod.spec_requests if evidence.snapshot.all(DEVICE_CLASS.if_loaded) else ()
+    return bool(pod.pod.spec.resource_claims) or any("/" in name for name in served)
+
+
+def _has_storage(evidence: Evidence) -> bool:
+    return any(
+        volume != Volume(volume.name) and not (volume.projected or volume.empty_dir is not None)
+        for volume in evidence.pod.spec.volumes
+    )
+
+
+def _meets_other_pods(evidence: Evidence) -> bool:
+    return any(
+        isinstance(cause, HostPortTaken) or type(cause).__module__ == neighbours.__name__
+        for group in evidence.attempt.grouped.alike
+        for cause in group.example.causes
+    )
+
+
+_for_devices = _only_if(_asks_for_devices, "devices")
+_for_storage = _only_if(_has_storage, "storage")
+_for_storage_on_node = _only_if(lambda evidence: bool(evidence.pod.spec.node_name), "storage")
+_for_neighbours = _only_if(_meets_other_pods, "neighbours")
+_for_placed = _only_if(lambda evidence: evidence.placement is not None, "kubelet")
+_for_volcano = _only_if(lambda evidence: evidence.attempt.batch is not None, "scheduler")
+_for_gaps = _only_if(lambda evidence: not evidence.replayed or bool(evidence.gap), "scheduler")
+
+DIAGNOSES: Final[tuple[type[Diagnosis] | _Rare, ...]] = (
+    _for_gaps("not_replayed.FieldsNotRead"),
+    # The pod has a node, has ended or is being deleted.
+    not_pending.RejectedByKubelet,
+    not_pending.Finished,
+    not_pending.OnDeadNode,
+    not_pending.BeingDeleted,
+    _for_placed("no_error.OwnNodeDown"),
+    _for_storage("in_use.VolumeElsewhere"),
+    _for_storage_on_node("unusable_claims.ClaimNeedsScheduler"),
+    _for_placed("containers.WrongPlatform"),
+    _for_placed("containers.ImageNotPulled"),
+    _for_placed("containers.MissingConfiguration"),
+    _for_placed("containers.MemoryLimitTooLow"),
+    _for_placed("containers.InitContainerUnfinished"),
+    _for_placed("containers.ContainerNotCreated"),
+    _for_placed("sandbox.VolumeNotMounted"),
+    _for_placed("sandbox.NoIpAddress"),
+    _for_placed("sandbox.SandboxNotCreated"),
+    _for_placed("no_error.Starting"),
+    _for_placed("no_error.KubeletSilent"),
+    _for_placed("no_error.NotStarted"),
+    not_pending.NoLongerFits,
+    not_pending.HasANode,
+    # What a provisioner has reported counts even if the replay cannot decide.
+    _for_storage("provisioners.ProvisioningFailed"),
+    # The scheduler does not try the pod, or the replay cannot decide.
+    _for_gaps("not_replayed.NodesNotRead"),
+    other_schedulers.FargateRefuses,
+    other_schedulers.OtherScheduler,
+    other_schedulers.UnknownScheduler,
+    held_back.Gated,
+    held_back.GangIncomplete,
+    undecided.KindsNotRead,
+    _for_volcano("volcano.GangWaits"),
+    # A claim has no usable volume.
+    _for_storage("unusable_claims.ClaimMissing"),
+    _for_storage("unusable_claims.ClaimTerminating"),
+    _for_storage("unusable_claims.ForeignClaim"),
+    _for_storage("unusable_claims.VolumeLost"),
+    _for_storage("classes.NoDefaultClass"),
+    _for_storage("classes.ClassMissing"),
+    _for_storage("classes.NoMatchingVolume"),
+    _for_storage("provisioners.ProvisionerAbsent"),
+    _for_storage("provisioners.VolumeNotCreated"),
+    _for_storage("unreachable.ClaimTiedToNode"),
+    _for_storage("unreachable.VolumeNodeGone"),
+    _for_storage("unreachable.VolumeUnreachable"),
+    _for_storage("unreachable.VolumeLabelConflict"),
+    _for_storage("unreachable.VolumesApart"),
+    _for_storage("limits.CapacityNotPublished"),
+    _for_storage("in_use.VolumeInUse"),
+    # A device claim is not usable.
+    _for_devices("claims.DeviceClaimNotCreated"),
+    _for_devices("claims.DeviceClassMissing"),
+    _for_devices("claims.DeviceSelectorFails"),
+    _for_devices("claims.DevicesOutOfReach"),
+    _for_devices("claims.DeviceClaimUnusable"),
+    _for_devices("claims.DeviceClaimFull"),
+    # The attempt fails or is undecided, or the pod fits a node.
+    undecided.SchedulerError,
+    held_back.GangNotChecked,
+    undecided.RuleNotReplayed,
+    fits.SchedulerOutdated,
+    fits.SchedulerDisagrees,
+    fits.SchedulerSilent,
+    fits.FitsNow,
+    # The pod waits for its own rollout, or for pods that are leaving.
+    changed_rules.OutdatedRevision,
+    waiting.RolloutStuck,
+    waiting.TerminationStuck,
+    waiting.WaitsForTermination,
+    waiting.NominationOutdated,
+    # A volume ties the pod to nodes that reject it.
+    _for_storage("confined.VolumeOnNode"),
+    _for_storage("confined.VolumeInZone"),
+    _for_storage("classes.ClassTopology"),
+    _for_storage("limits.DriverNotOnNode"),
+    _for_storage("limits.StorageFull"),
+    _for_storage("limits.VolumeLimit"),
+    # The pod's rules about other pods exclude the nodes that are left.
+    _for_neighbours("spread.TopologyLabelMissing"),
+    _for_neighbours("affinity.PartnerPending"),
+    _for_neighbours("affinity.NoPartner"),
+    _for_neighbours("affinity.PartnerMisplaced"),
+    _for_neighbours("spread.TooFewDomains"),
+    _for_neighbours("spread.SpreadBlocked"),
+    _for_neighbours("anti_affinity.MoreReplicasThanDomains"),
+    _for_neighbours("anti_affinity.KeptApart"),
+    _for_neighbours("anti_affinity.Repelled"),
+    _for_neighbours("anti_affinity.HostPortInUse"),
+    # Labels, taints or the state of the nodes exclude them.
+    labels.NoNodes,
+    labels.NamedNodeMissing,
+    labels.InvalidComparison,
+    changed_rules.AddedNodeRule,
+    changed_rules.OutdatedNodeRule,
+    labels.NoMatchingNode,
+    taints.FargateOnly,
+    taints.ControlPlaneOnly,
+    taints.SelectedNodesTainted,
+    taints.AllTainted,
+    unavailable.DrainHeldUp,
+    unavailable.UnhealthyNodes,
+    unavailable.NoNetworkPlugin,
+    unavailable.StartupTaint,
+    unavailable.CordonedNodes,
+    unavailable.LeavingNodes,
+    # The nodes lack devices.
+    _for_devices("shortage.NoDevicesPublished"),
+    _for_devices("shortage.DevicesInUse"),
+    _for_devices("shortage.UnsuitableDevices"),
+    # The nodes lack capacity.
+    not_offered.DevicesUnhealthy,
+    large_request.RequestRaised,
+    at_maximum.AutoscalerHeldBack,
+    not_offered.ResourceMissing,
+    large_request.PodTooLarge,
+    full.RoomReserved,
+    full.PreemptionRefused,
+    full.DaemonNodeFull,
+    at_maximum.NoPodSlot,
+    full.ResourceUsedUp,
+    full.NodesFull,
+    # Nothing more specific applies.
+    fallback.MixedCauses,
+    fallback.OtherCause,
+)
+
+
+def diagnose(evidence: Evidence) -> Diagnosis:
+    """Return the first diagnosis that applies to the pod, or to the object that is asked about."""
+    kinds = _table(evidence)
+    return next(found for kind in kinds if (found := kind.recognize(evidence)) is not None)
+
+
+def all_remarks(evidence: Evidence) -> tuple[Remark, ...]:
+    """Return the remarks of all diagnoses about the pod, without duplicates."""
+    return deduplicate(remark for kind in _table(evidence) for remark in kind.remarks(evidence))
+
+
+def pod_diagnoses(evidence: Evidence | None = None) -> Iterator[type[Diagnosis]]:
+    """Yield the diagnoses that may apply to a pod, in order. Without evidence, yield all."""
+    may_apply = cache(lambda test: evidence is None or test(evidence))
+    for row in DIAGNOSES:
+        if not isinstance(row, _Rare):
+            yield row
+        elif may_apply(row.may_apply):
+            yield row.kind.value
+
+
+def _table(evidence: Evidence) -> Iterable[type[Diagnosis]]:
+    if evidence.gap is not None and evidence.gap.matches_no_node:
+        return (labels.NoMatchingNode,)
+    if evidence.subject is None:
+        return pod_diagnoses(evidence)
+    from kschedx.diagnosis.explain.diagnoses.workloads.table import WORKLOAD_DIAGNOSES
+
+    return WORKLOAD_DIAGNOSES

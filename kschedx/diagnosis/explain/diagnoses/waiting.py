@@ -1,0 +1,351 @@
+"""The diagnoses for a pod that needs what old or terminating pods hold."""
+
+from collections.abc import Iterable, Iterator
+from typing import Self
+
+from kschedx.base.words import agree, best_names, few_names, format_count
+from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.explain.diagnoses.neighbours.scope import (
+    domain_noun,
+    groups_of,
+    is_sibling,
+    location,
+    matches,
+    node_of,
+    on_all_available,
+    pods_named,
+)
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.outlook import Outlook, outlook_of, waits_until
+from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
+from kschedx.diagnosis.explain.leads.waits import finalizer_needs
+from kschedx.diagnosis.explain.rejections.funnel import Stage
+from kschedx.diagnosis.explain.rejections.node_rows import node_rows, rejection_rows
+from kschedx.diagnosis.explain.resources.rows import needs_row, room_rows
+from kschedx.diagnosis.explain.situation import FITS_NO_NODE, Situation
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.rows.workloads import max_unavailable_row
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.accounting import is_extended
+from kschedx.model.cluster.clock import format_age, format_duration
+from kschedx.model.cluster.needs import RETRY_SECONDS, Need
+from kschedx.model.cluster.ownership import rollable_owner
+from kschedx.model.cluster.placement import HOSTNAME
+from kschedx.model.cluster.readiness import is_dead
+from kschedx.replay.autoscalers.scale_up import Obstacle
+from kschedx.replay.engine.causes import neighbours, room
+from kschedx.replay.engine.causes.cause import Cause
+from kschedx.replay.engine.causes.room import InsufficientResource, TooManyPods
+
+
+class RolloutStuck(Diagnosis):
+    """A Deployment's rollout is deadlocked: the new pod needs something that the old pods hold.
+
+    The Deployment keeps the old pods until the new one is Ready. They may hold room on a full
+    cluster, a GPU, a host port, a claim, or the only nodes that anti-affinity allows.
+    """
+
+    code = "rollout-stuck"
+    helps = (
+        "Let the rollout stop an old pod first with maxSurge 0 and maxUnavailable 1, "
+        "or add a node. With one replica, the first means downtime."
+    )
+
+    deployment: str
+    node: str
+    """The node that the pod would get without the old pods."""
+    cause: str
+    """Why `node` rejects the new pod while the old pods run, as a cause code."""
+    old_pods: tuple[str, ...]
+    max_unavailable: int
+    domains: int = 0
+    """The number of nodes or zones, if anti-affinity needs one per replica and there are too few.
+
+    For 3 replicas that must be in different zones of a cluster with 2 zones, it is 2. Otherwise it
+    is 0.
+    """
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        deadlock = evidence.what_if.deadlock
+        if deadlock is None or evidence.situation is not Situation.ROLLOUT_DEADLOCK:
+            return None
+        if evidence.gets_new_node:
+            return None
+        node, pods = deadlock.nodes[0], tuple(pod.key for pod in deadlock.pods)
+        causes = evidence.causes.by_node.get(node)
+        if not causes:
+            return None
+        code = _main_cause(causes).code
+        domains = _too_few_domains(evidence)
+        return cls(deadlock.workload.name, node, code, pods, deadlock.max_unavailable, domains)
+
+    def _cause(self, evidence: Evidence) -> Cause:
+        return _main_cause(evidence.causes.by_node[self.node])
+
+    def reason(self, evidence: Evidence) -> str:
+        count = len(self.old_pods)
+        old = f"the old {agree(count, 'pod', 'pods')} of its rollout"
+        holds = f"{old} {agree(count, 'holds', 'hold')}"
+        match cause := self._cause(evidence):
+            case InsufficientResource(resource=resource) if is_extended(resource):
+                unit = evidence.unit(resource)
+                nodes = evidence.cluster.nodes.values()
+                if sum(node.allocatable.get(resource, 0) for node in nodes) == 1:
+                    return f"{holds} the only {unit.noun_for(1)}"
+                return f"{holds} the {unit.noun} that it needs"
+            case room.HostPortTaken(port=port):
+                return f"{holds} host port {port}"
+            case room.ClaimInUse(claim=claim):
+                return f"{holds} claim {evidence.name(claim)}"
+            case neighbours.PodToBeApartFrom() | neighbours.RepelledByPod():
+                also = f", and it has more replicas than {domain_noun(cause.topology_key)}s"
+                return f"anti-affinity keeps it away from {old}{also if self.domains else ''}"
+            case neighbours.SkewTooLarge():
+                return f"its spread rule also counts {old}"
+        if _is_plain_room(cause):
+            scale_up = evidence.scale_up
+            at_limit = scale_up and scale_up.obstacle is Obstacle.LIMIT and scale_up.autoscaler
+            also = f", and {at_limit} is at its limit" if at_limit else ""
+            return f"no node{evidence.scope} has room for the extra pod of its rollout{also}"
+        return f"{old} {agree(count, 'is', 'are')} in its way"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        cause, shortage, funnel = self._cause(evidence), evidence.shortage, evidence.funnel
+        if shortage is not None and self.node in shortage.nodes:
+            yield from room_rows(evidence)
+            yield from node_rows(evidence, covered=shortage.nodes)
+        else:
+            yield from self._rows_on_old_pods(cause, evidence)
+            yield from node_rows(evidence, covered=funnel.causes(type(cause), funnel.left))
+        unreachable = (group for group in funnel.excluded if group.stage is Stage.VOLUMES)
+        yield from rejection_rows((n for group in unreachable for n in group.nodes), evidence)
+        yield self._strategy_row(evidence)
+        owner = evidence.template_owner
+        if self.domains and owner is not None and isinstance(cause, neighbours.PodToBeApartFrom):
+            domains = format_count(self.domains, domain_noun(cause.topology_key))
+            text = f"even without old pods, {owner.replicas} replicas do not fit on {domains}"
+            yield Row(Label.THEN, text)
+
+    def _rows_on_old_pods(self, cause: Cause, evidence: Evidence) -> Iterator[Row]:
+        key = getattr(cause, "topology_key", HOSTNAME)
+        match cause:
+            case room.HostPortTaken():
+                yield Row(Label.NEEDS, cause.describe_port())
+            case neighbours.PodToBeApartFrom() | neighbours.RepelledByPod():
+                yield Row(Label.NEEDS, f"a {domain_noun(key)} without an old pod (anti-affinity)")
+            case neighbours.SkewTooLarge():
+                text = f"an even spread over {domain_noun(key)}s (maxSkew {cause.max_skew})"
+                yield Row(Label.NEEDS, text)
+        where = location(map(node_of, pods_named(self.old_pods, evidence)), evidence, key)
+        yield Row(Label.FOUND, f"{agree(len(self.old_pods), 'the old pod', 'old pods')} {where}")
+
+    def _strategy_row(self, evidence: Evidence) -> Row:
+        assert evidence.what_if.deadlock is not None
+        if because := evidence.what_if.deadlock.because:
+            return Row(Label.STRATEGY, f"no old pod stops before the new one is Ready, {because}")
+        if not self.max_unavailable and (owner := rollable_owner(evidence.pod, evidence.snapshot)):
+            return Row(Label.STRATEGY, f"{owner.why_none_unavailable}, so no old pod stops first")
+        return max_unavailable_row(self.max_unavailable)
+
+
+def _too_few_domains(evidence: Evidence) -> int:
+    """Return the number of nodes or zones, if anti-affinity needs more of them; otherwise 0."""
+    causes = on_all_available(neighbours.PodToBeApartFrom, evidence)
+    keys, view = {cause.topology_key for cause in causes.values()}, evidence.attempt.pod
+    holders = pods_named((cause.pod for cause in causes.values()), evidence)
+    owner = evidence.template_owner
+    if len(keys) != 1 or owner is None or not all(is_sibling(pod, evidence) for pod in holders):
+        return 0
+    key = keys.pop()
+    terms = (term for term in view.affinity.required_anti if term.topology_key == key)
+    if not any(matches(term, view, evidence.cluster) for term in terms):
+        return 0
+    count = len({evidence.cluster.nodes[node].labels.get(key) for node in causes})
+    return count if count < owner.replicas else 0
+
+
+def _is_plain_room(cause: Cause) -> bool:
+    """Return whether any pod that ends could free what is short, unlike a GPU or a host port."""
+    if isinstance(cause, InsufficientResource):
+        return not is_extended(cause.resource)
+    return isinstance(cause, TooManyPods)
+
+
+def _main_cause(causes: Iterable[Cause]) -> Cause:
+    return min(causes, key=_is_plain_room)
+
+
+def leaving_pods(evidence: Evidence) -> tuple[tuple[str, ...], tuple[Pod, ...]]:
+    """Return (nodes, pods): nodes that will have room, and the terminating pods that hold it."""
+    if evidence.situation is not Situation.WAITING_FOR_TERMINATING:
+        return (), ()
+    nodes: tuple[str, ...]
+    nomination, after = evidence.nomination, evidence.what_if.after_terminating
+    if nomination is not None and nomination.victims and not nomination.then:
+        nodes, leaving = (nomination.node,), nomination.victims
+    else:
+        assert after is not None
+        nodes, leaving = after.nodes, after.pods
+    pods = evidence.snapshot.all(Pod)
+    return nodes, tuple(pods[each.pod.key] for each in leaving)
+
+
+def seconds_overdue(pods: Iterable[Pod], evidence: Evidence) -> dict[str, int]:
+    """Return the seconds since each pod's grace period ended; negative if it has not ended yet."""
+    calendar = evidence.cluster.calendar
+    return {pod.key: -(calendar.seconds(pod.metadata.deletion_timestamp) or 0) for pod in pods}
+
+
+class TerminationStuck(Diagnosis):
+    """The pod needs the room of a terminating pod that should have ended long ago.
+
+    The scheduler counts a terminating pod until it is gone. Such a pod is stuck if its node is
+    down, a finalizer holds it, or the kubelet cannot stop it.
+    """
+
+    code = "termination-stuck"
+    helps = (
+        "Find out what holds the other pod. Force its deletion only if its containers have stopped."
+    )
+    fixed_shared_reason = "it waits for pod {pod}, which is stuck terminating"
+
+    node: str
+    """The node that the pod would get."""
+    pod: str
+    """The terminating pod that is furthest past its grace period, as "namespace/name"."""
+    overdue_seconds: int
+    stuck_count: int
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        nodes, pods = leaving_pods(evidence)
+        overdue = seconds_overdue(pods, evidence) if pods else {}
+        stuck = [p for p in pods if overdue[p.key] > RETRY_SECONDS or node_is_down(p, evidence)]
+        if not stuck:
+            return None
+        worst = max(stuck, key=lambda pod: overdue[pod.key])
+        node = worst.spec.node_name if worst.spec.node_name in nodes else nodes[0]
+        return cls(node, worst.key, max(overdue[worst.key], 0), len(stuck))
+
+    def reason(self, evidence: Evidence) -> str:
+        return f"it waits for pod {evidence.name(self.pod)}, which is stuck terminating"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        host = evidence.snapshot.all(Pod)[self.pod].spec.node_name
+        least = "" if evidence.snapshot.taken_at else "at least "
+        pod = f"pod {evidence.name(self.pod)}"
+        yield from rejection_rows([self.node], evidence)
+        if self.overdue_seconds > RETRY_SECONDS:
+            ago = f"{least}{format_age(self.overdue_seconds)} ago"
+            yield Row(Label.WHY, f"{pod} should have ended {ago}, but still counts on {host}")
+        else:
+            yield Row(Label.WHY, f"{pod} cannot end while its node {host} is down")
+        if evidence.pod.status.nominated_node_name == self.node:
+            yield _nomination_row(self.node).as_detail()
+
+    def needs(self, evidence: Evidence) -> Iterable[Need]:
+        return finalizer_needs(evidence.snapshot.all(Pod)[self.pod], evidence)
+
+    def outlook(self, evidence: Evidence) -> Outlook:
+        return waits_until(f"pod {evidence.name(self.pod)} is gone")
+
+
+def _nomination_row(node: str) -> Row:
+    return Row(Label.PREEMPTION, f"the scheduler has nominated {node}, and keeps the room for it")
+
+
+def node_is_down(pod: Pod, evidence: Evidence) -> bool:
+    """Return whether the pod's node is not Ready."""
+    node = evidence.cluster.nodes.get(pod.spec.node_name)
+    return node is not None and is_dead(node.node)
+
+
+class WaitsForTermination(Diagnosis):
+    """The pod will fit once some terminating pods are gone, such as those that it has preempted."""
+
+    code = "waits-for-termination"
+    helps = "Wait until their grace period is over."
+    fixed_shared_reason = "it waits for other pods to terminate"
+
+    nodes: tuple[str, ...]
+    """The nodes that the pod would get."""
+    pods: tuple[str, ...]
+    """The terminating pods, as "namespace/name"."""
+    nominated: bool
+    """Whether the scheduler has nominated the node for the pod."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        nodes, pods = leaving_pods(evidence)
+        nominated = nodes == (evidence.pod.status.nominated_node_name,)
+        return cls(nodes, tuple(pod.key for pod in pods), nominated) if pods else None
+
+    def reason(self, evidence: Evidence) -> str:
+        have = agree(len(self.pods), "has", "have")
+        pods = name_pods(self.pods, evidence)
+        return f"it fits {best_names(self.nodes)} once {pods} {have} terminated"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        pods = [evidence.snapshot.all(Pod)[key] for key in self.pods]
+        left = -min(seconds_overdue(pods, evidence).values())
+        yield from rejection_rows(self.nodes, evidence)
+        if self.nominated:
+            yield _nomination_row(self.nodes[0])
+        if evidence.snapshot.taken_at and left > 0:
+            which = agree(len(pods), "the", "the last")
+            yield Row(Label.WHY, f"{which} grace period ends in {format_duration(left)}")
+
+    def outlook(self, evidence: Evidence) -> Outlook:
+        outcome = evidence.waiting_outcome
+        simulated = outlook_of(outcome) if outcome is not None else None
+        return simulated or waits_until(
+            agree(len(self.pods), "the terminating pod is gone", "the terminating pods are gone")
+        )
+
+
+class NominationOutdated(Diagnosis):
+    """The pod is nominated to a node, but would not fit there even without the preempted pods.
+
+    The node has changed since the preemption, or another pod has taken the room.
+    """
+
+    code = "nomination-outdated"
+    helps = "The scheduler may preempt again. Otherwise, add capacity."
+    fixed_shared_reason = "it no longer fits its nominated node"
+
+    node: str
+    causes: tuple[str, ...]
+    """Codes of the causes that would remain on the node."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        nomination = evidence.nomination
+        if nomination is None or not nomination.then or evidence.situation not in FITS_NO_NODE:
+            return None
+        return cls(nomination.node, tuple(cause.code for cause in nomination.then))
+
+    def reason(self, evidence: Evidence) -> str:
+        if evidence.preemption is not None and evidence.preemption.victims:
+            where = few_names(evidence.preemption.nodes, "or")
+            return f"it no longer fits its nominated node {self.node}, and must preempt on {where}"
+        return f"it is nominated to {self.node}, but no longer fits there"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        assert evidence.nomination is not None
+        victims, cause = evidence.nomination.victims, evidence.nomination.then[0]
+        pods = name_pods((victim.pod.key for victim in victims), evidence)
+        without = f", even without {pods}" if victims else ""
+        groups = groups_of([self.node], evidence)
+        if cause.code == InsufficientResource.code:
+            resource, free = (
+                cause.facts["resource"],
+                cause.facts["allocatable"] - cause.facts["used"],
+            )
+            amount = evidence.unit(resource).amount(max(0, free))
+            yield needs_row(resource, evidence)
+            yield Row(Label.FREE, f"{amount} on {self.node}{without}", is_replayed=True)
+        elif groups and groups[0].cause.code == cause.code:
+            yield from rejection_rows([self.node], evidence)
+        else:
+            yield Row(Label.NODES, f"{self.node} rejects it{without}: {cause.message}")

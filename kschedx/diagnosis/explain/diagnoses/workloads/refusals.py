@@ -1,0 +1,399 @@
+"""The diagnoses for a workload whose pods the API server refuses to create."""
+
+from collections.abc import Iterable, Iterator
+from typing import ClassVar, Self
+
+from kschedx.base.words import agree, few_names, format_count
+from kschedx.diagnosis.explain.diagnoses.workloads.permissions import lacks_permission
+from kschedx.diagnosis.explain.diagnoses.workloads.states import (
+    WorkloadDiagnosis,
+    cause_of,
+    subject_of,
+    unseen_pods,
+)
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waits_until
+from kschedx.diagnosis.explain.leads.waits import finalizer_needs
+from kschedx.diagnosis.rows.refusals import class_rows, refusal_reason, refusal_rows
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.core import Namespace
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.policy import LimitRange
+from kschedx.model.cluster.clock import age_of
+from kschedx.model.cluster.events import Reported
+from kschedx.model.cluster.names import object_name
+from kschedx.model.cluster.needs import RETRY_SECONDS, Need, NeedKind
+from kschedx.model.cluster.ownership import pods_in_namespace, workload_kind
+from kschedx.model.cluster.pod_creation import (
+    CreationRefusal,
+)
+from kschedx.model.cluster.quotas import QuotaRefusal, counted_resource
+from kschedx.model.cluster.reported_refusals import (
+    KINDS,
+    RECORDED,
+    RefusalKind,
+    demands_amounts,
+    refusal_in,
+)
+from kschedx.model.cluster.statements import Origin
+from kschedx.model.cluster.webhooks import selected_namespaces, webhooks_named
+from kschedx.model.cluster.workload import ENDED, NO_REPLICA_SET, finalized_objects
+from kschedx.model.ecosystem.event_phrases import Meaning
+from kschedx.model.snapshot.admission.pod_security import ENFORCE, violations_in
+
+
+def recorded_refusal(evidence: Evidence) -> Reported | None:
+    """Return the API server's refusal as the controller has recorded it."""
+    return next(
+        filter(None, (refused.report for refused in subject_of(evidence).state.not_created)), None
+    )
+
+
+def demands(evidence: Evidence) -> bool:
+    """Return whether the recorded refusal demands requests or limits."""
+    recorded = recorded_refusal(evidence)
+    return recorded is not None and demands_amounts(recorded)
+
+
+class Refused(WorkloadDiagnosis):
+    """Base class of the refusals. kschedx replays some, and reads others from the record."""
+
+    is_fault = True
+    remedy: ClassVar[str]
+    """The advice, in which {it} is the object that refuses, and {them} is what is refused."""
+    look_for: ClassVar[str] = "its limits and defaults"
+    """What to look for in the output of `check`."""
+
+    name: str
+    """The object that refuses the pods or is missing; empty if it is not known."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        replayed, recorded = cause_of(evidence, cls.code), recorded_refusal(evidence)
+        if replayed is None and recorded is not None:
+            replayed = refusal_in(recorded)
+        return cls(replayed.name) if replayed is not None and replayed.code == cls.code else None
+
+    @property
+    def kind(self) -> RefusalKind:
+        return KINDS.get(self.code, KINDS[RECORDED])
+
+    def fill(self, text: str, evidence: Evidence) -> str:
+        subject = subject_of(evidence)
+        them = (
+            "them" if subject.state.missing > 1 and not self.holds_rollout(evidence) else "new pods"
+        )
+        return text.format(
+            it=self.kind.it(self.name),
+            them="its new ReplicaSet" if cause_of(evidence, NO_REPLICA_SET) else them,
+        )
+
+    def refusal(self, evidence: Evidence) -> CreationRefusal:
+        """Return the replayed refusal, or else the one that the controller reports."""
+        replayed, recorded = cause_of(evidence, self.code), recorded_refusal(evidence)
+        if isinstance(replayed, CreationRefusal):
+            return replayed
+        assert recorded is not None
+        return refusal_in(recorded)
+
+    def lacks(self, missing: int, wanted: int) -> str:
+        if missing >= wanted:
+            return f"cannot create {agree(wanted, 'its only pod', f'its {wanted} pods')}"
+        other = agree(missing, "one", str(missing))
+        return f"has {wanted - missing} of {wanted} pods, and cannot create the other {other}"
+
+    def reason(self, evidence: Evidence) -> str:
+        refusal = self.refusal(evidence)
+        return self.fill(self.kind.cause, evidence) if refusal.report else refusal_reason(refusal)
+
+    def origin(self, evidence: Evidence) -> Origin | None:
+        report = self.refusal(evidence).report
+        return report.source if report else None
+
+    def refusal_rows(self, evidence: Evidence) -> Iterable[Row]:
+        """Yield the rows on the refusal itself."""
+        return refusal_rows(self.refusal(evidence), calendar=evidence.cluster.calendar)
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        yield from self.refusal_rows(evidence)
+        if self.holds_rollout(evidence):
+            old = format_count(subject_of(evidence).state.existing, "pod")
+            yield Row(Label.STRATEGY, f"needs a new pod first, and keeps its {old} until then")
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return STAYS
+
+
+class NamespaceTerminating(Refused):
+    """The namespace is being deleted, so nothing can be created in it."""
+
+    code = "namespace-terminating"
+    helps = "Remove what holds the namespace, and then create it and the workload again."
+
+    def state(self, evidence: Evidence) -> str:
+        is_asked = isinstance(subject_of(evidence).item, Namespace)
+        return "is Terminating" if is_asked else super().state(evidence)
+
+    def is_finding(self, evidence: Evidence) -> bool:
+        item = subject_of(evidence).item
+        age = age_of(item.metadata.deletion_timestamp, evidence.cluster.calendar)
+        return not isinstance(item, Namespace) or age is None or age > RETRY_SECONDS
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        if item := finalized_objects(evidence.snapshot).get(self.name):
+            name, held = object_name(item, self.name), few_names(item.metadata.finalizers)
+            yield Row(Label.FOUND, f"{name} holds the namespace with the finalizer {held}")
+
+    def needs(self, evidence: Evidence) -> Iterable[Need]:
+        item = finalized_objects(evidence.snapshot).get(self.name)
+        return () if item is None else finalizer_needs(item, evidence)
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        if isinstance(subject_of(evidence).item, Namespace):
+            return waits_until("all its objects are deleted")
+        return STAYS
+
+
+class ObjectMissing(Refused):
+    """Base class of the refusals of a template that names an object which does not exist."""
+
+    remedy = "Create {it}, or correct its name in the pod template"
+
+    def refusal_rows(self, evidence: Evidence) -> Iterable[Row]:
+        # The headline has all that the message says.
+        return class_rows(self.refusal(evidence), evidence.snapshot)
+
+    def needs(self, evidence: Evidence) -> Iterator[Need]:
+        yield Need.of_object(self.kind.noun, self.name)
+
+
+class PriorityClassMissing(ObjectMissing):
+    """The pod template names a PriorityClass that does not exist."""
+
+    code = "priority-class-missing"
+    helps = "Correct `priorityClassName`, or create the class."
+
+
+class RuntimeClassMissing(ObjectMissing):
+    """The pod template names a RuntimeClass that does not exist."""
+
+    code = "runtime-class-missing"
+    helps = "Correct `runtimeClassName`, or create the class."
+
+
+class ServiceAccountMissing(ObjectMissing):
+    """The pod template names a ServiceAccount that its namespace does not have."""
+
+    code = "service-account-missing"
+    helps = "Correct `serviceAccountName`, or create the ServiceAccount."
+
+
+class ResourcesRefused(Refused):
+    """Base class of the refusals of a request or a limit."""
+
+
+class ResourcesInvalid(ResourcesRefused):
+    """A request does not suit its limit, which may be the default of a LimitRange."""
+
+    code = "resources-invalid"
+    helps = "Set a limit that is at least the request. For GPUs and huge pages it must be equal."
+    remedy = "Set a limit in the pod template that suits the request, or lower the request"
+
+
+class LimitRangeViolated(ResourcesRefused):
+    """The pods' requests or limits are outside the bounds of a LimitRange."""
+
+    code = "limit-range-violated"
+    helps = "Change the pods' resources, or the LimitRange."
+    remedy = "Change the pods' resources so that the LimitRange allows them"
+
+
+class WebhookFails(Refused):
+    """The API server cannot call an admission webhook, usually because its pods are down."""
+
+    code = "webhook-fails"
+    helps = "Repair the pods behind the webhook's Service, or what else the error names."
+
+    def needs(self, evidence: Evidence) -> Iterator[Need]:
+        recorded = recorded_refusal(evidence)
+        for meaning in (Meaning.SERVICE, Meaning.NO_ENDPOINTS):
+            if recorded and (phrase := recorded.phrase(meaning)) and phrase.names:
+                name, _, namespace = phrase.names[0].partition(".")
+                yield Need(NeedKind.WEBHOOK, f"{namespace}/{name}")
+                return
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return waits_until("the webhook answers")
+
+    def refusal_rows(self, evidence: Evidence) -> Iterator[Row]:
+        yield from super().refusal_rows(evidence)
+        snapshot = evidence.snapshot
+        for item, webhook in webhooks_named(self.name, snapshot)[:1]:
+            names = set(selected_namespaces(webhook, snapshot)) - {evidence.pod.namespace}
+            if others := sorted(names):
+                also = f"also selects {agree(len(others), 'namespace', 'namespaces')}"
+                yield Row(Label.FOUND, f"{item.kind_name} {item.name} {also} {few_names(others)}")
+
+
+def enforced_level(evidence: Evidence) -> str:
+    """Return the Pod Security level that the pod's namespace enforces."""
+    namespace = evidence.snapshot.get(Namespace, evidence.pod.namespace)
+    return namespace.metadata.labels.get(ENFORCE, "") if namespace is not None else ""
+
+
+class PodSecurityViolated(Refused):
+    """The pods violate the level of Pod Security that their namespace enforces."""
+
+    code = "pod-security-violated"
+    helps = "Change what the controller's message lists, usually fields of `securityContext`."
+
+    def reason(self, evidence: Evidence) -> str:
+        level = enforced_level(evidence)
+        return self.fill(self.kind.cause, evidence) + (f" at the level {level}" if level else "")
+
+    def refusal_rows(self, evidence: Evidence) -> Iterable[Row]:
+        refusal, recorded = self.refusal(evidence), recorded_refusal(evidence)
+        if recorded and not refusal.injected and (violations := violations_in(recorded.text)):
+            return [Row(Label.REPORTED, f'it objects to "{violations}"', source=recorded.source)]
+        return refusal_rows(refusal)
+
+
+class NoSecurityPolicy(Refused):
+    """No PodSecurityPolicy allows the pods. Kubernetes 1.25 removed this requirement."""
+
+    code = "no-security-policy"
+    helps = (
+        "Let the pods' ServiceAccount use a policy that allows them, or ask for fewer privileges."
+    )
+    remedy = "Create {it} that allows the pods, and let their ServiceAccount use it"
+
+
+class NoSecurityConstraint(NoSecurityPolicy):
+    """OpenShift's SecurityContextConstraints for the pods' ServiceAccount do not allow them."""
+
+    code = "no-security-constraint"
+    remedy = (
+        "Remove the fields that the message names (often runAsUser or hostPath), "
+        "or let the pods' ServiceAccount use constraints that allow them"
+    )
+
+
+class QuotaExceeded(Refused):
+    """A ResourceQuota has no room for another pod, or requires requests or limits that it lacks."""
+
+    code = "quota-exceeded"
+    helps = "Raise the quota or free some of it, or set what it requires."
+    remedy = "Make {it} allow {them}, or lower what the namespace uses"
+    look_for = "Used and Hard of each resource"
+
+    def reason(self, evidence: Evidence) -> str:
+        if demands(evidence) and not isinstance(cause_of(evidence, self.code), QuotaRefusal):
+            return self.fill("{it} requires requests or limits that its pods lack", evidence)
+        return super().reason(evidence)
+
+    def refusal_rows(self, evidence: Evidence) -> Iterator[Row]:
+        first, state = self.refusal(evidence), subject_of(evidence).state
+        if not isinstance(first, QuotaRefusal):
+            yield from super().refusal_rows(evidence)
+            return
+        count = 1 if self.holds_rollout(evidence) else state.missing - unseen_pods(evidence)
+        for refusal in state.not_created:
+            if isinstance(refusal, QuotaRefusal) and refusal.quota == first.quota:
+                yield from (*refusal_rows(refusal, count), *_default_rows(refusal, evidence))
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        refusal = self.refusal(evidence)
+        if not isinstance(refusal, QuotaRefusal) or refusal.is_miscounted:
+            return None
+        pods = pods_in_namespace(evidence.snapshot, evidence.pod.namespace)
+        may_pass = 0 < refusal.need <= refusal.hard and any(map(_ends_by_itself, pods))
+        return waits_until("other pods of the namespace end") if may_pass else STAYS
+
+
+def _ends_by_itself(pod: Pod) -> bool:
+    is_job = workload_kind(pod.metadata.controller).runs_to_completion
+    return not pod.terminal and (pod.terminating or (is_job and not pod.pending))
+
+
+def _default_rows(refusal: QuotaRefusal, evidence: Evidence) -> Iterator[Row]:
+    """Yield a row if the refused request is the default of a LimitRange."""
+    name, ranges = counted_resource(refusal.resource), evidence.snapshot.all(LimitRange).values()
+    written = (container.resources for container in evidence.pod.spec.containers)
+    is_request = refusal.need and refusal.resource in (name, f"requests.{name}")
+    if is_request and any(name not in {*each.requests, *each.limits} for each in written):
+        for item in (each for each in ranges if each.namespace == evidence.pod.namespace):
+            if any(name in {*limit.default_request, *limit.default} for limit in item.spec.limits):
+                text = f"a container sets no {name} request, so LimitRange {item.name} sets it"
+                yield Row(Label.NEEDS, text)
+
+
+class RefusalNotRead(WorkloadDiagnosis):
+    """A condition shows that the API server refused something, but the input lacks its message.
+
+    `kubectl describe` prints only the reasons of conditions.
+    """
+
+    code = "refusal-not-read"
+    helps = "Save the workload and its events with `kubectl get -o json`, and read them too."
+    fixed_reason = "its controller has reported a refusal of the API server"
+    is_fault = True
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        recorded, item = recorded_refusal(evidence), subject_of(evidence).item
+        is_unread = recorded and not recorded.text and evidence.snapshot.unknown_of(item)
+        return cls() if is_unread else None
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        if recorded := recorded_refusal(evidence):
+            yield Row(Label.REPORTED, recorded.reason, source=recorded.source)
+        yield Row(
+            Label.UNSURE, "the input lacks the message, so the cause is unknown and may be gone"
+        )
+
+
+class CreationRefused(Refused):
+    """The controller reports another error when it creates pods, a ReplicaSet or a Job."""
+
+    code = "creation-refused"
+    helps = "Compare the controller's message with the pod template."
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        return None if recorded_refusal(evidence) is None else cls("")
+
+    def _lacks_permission(self, evidence: Evidence) -> bool:
+        recorded = recorded_refusal(evidence)
+        return recorded is not None and lacks_permission(recorded.text)
+
+    def reason(self, evidence: Evidence) -> str:
+        if self._lacks_permission(evidence):
+            return self.fill("its controller is forbidden to create {them}", evidence)
+        return super().reason(evidence)
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return None
+
+
+class RefusalEnded(WorkloadDiagnosis):
+    """The cause of a reported refusal is gone, and the controller has not tried again yet."""
+
+    code = ENDED
+    helps = "Wait for the next try, which comes within 17 minutes, or restart the workload."
+    fixed_reason = "its controller has not tried again since a refusal ended"
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        return None if cause_of(evidence, cls.code) is None else cls()
+
+    def is_finding(self, evidence: Evidence) -> bool:
+        return True  # pods are missing for minutes, as if they were Pending
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        if replayed := cause_of(evidence, self.code):
+            yield Row(Label.FOUND, replayed.message)
+        text = "if the refusal ended more than 17m ago, check kube-controller-manager"
+        yield Row(Label.UNSURE, text)
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return waits_until("its controller tries again, within 17m or when the workload changes")

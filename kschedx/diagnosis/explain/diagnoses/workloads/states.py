@@ -1,0 +1,450 @@
+"""The diagnoses for a workload or another object whose pods are not refused."""
+
+from collections.abc import Iterator
+from itertools import islice
+from typing import Final, Self
+
+from kschedx.base.words import agree, format_count
+from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.explain.evidence import Evidence, Subject
+from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waits_until
+from kschedx.diagnosis.explain.leads.waits import is_set_by_a_product
+from kschedx.diagnosis.explain.reported.placement import is_rejected, rejected_pods
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.diagnosis.rows.workloads import what_was_read
+from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
+from kschedx.model.api.other_object import OtherObject
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.daemonset import DaemonSet
+from kschedx.model.api.workloads.job import CronJob, Job
+from kschedx.model.api.workloads.statefulset import StatefulSet
+from kschedx.model.api.workloads.workload import Rollable, Scalable, Workload, is_suspended
+from kschedx.model.cluster import workload_progress as progress
+from kschedx.model.cluster.clock import CONTROLLER_SECONDS, age_of
+from kschedx.model.cluster.daemon_pods import misspelled_selector, nearest_node, why_excluded
+from kschedx.model.cluster.health import CRASHED_ONCE, Fault, fault_of
+from kschedx.model.cluster.needs import Need, NeedKind
+from kschedx.model.cluster.ownership import Owner, ordinal, pods_by_owner
+from kschedx.model.cluster.placement import RequiredNodeAffinity
+from kschedx.model.cluster.pod_creation import NotCreated
+from kschedx.model.snapshot.unknown_fields import REPLICAS
+
+_PROGRESS_SECONDS: Final = 600
+"""The default of progressDeadlineSeconds: a pod has that long to become Ready."""
+
+
+def subject_of(evidence: Evidence) -> Subject:
+    """Return the workload or other object to explain. Call it only for such evidence."""
+    assert evidence.subject is not None
+    return evidence.subject
+
+
+def cause_of(evidence: Evidence, code: str) -> NotCreated | None:
+    """Return the subject's reason for not creating pods that has this code."""
+    return next(
+        (refused for refused in subject_of(evidence).state.not_created if refused.code == code),
+        None,
+    )
+
+
+def _has_own_pods(item: Object) -> bool:
+    return isinstance(item, Workload | CronJob | OtherObject)
+
+
+def unseen_pods(evidence: Evidence) -> int:
+    """Return how many pods the workload's status counts that an input without all pods lacks."""
+    status = getattr(subject_of(evidence).item, "status", None)
+    counted: int = getattr(status, "replicas", 0) or getattr(status, "current_number_scheduled", 0)
+    missing = max(0, counted - subject_of(evidence).state.existing)
+    return missing if evidence.snapshot.lacks_pods else 0
+
+
+def _is_old(pod: Pod, evidence: Evidence) -> bool:
+    age = age_of(pod.metadata.creation_timestamp, evidence.cluster.calendar)
+    return age is None or age > _PROGRESS_SECONDS
+
+
+class WorkloadDiagnosis(Diagnosis):
+    """Base class of the diagnoses of a workload or another object.
+
+    Their evidence has a `subject`.
+    """
+
+    def is_finding(self, evidence: Evidence) -> bool:
+        """Return whether something is wrong that is not on purpose, and does not pass by itself."""
+        return self.is_fault
+
+    def holds_rollout(self, evidence: Evidence) -> bool:
+        """Return whether a faulty workload has its replicas, and lacks only its rollout's surge."""
+        item = subject_of(evidence).item
+        existing = subject_of(evidence).state.existing + unseen_pods(evidence)
+        is_whole = isinstance(item, Rollable) and 0 < item.desired_pods <= existing
+        return self.is_fault and is_whole
+
+    def lacks(self, missing: int, wanted: int) -> str:
+        """Return the `state` of a workload that is short of pods."""
+        return f"lacks {agree(wanted, 'its only pod', f'{missing} of its {wanted} pods')}"
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return None
+
+    def state(self, evidence: Evidence) -> str:
+        state = subject_of(evidence).state
+        if REPLICAS in evidence.snapshot.unknown_of(subject_of(evidence).item):
+            return "cannot create pods" if self.is_fault else "was not checked"
+        if self.holds_rollout(evidence):
+            return "is stuck in its rollout"
+        if (missing := state.missing - unseen_pods(evidence)) > 0:
+            item = subject_of(evidence).item  # the surge of a rollout is no replica
+            surge = state.wanted - item.desired_pods if isinstance(item, Rollable) else 0
+            surge = surge if 0 < surge < missing else 0
+            return self.lacks(missing - surge, state.wanted - surge)
+        if state.missing:
+            return f"has {format_count(unseen_pods(evidence), 'unchecked pod')}"
+        if state.pending:
+            return f"has {format_count(state.pending, 'Pending pod')}"
+        return "has no Pending pod" if state.existing else "has no pods"
+
+
+class Suspended(WorkloadDiagnosis):
+    """A Job or a CronJob is suspended, or a workload is paused and so creates no new pods."""
+
+    code = "suspended"
+    helps = "Resume it, unless a queue or an operator is meant to do that."
+
+    field: str
+    """The field of the spec that is true: "suspend" or "paused"."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        item = subject_of(evidence).item
+        if is_suspended(item) or (isinstance(item, CronJob) and item.spec.suspend):
+            return cls("suspend")
+        is_paused = cause_of(evidence, "paused") or (isinstance(item, Workload) and item.paused)
+        return cls("paused") if is_paused else None
+
+    def reason(self, evidence: Evidence) -> str:
+        paused, kind = cause_of(evidence, "paused"), subject_of(evidence).state.kind
+        state = "paused" if self.field == "paused" else "suspended"
+        return paused.message if paused else f"the {kind} is {state}"
+
+
+class SelectsNoNode(WorkloadDiagnosis):
+    """A DaemonSet wants no pods, because its selector or its tolerations exclude every node."""
+
+    code = "selects-no-node"
+    helps = "Label the nodes that should run it, or correct its selector or tolerations."
+
+    node: str
+    """The node that comes closest."""
+    label: str
+    """The first key of the nodeSelector that this node does not match; empty if there is none."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        subject = subject_of(evidence)
+        if not isinstance(subject.item, DaemonSet) or subject.state.existing:
+            return None
+        found = nearest_node(subject.item, evidence.cluster)
+        return None if found is None else cls(*found)
+
+    def is_finding(self, evidence: Evidence) -> bool:
+        return bool(misspelled_selector(subject_of(evidence).item, evidence.cluster))
+
+    def why(self, evidence: Evidence) -> tuple[str, str]:
+        item = subject_of(evidence).item
+        assert isinstance(item, DaemonSet)
+        return why_excluded(item, evidence.cluster.nodes[self.node]) or ("", "")
+
+    def reason(self, evidence: Evidence) -> str:
+        if RequiredNodeAffinity.of(evidence.pod).matches(evidence.cluster.nodes[self.node]):
+            return "it does not tolerate the taints of the nodes that it selects"
+        return "no node has the labels that it selects"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        yield Row(Label.FOUND, f"it {self.why(evidence)[0]}")
+        if not self.is_finding(evidence):
+            yield Row(Label.UNSURE, "it may be meant for nodes that the cluster does not have now")
+
+    def needs(self, evidence: Evidence) -> Iterator[Need]:
+        is_absent = self.label not in evidence.cluster.nodes[self.node].labels
+        if is_absent and is_set_by_a_product(self.label):
+            yield Need(NeedKind.LABEL, self.label, (self.node,), certain=False)
+
+
+class ControllerSilent(WorkloadDiagnosis):
+    """The workload's controller has not seen it, or not its latest change."""
+
+    code = "controller-silent"
+    helps = "Check that kube-controller-manager or the operator runs, and read its log."
+
+    controller: str
+    seconds: int | None
+    """Seconds since the change; null if nothing records when it was made."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        item, snapshot = subject_of(evidence).item, evidence.snapshot
+        if not progress.is_behind(item, subject_of(evidence).pods, snapshot):
+            return None
+        age = age_of(progress.changed_at(item, snapshot), evidence.cluster.calendar)
+        return cls(progress.controller_of(item), age)
+
+    def is_finding(self, evidence: Evidence) -> bool:
+        return progress.is_overdue(subject_of(evidence).item, evidence.cluster)
+
+    def reason(self, evidence: Evidence) -> str:
+        is_change = progress.has_unseen_change(subject_of(evidence).item)
+        return f"its controller has not seen {'its latest change' if is_change else 'it'}"
+
+    def needs(self, evidence: Evidence) -> Iterator[Need]:
+        yield Need(NeedKind.PODS, self.controller, waited=self.seconds)
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return waits_until("the controller has seen it, which normally takes seconds")
+
+
+class JobsPileUp(WorkloadDiagnosis):
+    """The Jobs of a CronJob do not start and pile up, or one Job keeps later runs from starting."""
+
+    code = "jobs-unfinished"
+    helps = "Correct the CronJob's template, and delete the Jobs that wait."
+
+    jobs: tuple[str, ...]
+    skips_runs: bool
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        item = subject_of(evidence).item
+        if not isinstance(item, CronJob):
+            return None
+        forbids, jobs = item.spec.concurrency_policy == "Forbid", set()
+        for pod in progress.living(subject_of(evidence).pods):
+            lasts = not pod.spec.node_name or _is_old(pod, evidence)
+            if pod.metadata.controller and lasts and (pod.pending or forbids):
+                jobs.add(pod.metadata.controller.name)
+        return cls(tuple(sorted(jobs)), forbids) if len(jobs) > (not forbids) else None
+
+    def reason(self, evidence: Evidence) -> str:
+        if self.skips_runs:
+            return f"its concurrencyPolicy Forbid skips later runs until Job {self.jobs[0]} ends"
+        return f"its Jobs pile up, as {len(self.jobs)} wait and each run adds one"
+
+
+class PodsNotReady(WorkloadDiagnosis):
+    """Pods of the workload run, but crash or are not Ready. A rollout waits for them."""
+
+    code = "pods-not-ready"
+    helps = "Read their logs. If a rollout has brought the fault, undo it."
+
+    pods: tuple[str, ...]
+    in_rollout: bool
+    """Whether these are the new pods of a rollout."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        item, pods = subject_of(evidence).item, subject_of(evidence).pods
+        keys = [pod.key for pod in progress.unready(pods)] if _has_own_pods(item) else []
+        old = progress.outdated(item, pods, evidence.snapshot) if keys else set()
+        new = [key for key in keys if old and key not in old]
+        return cls(tuple(new or keys), bool(new)) if keys else None
+
+    def faults(self, evidence: Evidence) -> Iterator[tuple[Pod, Fault]]:
+        pods = (evidence.snapshot.all(Pod)[key] for key in self.pods)
+        return ((pod, fault) for pod in pods if (fault := fault_of(pod, evidence.cluster)))
+
+    def lasts(self, evidence: Evidence) -> bool:
+        faults = self.faults(evidence)
+        return any(fault.container or _is_old(pod, evidence) for pod, fault in faults)
+
+    def is_finding(self, evidence: Evidence) -> bool:
+        holds_up = self.in_rollout or subject_of(evidence).state.missing > 0
+        return holds_up and self.lasts(evidence)
+
+    def state(self, evidence: Evidence) -> str:
+        if not self.in_rollout:
+            return super().state(evidence)
+        return "is stuck in its rollout" if self.lasts(evidence) else "is rolling out"
+
+    def reason(self, evidence: Evidence) -> str:
+        count, pods = len(self.pods), "new pod" if self.in_rollout else "pod"
+        crash = all(
+            fault.container and fault.state != CRASHED_ONCE for _, fault in self.faults(evidence)
+        )
+        verbs = ("keeps crashing", "keep crashing") if crash else ("is not Ready", "are not Ready")
+        return f"{format_count(count, pods)} {agree(count, *verbs)}"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        for pod, fault in islice(self.faults(evidence), 1):
+            yield Row.of(Label.FOUND, fault.clause(f"pod {pod.name}"))
+
+
+class WaitsInOrder(PodsNotReady):
+    """A StatefulSet creates its next pod only when the earlier ones are Ready."""
+
+    code = "ordered-ready"
+    helps = "Find out why the earlier pod is not Ready."
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        is_held = cause_of(evidence, cls.code) is not None
+        return (super().recognize(evidence) or cls((), in_rollout=False)) if is_held else None
+
+    def reason(self, evidence: Evidence) -> str:
+        cause = cause_of(evidence, self.code)
+        return cause.message if cause else ""
+
+
+class PodNameTaken(WorkloadDiagnosis):
+    """A StatefulSet cannot create a pod, because a pod of an earlier one still has that name."""
+
+    code = "pod-name-taken"
+    helps = "Let that pod finish terminating, or delete it."
+    is_fault = True
+
+    pod: str
+    """The other pod, as "namespace/name"."""
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        item, state = subject_of(evidence).item, subject_of(evidence).state
+        if not isinstance(item, StatefulSet) or not state.missing or not item.metadata.uid:
+            return None
+        wanted = range(item.first_ordinal, item.first_ordinal + item.desired_pods)
+        for pod in pods_by_owner(evidence.snapshot).get(Owner.of(item), ()):
+            owner, number = pod.metadata.controller, ordinal(pod)
+            is_earlier = owner is not None and owner.uid not in ("", item.metadata.uid)
+            if is_earlier and number is not None and number in wanted:
+                return cls(pod.key)
+        return None
+
+    def reason(self, evidence: Evidence) -> str:
+        other = evidence.snapshot.all(Pod)[self.pod]
+        state = "is still terminating" if other.terminating else "still exists"
+        return f"pod {other.name} of an earlier StatefulSet with that name {state}"
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        return waits_until(f"pod {evidence.name(self.pod)} is gone")
+
+
+class RolloutHeld(WorkloadDiagnosis):
+    """Some pods keep an old revision, because the strategy is OnDelete or has a partition."""
+
+    code = "rollout-held"
+    helps = "Delete the old pods one at a time, or lower the partition."
+
+    old_pods: int
+    partition: int
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        item, pods = subject_of(evidence).item, subject_of(evidence).pods
+        if not isinstance(item, Rollable) or (item.replaces_pods and not item.partition):
+            return None
+        old = len(progress.outdated(item, pods, evidence.snapshot))
+        return cls(old, item.partition) if old else None
+
+    def reason(self, evidence: Evidence) -> str:
+        why = f"its partition {self.partition}" if self.partition else "its strategy OnDelete"
+        return f"{why} keeps {format_count(self.old_pods, 'pod')} at an old revision"
+
+
+class PodsMissing(WorkloadDiagnosis):
+    """The workload lacks pods, and no refusal is recorded. Earlier pods may fail or still stop."""
+
+    code = "pods-missing"
+    helps = "Read its events. If you use -f, include them in the file."
+    is_open = True
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        return cls() if subject_of(evidence).state.missing else None
+
+    def is_finding(self, evidence: Evidence) -> bool:
+        item, pods = subject_of(evidence).item, subject_of(evidence).pods
+        idle = progress.idle_seconds(item, pods, evidence.cluster)
+        return idle is None or idle > CONTROLLER_SECONDS or any(map(is_rejected, pods))
+
+    def reason(self, evidence: Evidence) -> str:
+        item, pods = subject_of(evidence).item, subject_of(evidence).pods
+        groups = rejected_pods(pods, evidence.snapshot)
+        rejections = (f"a kubelet rejected them, as {g.message}" for g in groups if not g.leftover)
+        return next(rejections, progress.why_not_replaced(item, pods, evidence.snapshot))
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        if not any(map(is_rejected, subject_of(evidence).pods)):
+            yield from what_was_read(subject_of(evidence).item, evidence.snapshot)
+
+    def needs(self, evidence: Evidence) -> Iterator[Need]:
+        yield Need(NeedKind.PODS, progress.controller_of(subject_of(evidence).item))
+
+
+class WantsNoPods(WorkloadDiagnosis):
+    """The workload is scaled to zero, or a CronJob or an operator's resource has no pods now."""
+
+    code = "wants-no-pods"
+    helps = "Scale it up, or correct what it or its owner reports."
+    is_open = True
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        item, state = subject_of(evidence).item, subject_of(evidence).state
+        is_empty = _has_own_pods(item) and not state.existing
+        return cls() if is_empty and not isinstance(item, Job) else None
+
+    def reason(self, evidence: Evidence) -> str:
+        item = subject_of(evidence).item
+        if isinstance(item, CronJob):
+            return "none of its Jobs runs now"
+        if isinstance(item, Scalable):
+            return "it is scaled to 0 replicas"
+        return "its controller has created none"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        item = subject_of(evidence).item
+        if isinstance(item, OtherObject) and not fault_of(item, evidence.cluster):
+            yield from what_was_read(item, evidence.snapshot)
+
+    def needs(self, evidence: Evidence) -> Iterator[Need]:
+        if not isinstance(item := subject_of(evidence).item, Workload):
+            yield Need(NeedKind.PODS, progress.controller_of(item))
+
+
+class HasPendingPods(WorkloadDiagnosis):
+    """Nothing is the matter with the object itself, but some of its pods are Pending."""
+
+    code = "has-pending-pods"
+    helps = "See the diagnoses of these pods, in `explanations`."
+    fixed_reason = "none is missing"
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        return cls() if subject_of(evidence).state.pending else None
+
+
+class NoPendingPod(WorkloadDiagnosis):
+    """The workload has its pods or has ended, or the claim, node or budget keeps no pod Pending."""
+
+    code = "no-pending-pod"
+    helps = "To learn what a change would do, simulate its rollout or a drain."
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self:
+        return cls()
+
+    def state(self, evidence: Evidence) -> str:
+        where = " in the input" if evidence.snapshot.lacks_pods else ""
+        return f"has no Pending pod{where}"
+
+    def reason(self, evidence: Evidence) -> str:
+        item, pods = subject_of(evidence).item, subject_of(evidence).pods
+        return progress.summary_of(item, pods, evidence.cluster)
+
+    def needs(self, evidence: Evidence) -> Iterator[Need]:
+        item = subject_of(evidence).item
+        if isinstance(item, Node) and item.lacks_network:
+            yield Need(NeedKind.NETWORK, "", (item.name,))
+        for key in (taint.key for taint in item.spec.taints) if isinstance(item, Node) else ():
+            if is_set_by_a_product(key):
+                yield Need(NeedKind.TAINT, key, (item.name,), certain=False)

@@ -1,0 +1,39 @@
+"""The diagnoses of a workload or any other object, in the order in which they are tried."""
+
+from typing import Final
+
+from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.explain.diagnoses.workloads import dead_nodes, denials, refusals, states
+
+WORKLOAD_DIAGNOSES: Final[tuple[type[Diagnosis], ...]] = (
+    refusals.NamespaceTerminating,
+    refusals.WebhookFails,
+    denials.WebhookDenies,
+    denials.PolicyDenies,
+    refusals.PriorityClassMissing,
+    refusals.RuntimeClassMissing,
+    refusals.ServiceAccountMissing,
+    refusals.PodSecurityViolated,
+    refusals.NoSecurityPolicy,
+    refusals.NoSecurityConstraint,
+    refusals.ResourcesInvalid,
+    refusals.LimitRangeViolated,
+    refusals.QuotaExceeded,
+    states.PodNameTaken,
+    refusals.RefusalNotRead,
+    refusals.CreationRefused,
+    states.Suspended,
+    states.SelectsNoNode,
+    states.ControllerSilent,
+    refusals.RefusalEnded,
+    states.JobsPileUp,
+    dead_nodes.HeldByDeadNode,
+    states.WaitsInOrder,
+    states.PodsMissing,
+    dead_nodes.PodsOnDeadNode,
+    states.PodsNotReady,
+    states.RolloutHeld,
+    states.WantsNoPods,
+    states.HasPendingPods,
+    states.NoPendingPod,
+)

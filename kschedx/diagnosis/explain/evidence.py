@@ -1,0 +1,413 @@
+"""The input for diagnosing one pod: simulation results, and what the cluster reports."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence, Set
+from functools import cache, partial
+from typing import TYPE_CHECKING, Final, TypeVar
+
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.words import few_names
+from kschedx.diagnosis.explain.autoscaling.events import with_events
+from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
+from kschedx.diagnosis.explain.forecasts.what_if import (
+    NOTHING,
+    PreemptionSummary,
+    WhatIf,
+    fits_once_recovered,
+    summarize,
+)
+from kschedx.diagnosis.explain.leads.actors import Actor, find_actor
+from kschedx.diagnosis.explain.rejections.also_blocked import AlsoBlocked
+from kschedx.diagnosis.explain.rejections.funnel import Funnel, NodeGroup, changes_funnel, funnel_of
+from kschedx.diagnosis.explain.remark import Causes
+from kschedx.diagnosis.explain.reported.agreement import Agreement, Replayed, compare
+from kschedx.diagnosis.explain.reported.gaps import Gap
+from kschedx.diagnosis.explain.reported.placement import Nomination, Placement
+from kschedx.diagnosis.explain.resources.requests import resource_request
+from kschedx.diagnosis.explain.resources.shortage import Shortage
+from kschedx.diagnosis.explain.situation import (
+    LACKS_A_NODE,
+    Situation,
+    classify_attempt,
+    classify_unschedulable,
+)
+from kschedx.diagnosis.fixes.outcomes import Outcomes
+from kschedx.diagnosis.fixes.resource_rules import with_resource
+from kschedx.model.api.event import Event
+from kschedx.model.api.meta import Object
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.release import Release
+from kschedx.model.api.workloads.workload import Templated, Workload
+from kschedx.model.cluster.events import events_of
+from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.names import relative_name, workload_name
+from kschedx.model.cluster.needs import Need
+from kschedx.model.cluster.ownership import pods_of, template_of, template_owner
+from kschedx.model.cluster.start_progress import StartProgress
+from kschedx.model.cluster.template_differences import TemplateDifferences
+from kschedx.model.cluster.units import Unit
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.workload import WorkloadState, state_of
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.unknown_fields import UNNAMED
+from kschedx.replay.autoscalers.scale_up import ReplayAutoscaler
+from kschedx.replay.engine.attempt import Attempt
+from kschedx.replay.engine.causes.cause import Cause
+from kschedx.replay.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
+from kschedx.replay.engine.causes.room import InsufficientResource
+from kschedx.replay.engine.scheduler import Scheduler
+from kschedx.replay.simulate.outcome import Outcome
+
+if TYPE_CHECKING:
+    from kschedx.diagnosis.fixes.fix import Fixes
+    from kschedx.diagnosis.fixes.pools import PoolFixSearch
+
+C = TypeVar("C", bound=Cause)
+_GETS_ROOM: Final = (Situation.PREEMPTION_WILL_HELP, Situation.WAITING_FOR_TERMINATING)
+_MAY_CHANGE: Final = frozenset(
+    {*LACKS_A_NODE, Situation.PREEMPTION_WILL_HELP, Situation.WAITING_FOR_TERMINATING}
+)
+
+
+class Subject(Record):
+    """A workload or any other object that is asked about, with its pods."""
+
+    item: Object
+    pods: Sequence[Pod]
+    state: WorkloadState
+
+
+class Evidence(Record, dict=True):
+    """Everything that is known about one pod, as the input for its diagnosis.
+
+    This is a simulated scheduling attempt, and follow-up simulations such as one without
+    terminating pods. Fixes are not included, so the search for fixes cannot change the diagnosis.
+    """
+
+    attempt: Attempt
+    cluster: ClusterView
+    what_if: WhatIf = NOTHING
+    placement: Placement | None = None
+    nomination: Nomination | None = None
+    also_blocked: AlsoBlocked | None = None
+    if_tried: Evidence | None = None
+    """For a pod that the scheduler skips, such as a gated one, the results if it were tried."""
+    reason_if_tried: str = ""
+    """Why a skipped pod, such as a gated one, would stay Pending if tried; empty if it fits."""
+    replay_autoscaler: ReplayAutoscaler | None = None
+    """The function that simulates the cluster's autoscaler for a pod; None if there is none."""
+    pool_search: PoolFixSearch | None = None
+    """The search for changes of the autoscaler's pools; None if they are not asked for."""
+    outcomes: Outcomes | None = None
+    """What simulates fixes and waiting for the pod's workload; None if nothing does."""
+    is_featured: bool = False
+    """Whether the answer is about this pod, which then gets simulations of its own."""
+    ignores_autoscaler: bool = False
+    """Whether the user has asked to leave the autoscaler out."""
+    replayed: bool = True
+    """Whether scheduling was simulated. False if the snapshot lacks the nodes."""
+    gap: Gap | None = None
+    """Why nothing counts as replayed although there are nodes; None unless fields are unknown."""
+    planned: bool = False
+    """Whether the pod comes from a manifest that has not been applied."""
+    replay_pod: Callable[[Pod], Evidence] | None = None
+    """The function that replays another pod, such as a broken agent; None if there is none."""
+    replay_in: Callable[[Pod, ClusterView], Evidence] | None = None
+    """The function that replays a changed pod in a changed cluster; None if there is none."""
+    subject: Subject | None = None
+    """The workload or other object to explain. `pod` is then the one that it would create."""
+
+    @property
+    def exists(self) -> bool:
+        """Whether the pod is in the cluster, so that a fix may have to recreate it."""
+        return bool(self.pod.metadata.uid) and not self.planned
+
+    @property
+    def pod(self) -> Pod:
+        return self.attempt.pod.pod
+
+    @property
+    def snapshot(self) -> Snapshot:
+        return self.cluster.snapshot
+
+    @property
+    def progress(self) -> StartProgress | None:
+        return self.placement.progress if self.placement is not None else None
+
+    @property
+    def template_owner(self) -> Templated | None:
+        return template_owner(self.pod, self.snapshot)
+
+    @cached_property
+    def preemption(self) -> PreemptionSummary | None:
+        """The result of the preemption dry run; None if the attempt ended before it."""
+        return summarize(self.attempt, self.cluster)
+
+    @cached_property
+    def situation(self) -> Situation:
+        """The broad category of the pod's problem, such as "the nodes are too small"."""
+        if not self.replayed:
+            return Situation.NOT_CHECKED
+        attempt, cluster = self.attempt, self.cluster
+        found = classify_attempt(attempt, cluster, self.placement, self.nomination)
+        return found or classify_unschedulable(attempt, cluster, self.preemption, self.what_if)
+
+    @property
+    def never_met(self) -> frozenset[str]:
+        """The resources, such as memory, of which the pod requests more than any eligible node has.
+
+        Empty if an autoscaler would add a node for the pod.
+        """
+        shortage = self.shortage
+        if shortage is None or shortage.others or self.gets_new_node:
+            return frozenset()
+        return frozenset(filter(shortage.exceeds_all, shortage.common))
+
+    @cached_property
+    def home(self) -> Home:
+        return Home(self.pod, self.cluster)
+
+    @cached_property
+    def _scope(self) -> tuple[str, bool]:
+        """The `scope`, and whether it names the value of a label."""
+        funnel, home = self.funnel, self.home
+        nodes = {*funnel.left_nodes, *funnel.unavailable}
+        pools = home.name(nodes)
+        named = home.all_pools.containing(nodes) if pools else []
+        by_label = any("=" in pool.name for pool in named)  # such as dedicated=data
+        if pools and nodes == {n for pool in named for n in pool.nodes}:
+            return f" of {pools}", by_label
+        if home.speaks_of_pools and funnel.excluded and nodes == home.access.selected:
+            for key, values in home.selectors.items() if len(home.selectors) == 1 else ():
+                label = f"{key}={few_names(values, 'or')}" if any(values) else key
+                return f" with {label}", any(values)
+        may_use = " that it may use" if funnel.excluded else ""
+        return f" of {pools}{may_use}" if pools else may_use, by_label
+
+    @property
+    def scope(self) -> str:
+        """The words after "node" that mean the nodes which the pod may use, with a leading space.
+
+        Examples are " of pool general" and " that it may use". They are empty for all nodes.
+        """
+        return self._scope[0]
+
+    @property
+    def scope_has_label_value(self) -> bool:
+        """Whether `scope` names a label with its value, as in " with disk=ssd"."""
+        return self._scope[1]
+
+    def nodes_in_words(self, nodes: Sequence[str]) -> str:
+        """Return words such as "n1 and n2", or "5 nodes of pool data" in a large cluster."""
+        pools = self.home.name(nodes)
+        return f"{len(nodes)} nodes of {pools}" if pools else few_names(nodes)
+
+    @property
+    def funnel(self) -> Funnel:
+        """The nodes that reject the pod, grouped by the main cause on each."""
+        return self._funnel_and_shortage[0]
+
+    @property
+    def left(self) -> tuple[NodeGroup, ...]:
+        """The nodes that reject the pod although it may use them; empty if it gets a node."""
+        return () if self.attempt.winners else self.funnel.left
+
+    def only_left(self, kind: type[C]) -> dict[str, C]:
+        """Return each node's main cause, if all in `left` have one of this type; otherwise {}."""
+        return self.funnel.common_causes(kind, self.left)
+
+    @cached_property
+    def _funnel_and_shortage(self) -> tuple[Funnel, Shortage | None]:
+        """The funnel and the shortage.
+
+        A node that lacks several resources counts for the scarcest.
+        """
+        recoverable = self.what_if.recoverable
+        funnel = funnel_of(self.attempt, self.home, recoverable)
+        shortage = Shortage.of(self.attempt, funnel, self.cluster)
+        if shortage is None or not shortage.common or len(shortage.resources) == 1:
+            return funnel, shortage
+        if not changes_funnel(self.attempt, self.cluster, recoverable, shortage.resource):
+            return funnel, shortage
+        refined = funnel_of(self.attempt, self.home, recoverable, shortage.resource)
+        return refined, Shortage.of(self.attempt, refined, self.cluster)
+
+    @property
+    def has_no_events(self) -> bool:
+        """Whether the pod's events were read, and there are none."""
+        read = self.snapshot.read(Event, self.pod.namespace)
+        return read and not events_of(self.snapshot, self.pod)
+
+    @cached_property
+    def causes(self) -> Causes:
+        """All causes on all nodes. `funnel`, in contrast, has only the main cause on each."""
+        return Causes(self.attempt)
+
+    def nodes_failing(self, requirement: FailedRequirement) -> Set[str]:
+        """Return the nodes known to fail a rule for labels, also those that the pod may not use."""
+        return self._nodes_failing.get(requirement[:3], frozenset())
+
+    @cached_property
+    def _nodes_failing(self) -> dict[Hashable, set[str]]:
+        found: dict[Hashable, set[str]] = {}
+        for group in self.attempt.grouped.alike:
+            for cause in group.like.causes:
+                for failure in cause.failed if isinstance(cause, NodeAffinityMismatch) else ():
+                    found.setdefault(failure[:3], set()).update(group.causes)
+        return found
+
+    @cached_property
+    def template_differences(self) -> TemplateDifferences:
+        """The placement rules in which the pod differs from its template or custom resource."""
+        found = TemplateDifferences.of(self.pod, self.snapshot)
+        return with_resource(found, self.pod, self.snapshot) if self.exists else found
+
+    @cached_property
+    def scale_up(self) -> ScaleUpReport | None:
+        """What the autoscaler would do for the pod; None if there is none or no node is needed."""
+        if self.situation not in LACKS_A_NODE:
+            return None
+        forecast = self.replay_autoscaler(self.pod) if self.replay_autoscaler else None
+        if self.situation is Situation.REJECTED_BEFORE_NODES:
+            # It lacks more than a node.
+            return ScaleUpReport(forecast) if forecast and forecast.node else None
+        return with_events(forecast, self.home, self.waited)
+
+    @cached_property
+    def pool_fixes(self) -> Mapping[str, Fixes]:
+        """The changes with which the autoscaler would add a node, by pool."""
+        search = self.pool_search
+        return search.run(self.scale_up.forecast) if search and self.scale_up else {}
+
+    @cached_property
+    def waiting_outcome(self) -> Outcome | None:
+        """How far the pod's workload gets if nobody acts; None if that was not simulated."""
+        if self.outcomes is None or self.situation not in _MAY_CHANGE:
+            return None
+        if self.is_featured:
+            outcome = self.outcomes.of((), self.pod)
+        elif self.situation in _GETS_ROOM or self.gets_new_node:
+            outcome = self.outcomes.among_all(self.pod)
+        else:
+            return None
+        # An autoscaler may report a node of which the simulation knows nothing.
+        return None if self.gets_new_node and outcome and not outcome.best.placed else outcome
+
+    @property
+    def gets_new_node(self) -> bool:
+        return self.scale_up is not None and bool(self.scale_up.adds)
+
+    @property
+    def shortage(self) -> Shortage | None:
+        """The resources that are short on the nodes that the pod may use; None if none are."""
+        return self._funnel_and_shortage[1]
+
+    @cached_property
+    def as_replayed(self) -> Replayed:
+        """The simulated scheduling result, to compare with the real scheduler's message."""
+        if not self.replayed:
+            return Replayed()
+        return Replayed.of(self.attempt, has_what_if_changes=self.snapshot.has_what_if_changes)
+
+    @cached_property
+    def agreement(self) -> Agreement:
+        """The comparison of the simulated result with the real scheduler's message."""
+        return compare(self.pod, self.as_replayed)
+
+    @cached_property
+    def _units(self) -> dict[str, Unit]:
+        return {}
+
+    def unit(self, resource: str) -> Unit:
+        """Return the unit, such as Mi, for all amounts of the resource in the pod's explanation."""
+        if resource not in self._units:
+            request = resource_request(self.attempt.pod, resource)
+            amounts = [*self._compared_amounts(resource), request.containers]
+            parts = [part.amount for part in request.parts]
+            self._units[resource] = Unit.of(resource, request.amount, amounts, parts)
+        return self._units[resource]
+
+    def _compared_amounts(self, resource: str) -> tuple[int, ...]:
+        """Return the node amounts that an explanation may show next to the pod's request.
+
+        These are the allocatable and free amounts of the node that is closest to fitting, and the
+        allocatable amount of the largest node.
+        """
+        short = self.attempt.grouped.insufficient.get(resource, {})
+        causes = [short[node] for node in self.funnel.left_nodes if node in short]
+        causes = causes or [short[node] for node in self.attempt.traces if node in short]
+        if not causes:
+            return ()
+        closest = min(causes, key=InsufficientResource.short_by)
+        largest = max([cause.allocatable for cause in causes])
+        if closest.requested > largest:  # what is free does not matter then, and is not shown
+            return (largest,)
+        return closest.allocatable, closest.allocatable - closest.used, largest
+
+    def seconds_since(self, timestamp: str | None) -> int | None:
+        """Return the seconds from a timestamp to the snapshot's time; None if that is unknown."""
+        seconds = self.cluster.calendar.seconds(timestamp) if timestamp else None
+        return None if seconds is None or seconds > 0 else -seconds
+
+    @cached_property
+    def waited(self) -> int | None:
+        """The seconds for which the cluster has had this pod at least; None if that is unknown."""
+        is_real = self.exists and not self.snapshot.has_what_if_changes
+        return self.seconds_since(self.pod.metadata.creation_timestamp) if is_real else None
+
+    def lasted(self, objects: Iterable[Object]) -> int | None:
+        """Return the seconds for which the pod and all of these objects have existed together."""
+        ages = (self.seconds_since(item.metadata.creation_timestamp) for item in objects)
+        return self.waited and min([self.waited, *(age for age in ages if age is not None)])
+
+    @cached_property
+    def actor(self) -> Callable[[Need], Actor]:
+        """The function that finds out who should provide one of the pod's needs."""
+        return cache(partial(find_actor, asker=self.pod, cluster=self.cluster))
+
+    @property
+    def subject_name(self) -> str:
+        """The kind and name of `subject`, such as "Deployment web"."""
+        return f"{self.subject.state.kind} {self.subject.state.name}" if self.subject else ""
+
+    def name(self, key: str) -> str:
+        """Shorten the key "namespace/name" to "name" if it is in the pod's namespace."""
+        return relative_name(key, self.pod.namespace)
+
+    def names(self, keys: Iterable[str], last: str = "and") -> str:
+        return few_names([self.name(key) for key in keys], last)
+
+    @property
+    def own_workload(self) -> str:
+        return self.workload_of(self.pod)
+
+    def workload_of(self, pod: Pod) -> str:
+        """Return a pod's workload, such as "Deployment web", or "pod NAME" for a bare pod."""
+        if pod.name == UNNAMED and pod.metadata.controller is None:
+            return "the pod"
+        return workload_name(pod, self.snapshot, self.pod.namespace)
+
+
+def plain_evidence(scheduler: Scheduler, pod: Pod, cluster: ClusterView) -> Evidence:
+    """Replay a pod that exists only in a what-if or a simulation, without any autoscaler."""
+    attempt = scheduler.attempt(cluster.view(pod), cluster)
+    what_if = WhatIf(fits_on=fits_once_recovered(attempt, cluster, scheduler))
+    return Evidence(attempt, cluster, what_if, replay_in=partial(plain_evidence, scheduler))
+
+
+def workload_evidence(
+    item: Object,
+    cluster: ClusterView,
+    replay_pod: Callable[[Pod], Evidence] | None,
+    subject: Subject | None = None,
+) -> Evidence:
+    """Return the evidence about a workload, or about any other `subject`. Nothing is replayed."""
+    snapshot = cluster.snapshot
+    if subject is None:
+        assert isinstance(item, Workload)
+        subject = Subject(item, pods_of(snapshot, item), state_of(snapshot, item, Release()))
+    template = template_of(item)
+    metadata = replace(template.metadata, name=subject.state.name, namespace=item.namespace)
+    attempt = Attempt(cluster.view(Pod(metadata=metadata, spec=template.spec)), "")
+    return Evidence(attempt, cluster, replayed=False, replay_pod=replay_pod, subject=subject)

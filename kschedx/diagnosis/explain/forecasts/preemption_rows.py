@@ -1,0 +1,196 @@
+"""The Preemption rows: whom the scheduler evicts for a pod, or why it evicts nobody."""
+
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from kschedx.base.record import replace
+from kschedx.base.words import few_names
+from kschedx.diagnosis.explain.autoscaling.refusal import refusal_clause
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.higher_priority import PriorityReplay
+from kschedx.diagnosis.explain.forecasts.what_if import ByHand, PreemptionVerdict
+from kschedx.diagnosis.explain.rejections.funnel import Stage
+from kschedx.diagnosis.explain.situation import Situation
+from kschedx.diagnosis.fixes.edits.edit import Wording
+from kschedx.diagnosis.fixes.harm_rows import eviction_rows, priority_rows
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.scheduling import PREEMPT_NEVER
+from kschedx.model.snapshot.unknown_fields import PRIORITY
+from kschedx.replay.engine.causes.claims import StorageExhausted
+from kschedx.replay.engine.causes.neighbours import (
+    NoPodToBeNear,
+    PodToBeApartFrom,
+    RepelledByPod,
+    SkewTooLarge,
+)
+from kschedx.replay.engine.causes.optional import NO_DEVICES
+
+_KEEPS_DEVICES: Final = "the scheduler never takes devices from running pods"
+_OF_PRIORITY: Final = (PreemptionVerdict.CANNOT_HELP, PreemptionVerdict.NOT_ELIGIBLE)
+_NOT_BY_PODS: Final = (NoPodToBeNear, SkewTooLarge, StorageExhausted)
+"""The causes among those of neighbours and capacity that nobody expects an eviction to remove."""
+
+
+def victim_rows(evidence: Evidence) -> tuple[Row, ...]:
+    """Return whom the workload's pods evict if nobody acts, whatever the diagnosis is."""
+    outcome = evidence.waiting_outcome
+    if outcome is None or outcome.not_checked or not outcome.harm.most:
+        return ()
+    words = Wording(evidence.pod, evidence.cluster, evidence.pod.namespace)
+    return *eviction_rows(outcome, words, Label.PREEMPTION), *priority_rows(outcome, words)
+
+
+def preemption_rows(evidence: Evidence) -> Iterator[Row]:
+    """Yield what preemption does for the one pod. Nothing, if it cannot matter to the pod."""
+    preemption = evidence.preemption
+    if preemption is not None and preemption.verdict is PreemptionVerdict.WOULD_EVICT:
+        names = name_pods((victim.pod.key for victim in preemption.victims), evidence)
+        yield _row(f"for one pod, evicts {names} from {preemption.nodes[0]}")
+    elif _is_blocked_by_pods(evidence):
+        yield from _no_preemption_rows(evidence)
+
+
+def _is_blocked_by_pods(evidence: Evidence) -> bool:
+    """Return whether room, a port or a neighbour keeps the pod off a node that is large enough."""
+    if evidence.what_if.by_hand is not None or evidence.what_if.preempts_on:
+        return True
+    if (shortage := evidence.shortage) is not None and shortage.too_small and not shortage.others:
+        return False
+    groups = (group for group in evidence.left if not isinstance(group.cause, _NOT_BY_PODS))
+    return any(group.stage in (Stage.NEIGHBOURS, Stage.CAPACITY) for group in groups)
+
+
+def _row(text: str) -> Row:
+    return Row(Label.PREEMPTION, text, is_replayed=True)
+
+
+def name_pods(keys: Iterable[str], evidence: Evidence) -> str:
+    """Describe pods by their workloads, such as "pod debug and 2 pods of Deployment web"."""
+    views = evidence.cluster.pod_views()  # a snapshot lacks the pods of a simulation
+    pods = {
+        key: views[key].pod if key in views else evidence.snapshot.all(Pod)[key] for key in keys
+    }
+    by_workload: dict[str, list[str]] = {}
+    for key, pod in pods.items():
+        by_workload.setdefault(evidence.workload_of(pod), []).append(key)
+    if len(by_workload) > 1 and all(len(pod_keys) == 1 for pod_keys in by_workload.values()):
+        return (
+            f"pods {few_names([evidence.name(pod_keys[0]) for pod_keys in by_workload.values()])}"
+        )
+    names = [
+        f"pod {evidence.name(pod_keys[0])}"
+        if len(pod_keys) == 1
+        else f"{len(pod_keys)} pods of {workload}"
+        for workload, pod_keys in by_workload.items()
+    ]
+    return few_names(names)
+
+
+def _no_preemption_rows(evidence: Evidence) -> Iterator[Row]:
+    """Yield why the scheduler evicts none of the pods that are in the way."""
+    preemption, by_hand = evidence.preemption, evidence.what_if.by_hand
+    if preemption is not None and preemption.verdict is PreemptionVerdict.NOT_CHECKED:
+        yield Row(Label.UNSURE, preemption.why_not)
+    elif by_hand is not None:
+        pods = name_pods(by_hand.pods, evidence)
+        why = why_by_hand(by_hand, evidence)
+        yield _row(f"it would fit {by_hand.nodes[0]} without {pods}, but {why}")
+    elif nodes := evidence.what_if.preempts_on:
+        yield _row(f"can help once {few_names(nodes, 'or')} can be used again")
+    elif why := _why_not_tried(evidence) or _why_no_victims(evidence):
+        # For a port or a neighbour, only a priority raises the question.
+        is_asked = evidence.pod.priority and not (
+            evidence.gets_new_node or refusal_clause(evidence)
+        )
+        is_shown = _lacks_room(evidence) or (is_asked and not _blocks_itself(evidence))
+        yield replace(_row(f"cannot help now: {why}"), is_detail=not is_shown)
+
+
+def _lacks_room(evidence: Evidence) -> bool:
+    return any(group.stage is Stage.CAPACITY for group in evidence.left)
+
+
+def higher_priority_rows(evidence: Evidence) -> Iterator[Row]:
+    """Yield which priority would let a pod that lacks room preempt, and whom it would evict."""
+    pod, outcomes, preemption = evidence.pod, evidence.outcomes, evidence.preemption
+    if not (outcomes and preemption and preemption.verdict in _OF_PRIORITY):
+        return
+    if pod.status.nominated_node_name:  # it waits for its victims
+        return
+    is_known = PRIORITY not in evidence.snapshot.unknown_in(Pod)
+    if not (is_known and _lacks_room(evidence) and _is_blocked_by_pods(evidence)):
+        return
+    replay = PriorityReplay(pod, evidence.cluster, outcomes.control_plane.scheduler_for(pod))
+    if found := replay.lowest(replay.above(evidence.attempt, evidence.funnel.left_nodes)):
+        victims = name_pods((each.key for each in found[1].victims), evidence)
+        yield _row(f"with {found[0].class_words}, it would evict {victims}")
+    else:
+        yield _row("no priority would change that")
+
+
+def _blocks_itself(evidence: Evidence) -> bool:
+    """Return whether only pods of the pod's own workload are in its way, and no lack of room."""
+    groups = [group for group in evidence.left if group.stage >= Stage.NEIGHBOURS]
+    if any(group.stage is Stage.CAPACITY for group in groups):
+        return False
+    pods = evidence.snapshot.all(Pod)
+    return evidence.situation is Situation.ROLLOUT_DEADLOCK or all(
+        isinstance(cause, PodToBeApartFrom | RepelledByPod)
+        and cause.pod in pods
+        and evidence.workload_of(pods[cause.pod]) == evidence.workload_of(evidence.pod)
+        for group in groups
+        for cause in group.causes.values()
+    )
+
+
+def _why_not_tried(evidence: Evidence) -> str:
+    """Return why the scheduler does not look for victims at all, or "" if it does."""
+    preemption, spec = evidence.preemption, evidence.pod.spec
+    if preemption is None:
+        return ""
+    if preemption.verdict is PreemptionVerdict.DISABLED:
+        return "the scheduler's profile disables preemption"
+    if preemption.verdict is not PreemptionVerdict.NOT_ELIGIBLE:
+        return ""
+    if spec.preemption_policy == PREEMPT_NEVER:
+        name = spec.priority_class_name
+        return f"{f'PriorityClass {name}' if name else 'the pod'} has preemptionPolicy Never"
+    return preemption.why_not
+
+
+def _why_no_victims(evidence: Evidence) -> str:
+    """Return why evictions do not help on the nodes that the pod may use; empty if unknown."""
+    preemption = evidence.attempt.preemption
+    if preemption is None:
+        return ""
+    left = set(evidence.funnel.left_nodes)
+    if not left.isdisjoint(preemption.still_rejected):
+        return "evicting all pods of lower priority would not be enough on any node"
+    nodes = [node for node in preemption.no_victims if node in left]
+    if not nodes:
+        in_use = evidence.situation is Situation.FULL_NOW and evidence.only_left(
+            NO_DEVICES.if_loaded
+        )
+        return _KEEPS_DEVICES if in_use else ""
+    is_assumed = evidence.pod.priority > 0 and PRIORITY in evidence.snapshot.unknown_in(Pod)
+    if is_assumed and "No preemption victims" not in evidence.agreement.recorded:
+        return ""
+    return f"no pod {f'on {nodes[0]}' if len(nodes) == 1 else 'there'} has a lower priority"
+
+
+def why_by_hand(by_hand: ByHand, evidence: Evidence) -> str:
+    """Explain why preemption does not evict pods whose manual deletion would let the pod fit."""
+    if why := _why_not_tried(evidence):
+        return why
+    if by_hand.near:
+        return (
+            "the scheduler's dry run first removes all pods of lower priority, "
+            f"including {evidence.names(by_hand.near)}, which this pod must run next to"
+        )
+    if evidence.causes.on_nodes(NO_DEVICES.if_loaded):
+        return _KEEPS_DEVICES
+    pods = evidence.snapshot.all(Pod)
+    if any(pods[key].spec.node_name not in by_hand.nodes for key in by_hand.pods):
+        return "the scheduler only looks for victims on the node itself"
+    return "the scheduler's dry run without all pods of lower priority still rejects it"

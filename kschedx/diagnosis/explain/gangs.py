@@ -1,0 +1,481 @@
+"""Why a batch scheduler, such as Volcano, does not start a group of pods."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final
+
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record, replace
+from kschedx.base.words import (
+    agree,
+    few_names,
+    format_count,
+    join_names,
+    noun_and_names,
+)
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waits_until
+from kschedx.diagnosis.explain.gang_wording import (
+    CONSEQUENCES,
+    Wording,
+    no_node_wording,
+    wording_of,
+)
+from kschedx.diagnosis.explain.leads.lead import Lead
+from kschedx.diagnosis.explain.proposers.common_steps import advise_waiting
+from kschedx.diagnosis.explain.rejections.blockers import Blocker, ReportedCause, blockers
+from kschedx.diagnosis.explain.rejections.funnel_rows import name_or_count
+from kschedx.diagnosis.explain.reported.recorded import quoted_reason
+from kschedx.diagnosis.explain.topic import Topic, TopicParagraph
+from kschedx.diagnosis.fixes.checks import Check
+from kschedx.diagnosis.fixes.edits.manual import ManualStep, reading_step
+from kschedx.diagnosis.fixes.remedy_kinds import RemedyKind
+from kschedx.diagnosis.rows.row import Label, Row, in_label_order
+from kschedx.model.api.meta import Object
+from kschedx.model.api.volcano import PodGroup
+from kschedx.model.cluster.clock import format_duration
+from kschedx.model.cluster.names import relative_name
+from kschedx.model.cluster.needs import RETRY_SECONDS
+from kschedx.model.cluster.printed_commands import delete_command, kubectl
+from kschedx.model.cluster.statements import Origin
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.attempt import Attempt
+from kschedx.replay.engine.batch import Batch, BatchVictim, Group, GroupMember
+from kschedx.replay.engine.causes.evictions import ActionNotConfigured, PriorityNotLower
+from kschedx.replay.engine.causes.queues import GroupIncomplete, GroupNotAdmitted
+
+_MAX_GROUPS_LISTED: Final = 8
+"""The maximum number of lines in the list of pods that are protected from eviction."""
+_STARTED: Final = ("Running", "Bound", "Succeeded", "Failed", "Releasing")
+
+
+class GroupState(enum.Enum):
+    """The state of a PodGroup after one simulated scheduling session."""
+
+    STARTS = "starts"
+    """Enough of the group's pods are bound to nodes in this session."""
+    RUNS = "runs"
+    FINISHED = "finished"
+    ADMITTED = "admitted"
+    """The group is admitted to its queue, and its job has yet to create the pods."""
+    NOT_ADMITTED = "not-admitted"
+    """The group is still Pending, because its queue has not admitted it."""
+    MAKES_ROOM = "makes-room"
+    """The group starts once other pods have been evicted or have terminated."""
+    WAITS = "waits"
+    """The group is admitted to its queue, but its pods cannot start."""
+
+    @property
+    def finding(self) -> bool:
+        """Whether the group is blocked, which is reported as a problem."""
+        return self in (GroupState.NOT_ADMITTED, GroupState.WAITS)
+
+    @property
+    def waits(self) -> bool:
+        """Whether the group is blocked or waits for other pods to terminate."""
+        return self.finding or self is GroupState.MAKES_ROOM
+
+
+_VERBS: Final = {
+    GroupState.STARTS: "starts",
+    GroupState.RUNS: "runs",
+    GroupState.FINISHED: "has finished",
+    GroupState.ADMITTED: "is admitted",
+    GroupState.NOT_ADMITTED: "waits",
+    GroupState.MAKES_ROOM: "waits",
+    GroupState.WAITS: "waits",
+}
+
+
+class WaitingMember(Record):
+    """A pod of the PodGroup that is not running yet."""
+
+    pod: str
+    """The pod's "namespace/name"."""
+    node: str
+    """The node that the scheduler found for the pod; empty if it found none."""
+    causes: tuple[ReportedCause, ...]
+    """Causes that keep the pod from starting and are not specific to one node."""
+    blockers: tuple[Blocker, ...]
+    """The causes that keep the pod off nodes; empty if the scheduler checked no node for it."""
+
+    @classmethod
+    def of(cls, member: GroupMember) -> WaitingMember:
+        node_blockers = blockers(member.traces)[0] if member.traces else ()
+        causes = tuple(ReportedCause.of("", cause) for cause in member.causes)
+        return cls(member.pod, member.node, causes, node_blockers)
+
+    @published
+    def message(self) -> str:
+        """The reason why the pod is pending, in one sentence."""
+        if self.blockers:
+            rows = (
+                f"{blocker.subject} on {name_or_count(blocker.nodes)}"
+                for blocker in self.blockers[:3]
+            )
+            return f"fits no node: {', '.join(rows)}"
+        if self.causes and self.causes[0].code != GroupIncomplete.code:
+            return "; ".join(cause.message for cause in self.causes)
+        return "placed, waiting for the others" if self.node else "was not tried"
+
+
+class ProtectedPods(Record):
+    """Running pods that hold what a PodGroup needs, and that one rule protects from eviction."""
+
+    reason: str
+    pods: tuple[str, ...]
+    code: Hidden[str]
+    """The code of the cause that `reason` describes."""
+
+
+class GroupExplanation(Record):
+    """The explanation of one PodGroup's scheduling state."""
+
+    name: str
+    """The PodGroup's "namespace/name"."""
+    queue: str
+    priority: int
+    min_member: int
+    """The number of pods that must start together."""
+    pod_count: int
+    placed_count: int
+    """The number of pods in the PodGroup that are running or have been assigned a node."""
+    phase: str
+    """The group's phase after the scheduling session, such as Pending, Inqueue or Running."""
+    state: GroupState
+    causes: tuple[ReportedCause, ...]
+    """The causes that block the whole group."""
+    waiting: tuple[WaitingMember, ...]
+    """The group's pods that are not running yet; those without a node come first."""
+    starts: tuple[str, ...]
+    """The nodes to which the PodGroup's pods are bound in this session, one entry per pod."""
+    ahead: tuple[str, ...]
+    """Other PodGroups of the same queue that start in this session, ahead of this group."""
+    evicted: tuple[str, ...]
+    """The pods that are evicted for this group in this session."""
+    could_go: tuple[str, ...]
+    """The pods that the preempt or reclaim action may evict for this group."""
+    protected: tuple[ProtectedPods, ...]
+    """The pods that block this group and cannot be evicted, grouped by the reason."""
+    scheduler_message: str
+    """The scheduler's message about the group."""
+    may_refuse: tuple[str, ...]
+    """Features that kschedx does not model and that may keep the group from starting."""
+    leads: tuple[Lead, ...] = ()
+    """A broken scheduler, and what the group's objects report. Empty in a report on a queue."""
+    asked: Hidden[str] = ""
+    """The job or pod that the user asked about; empty if that was the PodGroup itself."""
+    obstacle: Hidden[Wording | None] = None
+    """The explanation of what blocks the whole PodGroup, or else its first blocked pod."""
+    leaving: Hidden[tuple[str, ...]] = ()
+    """The terminating pods on the nodes on which the group's pods wait for room."""
+    overdue: Hidden[tuple[str, ...]] = ()
+    """Those of `leaving` that should have ended minutes ago."""
+    stalled: Hidden[tuple[Row, ...]] = ()
+    """Rows on what the cluster shows, if Volcano should have acted as replayed minutes ago."""
+    is_refused: Hidden[bool] = False
+    """Whether Volcano keeps reporting that a pod fits no node, and does not evict as replayed."""
+    is_held: Hidden[bool] = False
+    """Whether the replay admits the group, but Volcano has long left it Pending."""
+
+    @published
+    def reason(self) -> str:
+        """A short clause that says why the group is pending, or what happens to it now."""
+        if self._deciding is not None:
+            return self._deciding.reason
+        if self.state is GroupState.STARTS:
+            but = f", but {few_names(self.may_refuse)} may refuse" if self.may_refuse else ""
+            return f"{format_count(len(self.starts), 'pod')} would get a node now{but}"
+        if self.state is GroupState.RUNS:
+            return f"it has {format_count(self.pod_count, 'pod')}, and needs {self.min_member}"
+        if self.state is GroupState.FINISHED:
+            return "its pods have ended"
+        if self.state is GroupState.ADMITTED:
+            held = "its PodGroup is still Pending, although the replay admits it"
+            creates = "has yet to create the pods" if self.stalled else "creates the pods next"
+            return held if self.is_held else f"its job {creates}"
+        if self.state is GroupState.MAKES_ROOM:
+            if self.leaving:
+                return "the pods in its way are still terminating"
+            pods = f"{format_count(len(self.evicted), 'pod')} for it" if self.evicted else "others"
+            return f"Volcano {'has yet to' if self.stalled else 'would first'} evict {pods}"
+        if self._is_behind:
+            return f"{few_names(self.ahead)} {agree(len(self.ahead), 'comes', 'come')} first"
+        return f"only {self.placed_count} of the {self.min_member} pods that it needs would start"
+
+    @property
+    def reason_in_queue(self) -> str:
+        """`reason` for a sentence that has named the group's queue already."""
+        return (self._deciding.reason_in_queue if self._deciding else "") or self.reason
+
+    @property
+    def _deciding(self) -> Wording | None:
+        """The obstacle, if it is the reason."""
+        is_blocked = self.state.finding and not self._is_behind
+        return self.obstacle if is_blocked or self.is_refused else None
+
+    @property
+    def _is_behind(self) -> bool:
+        return bool(self.ahead) and not self.placed_count and not self.causes
+
+    @property
+    def rows(self) -> tuple[Row, ...]:
+        """The facts that decide: what the gang needs, and what its queue or the nodes have."""
+        of_leads = (row for lead in self.leads for row in lead.rows)
+        return in_label_order((*self._rows_of_state(), *self.stalled, *of_leads))
+
+    def _rows_of_state(self) -> Iterator[Row]:
+        if self.state is GroupState.STARTS:
+            nodes = few_names(sorted(set(self.starts)))
+            yield Row(Label.NODES, f"Volcano would choose {nodes}, without an eviction")
+        elif self.evicted:
+            yield Row(Label.NEEDS, f"the room of {self._pods(self.evicted)}")
+        elif self.leaving:
+            nodes = few_names(sorted({member.node for member in self.waiting}))
+            yield Row(Label.NEEDS, f"the room of {self._pods(self.leaving)} on {nodes}")
+        elif self.state.waits:
+            yield from self._rows_of_obstacle()
+        if self.overdue:
+            yield Row(Label.WHY, f"the grace period of {self._pods(self.overdue)} is long over")
+
+    def _rows_of_obstacle(self) -> Iterator[Row]:
+        if self.obstacle is not None and self._is_behind:
+            yield Row(Label.WHY, f"once those pods are placed, {self.obstacle.reason}")
+        elif not self.causes and self.placed_count < self.min_member > 1:
+            of_all = f" of its {self.pod_count}" if self.pod_count != self.min_member else ""
+            placed = f"only {self.placed_count}" if self.placed_count else "none"
+            text = f"{self.min_member}{of_all} pods at once, and {placed} would have a place"
+            yield Row(Label.NEEDS, text)
+        yield from self.obstacle.rows if self.obstacle is not None else ()
+        if self.state is GroupState.NOT_ADMITTED:
+            text = "cannot help: Volcano evicts nothing for a gang that it has not admitted"
+            yield Row(Label.PREEMPTION, text, is_detail=True)
+        elif self.state.finding and (self.could_go or self.protected):
+            yield Row(Label.PREEMPTION, f"cannot help: {self._why_no_preemption()}")
+
+    def _why_no_preemption(self) -> str:
+        if self.could_go:
+            return f"Volcano may evict {self._pods(self.could_go)}, but that would not start it"
+        codes = {group.code for group in self.protected}
+        if codes == {ActionNotConfigured.code}:
+            return "Volcano's configuration does not enable it"
+        if codes == {PriorityNotLower.code}:
+            return "no pod in its way has a lower priority"
+        return "Volcano may evict no pod in its way"
+
+    @property
+    def outlook(self) -> Outlook | None:
+        """What happens if nobody acts; None if that is not known."""
+        if of_lead := next((lead.outlook for lead in self.leads if lead.outlook), None):
+            return of_lead
+        if self.stalled:  # Volcano does not do what the replay does
+            return None
+        if self.state is GroupState.MAKES_ROOM:
+            return waits_until("those pods have terminated")
+        if self.state is GroupState.STARTS and not self.may_refuse:
+            return waits_until("Volcano's next try, which is normally within a second")
+        return self.obstacle.outlook if self.obstacle and self.state.finding else None
+
+    def waiting_step(self) -> ManualStep | None:
+        """Return the advice for a group that waits for terminating pods or for Volcano, or None."""
+        if repairs := [step for lead in self.leads for step in lead.steps]:
+            return repairs[0]
+        if self.is_refused:
+            return ManualStep(
+                f"Move or delete {self._pods(self.evicted)}",
+                (
+                    Row(Label.HARM, "stops what runs there"),
+                    Row(Label.ASK, f"the owner of {agree(len(self.evicted), 'that pod', 'them')}"),
+                ),
+                delete_command(self.evicted),
+                until="until the owner has agreed",
+                deleted_pods=self.evicted,
+                result="the gang gets that room",
+                remedy=RemedyKind.STOP_OTHER,
+            ).with_check(
+                Check(
+                    kubectl("logs", "deployment/volcano-scheduler", "-n", "volcano-system"),
+                    "why it evicts nothing",
+                )
+            )
+        if self.stalled:
+            is_admitted = self.state is GroupState.ADMITTED and not self.is_held
+            name = "volcano-controllers" if is_admitted else "volcano-scheduler"
+            command = kubectl("logs", f"deployment/{name}", "-n", "volcano-system")
+            return reading_step(
+                f"Check that {name} runs, and read its log",
+                command,
+                look_for="lines that name the job",
+            )
+        if not self.overdue:
+            return advise_waiting("Wait until those pods have terminated") if self.leaving else None
+        namespace, _, name = self.overdue[0].partition("/")
+        return reading_step(
+            f"Find out why {self._pods(self.overdue[:1])} does not end",
+            kubectl("get", "pod", name, "-n", namespace, "-o", "yaml"),
+            look_for="its finalizers, and whether its node is still there",
+        )
+
+    def _pods(self, keys: Iterable[str]) -> str:
+        namespace = self.name.partition("/")[0]
+        return noun_and_names("pod", [relative_name(key, namespace) for key in keys])
+
+    @published
+    def message(self) -> str:
+        """The group's state and the reason for it, in one sentence."""
+        starts = self.state is GroupState.STARTS
+        verb = "may start" if starts and (self.may_refuse or self.stalled) else _VERBS[self.state]
+        verb = "waits" if self.is_held else verb
+        return f"{self.asked or f'PodGroup {self.name}'} {verb}: {self.reason}."
+
+    def members(self) -> Iterator[tuple[str, str]]:
+        """Yield (pod names, reason) for the pending pods, grouping pods with the same reason."""
+        rows: dict[str, list[str]] = {}
+        for member in self.waiting:
+            admitted = all(cause.code != GroupNotAdmitted.code for cause in member.causes)
+            if admitted and (member.causes or member.blockers or member.node):
+                rows.setdefault(member.message, []).append(member.pod.rpartition("/")[2])
+        for message, pods in rows.items():
+            more = f" and {len(pods) - 1} more" if len(pods) > 1 else ""
+            yield f"{pods[0]}{more}", message
+
+    def paragraphs(self) -> Iterator[TopicParagraph]:
+        for cause in self.causes[1:]:
+            yield Topic.ALSO, cause.message
+        if self.phase == "Unknown":
+            running = self.pod_count - len(self.waiting)
+            needed = f"{running} of the {self.min_member} pods that it needs"
+            yield Topic.PHASE, f"Unknown: {needed} {agree(running, 'runs', 'run')}"
+        if self.ahead:
+            yield Topic.FIRST, f"{join_names(self.ahead)} of the same queue"
+        if self.could_go and self.state is not GroupState.MAKES_ROOM:
+            yield Topic.COULD_GO, f"{join_names(self.could_go)} may be evicted for it"
+        for group in self.protected[:_MAX_GROUPS_LISTED]:
+            yield Topic.STAYS, f"{join_names(group.pods)}: {group.reason}"
+        if self.scheduler_message and self.state.finding:
+            yield Topic.SCHEDULER, self.scheduler_message
+
+
+def explain_group(
+    group: Group,
+    batch: Batch,
+    cluster: ClusterView,
+    victims: Iterable[BatchVictim] = (),
+    asked: str = "",
+) -> GroupExplanation:
+    """Build the explanation of one PodGroup from `batch`, the result of a scheduling session.
+
+    `victims` are the running pods whose eviction could help the group. `asked` is the job or pod
+    that the user asked about, if any.
+    """
+    members = {member.pod for member in group.members}
+    starts = tuple(batch.binds[pod] for pod in batch.binds if pod in members)
+    evicted = tuple(one.pod for one in batch.evictions if one.for_pod in members)
+    waiting = [m for m in group.members if m.status not in _STARTED and m.pod not in batch.binds]
+    protected: dict[tuple[str, str], list[str]] = {}
+    could_go = []
+    for victim in victims:
+        if not victim.protected_by:
+            could_go.append(victim.pod)
+        for cause in victim.protected_by[:1]:
+            protected.setdefault((cause.code, cause.shared_sentence()), []).append(victim.pod)
+    causes = (*group.not_admitted, *group.waits)
+    state = _state(group, starts=bool(starts), evicted=bool(evicted), waiting=waiting)
+    nodes = {m.node for m in waiting} if state is GroupState.MAKES_ROOM and not evicted else ()
+    leaving = [view.pod for view in cluster.terminating if view.pod.spec.node_name in nodes]
+    ends = {pod.key: cluster.calendar.seconds(pod.metadata.deletion_timestamp) for pod in leaving}
+    is_due = starts or evicted or state is GroupState.ADMITTED
+    stalled = tuple(_stalled(group, evicted, cluster)) if is_due else ()
+    tried = (cluster.waiting[m.pod].pod for m in waiting if m.pod in cluster.waiting)
+    is_refused = bool(stalled and evicted) and any(map(quoted_reason, tried))
+    blocked = [replace(member, node="") for member in waiting] if is_refused else waiting
+    return GroupExplanation(
+        name=group.key,
+        queue=group.queue,
+        priority=group.priority,
+        min_member=group.min_member,
+        pod_count=len(group.members),
+        placed_count=group.placed,
+        phase=group.phase,
+        state=state,
+        causes=tuple(ReportedCause.of("", cause) for cause in causes),
+        waiting=tuple(WaitingMember.of(m) for m in sorted(waiting, key=lambda m: m.has_node)),
+        starts=starts,
+        ahead=tuple(_ahead(group, batch)) if waiting and not starts else (),
+        evicted=evicted,
+        could_go=tuple(could_go),
+        protected=tuple(
+            ProtectedPods(reason, tuple(pods), code)
+            for (code, reason), pods in sorted(protected.items(), key=lambda item: -len(item[1]))
+        ),
+        scheduler_message=group.message,
+        may_refuse=batch.may_refuse,
+        asked=asked,
+        obstacle=wording_of(causes[0]) if causes else _member_obstacle(blocked, group, cluster),
+        leaving=tuple(ends),
+        overdue=tuple(key for key, end in ends.items() if (end or 0) < -RETRY_SECONDS),
+        stalled=stalled,
+        is_refused=is_refused,
+        is_held=bool(stalled) and state is GroupState.ADMITTED and group.phase_before == "Pending",
+    )
+
+
+def _stalled(group: Group, evicted: Sequence[str], cluster: ClusterView) -> Iterator[Row]:
+    """Yield rows if the group's pods, and those to evict for it, have been there for long."""
+    waiting = [cluster.waiting[m.pod].pod for m in group.members if m.pod in cluster.waiting]
+    items: list[Object] = [*waiting, *(view.pod for view in map(cluster.find, evicted) if view)]
+    items = items or list(filter(None, [cluster.snapshot.get(PodGroup, group.key)]))
+    created = (cluster.calendar.seconds(item.metadata.creation_timestamp) or 0 for item in items)
+    age = -max(created, default=0)
+    if age > RETRY_SECONDS and not cluster.snapshot.has_what_if_changes:
+        waited = format_duration(age)
+        yield Row(Label.WHY, f"it has waited for {waited}, and Volcano normally acts in seconds")
+        if pod := next(filter(quoted_reason, waiting), None):
+            source = Origin.of(pod, "status.conditions[PodScheduled].message")
+            yield Row(Label.REPORTED, quoted_reason(pod), source=source)
+
+
+def _member_obstacle(
+    waiting: Iterable[GroupMember], group: Group, cluster: ClusterView
+) -> Wording | None:
+    """Describe why the first blocked pod of the PodGroup cannot start; None if there is none."""
+    for member in waiting:
+        name = member.pod.rpartition("/")[2] if group.members[1:] else "the pod"
+        if not member.node and member.traces and member.pod in cluster.waiting:
+            view = cluster.waiting[member.pod]
+            attempt = Attempt(view, "", node_count=len(cluster.nodes), traces=member.traces)
+            evidence = Evidence(attempt, cluster)
+            if evidence.funnel.left:
+                return no_node_wording(name, evidence)
+        for cause in () if member.node else member.causes:
+            if not isinstance(cause, CONSEQUENCES):
+                return wording_of(cause, name, group.placed)
+    return None
+
+
+def _ahead(group: Group, batch: Batch) -> Iterator[str]:
+    for key, other in batch.groups.items():
+        starts = any(member.pod in batch.binds for member in other.members)
+        if key != group.key and other.queue == group.queue and starts:
+            yield f"PodGroup {key} (priority {other.priority})"
+
+
+def _state(
+    group: Group, *, starts: bool, evicted: bool, waiting: Sequence[GroupMember]
+) -> GroupState:
+    if starts:
+        return GroupState.STARTS
+    if group.not_admitted:
+        return GroupState.NOT_ADMITTED
+    if evicted or (waiting and all(m.status == "Pipelined" for m in waiting)):
+        return GroupState.MAKES_ROOM
+    if not group.members and group.phase == "Inqueue":
+        return GroupState.ADMITTED
+    if group.phase == "Completed":
+        return GroupState.FINISHED
+    running = sum(member.status in _STARTED for member in group.members)
+    if running >= group.min_member and not waiting:
+        return GroupState.RUNS
+    return GroupState.NOT_ADMITTED if group.phase == "Pending" else GroupState.WAITS

@@ -1,0 +1,340 @@
+"""The investigation: from what blocks a pod to whose fault that is.
+
+A diagnosis declares what the pod needs. Each need has an actor, and a broken actor is investigated
+in the same way. Comparisons and the reports of nearby objects add further leads. No lead changes
+the diagnosis's code or facts.
+"""
+
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from functools import partial
+from typing import Final, Literal
+
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.diagnosis.explain.common_rows import common_rows
+from kschedx.diagnosis.explain.culprits import gets_further, with_need_met
+from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.explain.diagnoses.foreign_rules import added_rule_rows
+from kschedx.diagnosis.explain.diagnoses.table import diagnose
+from kschedx.diagnosis.explain.evidence import Evidence, workload_evidence
+from kschedx.diagnosis.explain.forecasts.outlook import Outlook
+from kschedx.diagnosis.explain.forecasts.preemption_rows import victim_rows
+from kschedx.diagnosis.explain.headline import headline
+from kschedx.diagnosis.explain.leads.actors import ActorState
+from kschedx.diagnosis.explain.leads.blame import (
+    Followed,
+    lead_about,
+    lead_about_idle,
+    lead_about_itself,
+    missing_machine,
+)
+from kschedx.diagnosis.explain.leads.certainty import Certainty
+from kschedx.diagnosis.explain.leads.comparisons import compared, similar_object
+from kschedx.diagnosis.explain.leads.lead import Lead
+from kschedx.diagnosis.explain.leads.waits import general_needs
+from kschedx.diagnosis.explain.leads.warnings import node_not_ready, reported_faults
+from kschedx.diagnosis.explain.proposers.common_steps import wait_step
+from kschedx.diagnosis.explain.proposers.proposer import Proposer
+from kschedx.diagnosis.explain.proposers.table import proposer_for
+from kschedx.diagnosis.explain.reported.preempted import Preemptions
+from kschedx.diagnosis.explain.second_cause import short_clause
+from kschedx.diagnosis.explain.shared_cause import shared_cause
+from kschedx.diagnosis.fixes.edits.corrections import CorrectValue
+from kschedx.diagnosis.fixes.edits.edit import Edits
+from kschedx.diagnosis.fixes.edits.manual import ManualStep
+from kschedx.diagnosis.fixes.remedy_kinds import RemedyKind
+from kschedx.diagnosis.rows.row import Label, Row, within_card
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.workload import Scalable, Workload
+from kschedx.model.cluster.names import object_key, object_name
+from kschedx.model.cluster.needs import Need, NeedKind
+from kschedx.model.cluster.statements import Statement
+from kschedx.model.cluster.surroundings import own_objects
+from kschedx.model.snapshot.snapshot import key_of
+
+_MAX_DEPTH: Final = 3
+"""A pod, the agent that it waits for, and what that agent waits for.
+
+Longer chains are guesswork.
+"""
+_MAX_LEADS: Final = 2
+_ONLY_LATE: Final = ("actor-idle", "actor-unknown")
+
+
+class SecondCause(Record):
+    """What keeps a pod Pending once its first cause is repaired."""
+
+    condition: str
+    evidence: Evidence
+    diagnosis: Diagnosis
+
+    @property
+    def row(self) -> Row:
+        reason = self.diagnosis.reason(self.evidence)
+        return Row(Label.THEN, f"{self.condition}, it stays Pending: {reason}", is_replayed=True)
+
+
+def second_cause(diagnosis: Diagnosis, evidence: Evidence) -> SecondCause | None:
+    """Return the second thing that must change; None if the first is enough, or may be."""
+    repair = proposer_for(diagnosis).repair(evidence) if evidence.replayed else None
+    if repair is None or evidence.gets_new_node or (after := repair.replay(evidence)) is None:
+        return None
+    return SecondCause(repair.condition, after, diagnose(after))
+
+
+class Investigation(Record, dict=True):
+    """A diagnosis with its leads, and the rows that follow from both."""
+
+    evidence: Evidence
+    diagnosis: Diagnosis
+    needs: tuple[Need, ...]
+    """What the diagnosis says that the pod waits for."""
+    leads: tuple[Lead, ...]
+
+    @cached_property
+    def proposer(self) -> Proposer:
+        return proposer_for(self.diagnosis)
+
+    @cached_property
+    def decisive(self) -> Lead | None:
+        """The lead that the headline is about."""
+        return next((lead for lead in self.leads if lead.in_headline), None)
+
+    @cached_property
+    def second(self) -> SecondCause | None:
+        return second_cause(self.diagnosis, self.evidence)
+
+    @property
+    def is_stuck(self) -> bool:
+        """Whether a lead shows that waiting does not help, whatever the replay forecasts."""
+        return self.decisive is not None and bool(self.decisive.outlook)
+
+    @cached_property
+    def cause(self) -> Statement:
+        """The diagnosis's reason. It is replayed if it says why the nodes reject the pod."""
+        evidence = self.evidence
+        has_event = evidence.scale_up is not None and evidence.scale_up.event is not None
+        is_replayed = evidence.replayed and bool(evidence.left) and not has_event
+        return Statement(
+            self.diagnosis.reason(evidence), self.diagnosis.origin(evidence), is_replayed
+        )
+
+    @cached_property
+    def clauses(self) -> tuple[Statement, ...]:
+        """The one or two facts of the headline: the cause, and a lead or the second cause."""
+        second = short_clause(self.second.evidence) if self.second else ""
+        second = self.diagnosis.autoscaler_clause(self.evidence) or second
+        is_declared, differ = self._is_lead_declared, len(self.evidence.left) > 1
+        return headline(
+            self.cause, self.decisive, second, is_declared=is_declared, nodes_differ=differ
+        )
+
+    @property
+    def reason(self) -> str:
+        """The cause as a clause for the headline."""
+        after = self._preemptions.clause if self._preemptions and self.evidence.left else ""
+        return ", ".join(filter(None, (after, ", and ".join(each.text for each in self.clauses))))
+
+    @cached_property
+    def _preemptions(self) -> Preemptions | None:
+        return Preemptions.of(self.evidence)
+
+    @property
+    def shared_reason(self) -> str:
+        """The cause as it is worded in the list of all Pending pods."""
+        shared, first = self.diagnosis.shared_reason(self.evidence), self.clauses[0]
+        if first is not self.cause:
+            return self.reason
+        others = (
+            self.clauses[1:]
+            if self.decisive or self.diagnosis.autoscaler_clause(self.evidence)
+            else ()
+        )
+        return ", and ".join((shared, *(clause.text for clause in others)))
+
+    @property
+    def shared_cause(self) -> Hashable:
+        """The value that is equal for all pods of which `shared_reason` is said."""
+        only_lead = self.clauses[0] is not self.cause
+        return shared_cause(self.diagnosis, self.evidence, self.decisive, only_lead=only_lead)
+
+    @cached_property
+    def rows(self) -> tuple[Row, ...]:
+        """The rows of the diagnosis, those that it leaves to `common_rows`, and the leads'."""
+        evidence, cause = self.evidence, self.cause
+        rows = list(self.diagnosis.rows(evidence))
+        rows += victim_rows(evidence)
+        labels = {row.label for row in rows} - {Label.REPORTED, Label.UNSURE}
+        rows += (row for row in common_rows(evidence) if row.label not in labels)
+        if cause.text and cause is not self.clauses[0]:
+            is_shown = Label.FREE in labels or (Label.FOUND in labels and _is_ruled_out(evidence))
+            is_detail = self._is_lead_declared or is_shown
+            rows.insert(0, replace(Row.of(Label.WHY, cause), is_detail=is_detail))
+        if foreign := self.diagnosis.foreign_rule(evidence):
+            rows += foreign.rows(evidence)
+        rows += added_rule_rows(evidence)
+        for lead in [lead for lead in self.leads if lead.rows][:_MAX_LEADS]:
+            rows += self._lead_rows(lead)
+        if self._preemptions is not None:
+            rows.append(self._preemptions.row)
+        if self.second is not None:
+            rows.append(self.second.row)
+        return within_card(rows, keep=(Label.PREEMPTION,))
+
+    @property
+    def _is_lead_declared(self) -> bool:
+        """Whether the headline's lead is about the very need that the diagnosis describes."""
+        lead = self.decisive
+        return lead is not None and any(need.kind is lead.need for need in self.needs)
+
+    def _lead_rows(self, lead: Lead) -> Iterable[Row]:
+        """Return the rows of a lead. What the headline says of it is a detail."""
+        if lead is self.decisive and lead.chain[-1] is not lead.deepest:
+            return (row.as_detail() if row in lead.deepest.rows else row for row in lead.rows)
+        if lead is not self.decisive and lead.in_headline and lead.code == "actor-broken":
+            return Row.of(Label.FOUND, lead.statement), *(row.as_detail() for row in lead.rows)
+        return lead.rows
+
+    @property
+    def outlook(self) -> Outlook | None:
+        """What happens if nobody acts. A broken actor overrules the diagnosis."""
+        lead = self.decisive or next((o for o in self.leads if o.outlook and o.rows), None)
+        return (lead and lead.outlook) or self.diagnosis.outlook(self.evidence)
+
+    @cached_property
+    def manual_steps(self) -> tuple[ManualStep, ...]:
+        """The advice that no replay can test. The repair of the deepest fault comes first."""
+        steps, lead = list(self.proposer.manual_steps(self.evidence)), self.decisive
+        if lead is not None and lead.steps:  # its step says where to look, and comes first
+            first_kind = lead.steps[0].remedy
+            kept = (step for step in steps if step.changes or step.always)
+            steps = [
+                replace(step, is_guess=step.is_guess or step.remedy < first_kind) for step in kept
+            ]
+        if not self.is_stuck and (wait := wait_step(self.evidence)) is not None:
+            steps.insert(0, wait)
+        # Where to look is the nearest that an answer gets to a repair of the fault at the root.
+        first = (
+            (replace(step, targeted=step.targeted or step.remedy.is_repair) for step in lead.steps)
+            if lead
+            else ()
+        )
+        others = (
+            replace(step, is_guess=True)  # a guess comes after the plain remedy
+            if each.certainty is Certainty.POSSIBLE and step.remedy is not RemedyKind.WAIT
+            else step
+            for each in self.leads
+            if each is not lead
+            for step in each.steps
+        )
+        by_effect: dict[object, ManualStep] = {}
+        for step in (*first, *steps, *others):
+            by_effect.setdefault(_effect_of(step), step)
+        return tuple(by_effect.values())
+
+    @property
+    def edits(self) -> tuple[Edits, ...]:
+        """The sets of edits that address the cause. The search for fixes tries them first."""
+        found = (step.edits for step in self.manual_steps if step.edits)
+        return (*found, *self.proposer.edits(self.evidence))
+
+
+def _effect_of(step: ManualStep) -> object:
+    """Return a key that is equal for two steps that correct the same value."""
+    match step.edits:
+        case (CorrectValue() as edit,):
+            return edit.wrong, edit.right
+    return step
+
+
+def _is_ruled_out(evidence: Evidence) -> bool:
+    """Return whether lasting causes, such as labels or taints, close all nodes to the pod."""
+    return any(group.stage.permanent for group in evidence.left)
+
+
+def investigate(evidence: Evidence, path: frozenset[str] = frozenset()) -> Investigation:
+    """Diagnose a pod or a workload, and follow its leads. `path` has those that led to this one."""
+    diagnosis = diagnose(evidence)
+    needs = tuple(diagnosis.needs(evidence))
+    asked = {(need.kind, need.name) for need in needs}
+    general = (added for added in general_needs(evidence) if (added.kind, added.name) not in asked)
+    by_subject = {lead.subject: lead for lead in node_not_ready(evidence)}
+    if evidence.subject is None and (machine := next(missing_machine(evidence), None)):
+        by_subject[machine.subject] = machine
+        general = (need for need in general if need.kind is not NeedKind.NODE)
+    for need in (*needs, *general):
+        for lead in leads_for(need, evidence, path):
+            by_subject.setdefault(
+                lead.subject, lead if need in needs or lead.in_headline else _in_details(lead)
+            )
+    leads = list(by_subject.values())
+    if not any(lead.in_headline and lead.code == "actor-broken" for lead in leads):
+        leads += compared(evidence, diagnosis)
+    leads += _reports(evidence, diagnosis, needs)
+    # A broken component is a likelier cause than one that is only late, so it comes first.
+    leads.sort(key=lambda lead: (not lead.in_headline, lead.code in _ONLY_LATE))
+    return Investigation(evidence, diagnosis, needs, tuple(leads))
+
+
+def _reports(evidence: Evidence, diagnosis: Diagnosis, needs: Sequence[Need]) -> Iterator[Lead]:
+    """Yield what the pod's own objects report. That stands for the cause if no other is named."""
+    subject = evidence.pod if evidence.subject is None else evidence.subject.item
+    objects = own_objects(subject, evidence.snapshot)
+    if next(reported_faults(objects, evidence), None) is None:  # saves making the rows
+        return
+    sources = (row.source for row in diagnosis.rows(evidence))
+    quoted = {diagnosis.origin(evidence), *sources}
+    explains = diagnosis.is_open or any(need.kind is NeedKind.OBJECT for need in needs)
+    for lead in reported_faults(objects, evidence, quoted):
+        # The mount of a missing object has Warnings of its own, which explain nothing.
+        if explains and lead.in_headline and (diagnosis.is_open or lead.code == "condition"):
+            explains = False
+            yield lead
+        else:
+            yield _in_details(lead)
+
+
+def _in_details(lead: Lead) -> Lead:
+    """Return the lead in a form that only --details shows."""
+    return replace(lead, in_headline=False, rows=(), steps=())
+
+
+def leads_for(need: Need, evidence: Evidence, path: frozenset[str] = frozenset()) -> Iterator[Lead]:
+    """Yield what is the matter with whoever should provide a need."""
+    if need.kind is NeedKind.OBJECT and (similar := similar_object(need, evidence)):
+        yield similar
+        return
+    actor = evidence.actor(need)
+    if actor.is_asker:
+        yield from filter(None, [lead_about_itself(actor)])
+        return
+    lead = lead_about(actor, evidence, partial(_follow, evidence, path | {evidence.pod.key}))
+    if lead is None and need.overdue and need.certain and actor.state is not ActorState.ABSENT:
+        lead = lead_about_idle(actor, evidence)
+    if lead is not None and gets_further(with_need_met(need, evidence), evidence):
+        yield lead
+
+
+def _follow(
+    evidence: Evidence, path: frozenset[str], item: Pod | Workload
+) -> Followed | Literal["circle"] | None:
+    if key_of(item) in path:
+        return "circle"
+    if len(path) >= _MAX_DEPTH:
+        return None
+    if isinstance(item, Workload):
+        inner = workload_evidence(item, evidence.cluster, evidence.replay_pod)
+    elif evidence.replay_pod is not None:
+        inner = evidence.replay_pod(item)
+    else:
+        return None
+    found = investigate(inner, path)
+    diagnosis = found.diagnosis
+    lead = Lead(
+        diagnosis.code, object_name(item), diagnosis.reason(inner), Certainty.SEEN, found.leads
+    )
+    lead = replace(lead, source=diagnosis.origin(inner), in_headline=True, steps=found.manual_steps)
+    lead = replace(lead, key=object_key(item))
+    is_off = isinstance(item, Scalable) and not item.replicas
+    is_stuck = isinstance(item, Pod) and (diagnosis.code != "fits-now" or item.spec.node_name)
+    is_sure = diagnosis.is_fault or found.decisive or is_off or is_stuck
+    return Followed(lead, bool(is_sure))

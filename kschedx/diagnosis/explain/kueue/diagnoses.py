@@ -1,0 +1,527 @@
+"""The reasons why a workload waits for Kueue, their table, and the explanation that follows."""
+
+from collections.abc import Iterable, Iterator
+from typing import ClassVar, Final, Self
+
+from kschedx.base.words import agree, few_names, noun_and_names
+from kschedx.diagnosis.explain.explanation import ReportedDiagnosis
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waits_until
+from kschedx.diagnosis.explain.kueue import clauses, never_admitted
+from kschedx.diagnosis.explain.kueue.diagnosis import (
+    AdmissionDiagnosis,
+    check_controller,
+    describe_workload,
+    kubectl_step,
+)
+from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence, missing, no_node_reason
+from kschedx.diagnosis.explain.kueue.explanation import AdmissionExplanation, QuotaHolder
+from kschedx.diagnosis.explain.kueue.rows import (
+    check_rows,
+    flavor_rows,
+    node_rows,
+    place_rows,
+    quota_rows,
+    status_rows,
+    unsure_rows,
+)
+from kschedx.diagnosis.explain.proposers.common_steps import advise_waiting
+from kschedx.diagnosis.fixes import checks
+from kschedx.diagnosis.fixes.edits.manual import ManualStep
+from kschedx.diagnosis.fixes.remedy_kinds import RemedyKind
+from kschedx.diagnosis.rows.row import Label, Row, in_label_order
+from kschedx.model.api.kueue import NEVER, AdmissionCheck
+from kschedx.model.api.optional import QUEUE_LABEL
+from kschedx.model.cluster.printed_commands import kschedx
+from kschedx.model.cluster.units import Unit
+from kschedx.replay.kueue.results import AdmissionState, KueueGap, QueueObstacle, QuotaInUse
+
+
+class AdmissionCheckOpen(AdmissionDiagnosis):
+    """Kueue has reserved quota, and waits for an admission check, such as a ProvisioningRequest."""
+
+    code = "admission-check-open"
+    helps = "Ask the check's controller. More quota does not help."
+
+    checks: tuple[str, ...]
+
+    @classmethod
+    def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
+        verdict = evidence.verdict
+        if verdict.had_quota and verdict.state is AdmissionState.RESERVED and not verdict.eviction:
+            states = evidence.workload.status.admission_checks
+            return cls(tuple(check.name for check in states if check.state != "Ready"))
+        return None
+
+    def reason(self, evidence: AdmissionEvidence) -> str:
+        return f"it has quota, and waits for the admission check {few_names(self.checks)}"
+
+    def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
+        return check_rows(evidence)
+
+    def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
+        return waits_until(agree(len(self.checks), "that check passes", "those checks pass"))
+
+    def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
+        check = evidence.snapshot.get(AdmissionCheck, self.checks[0]) or AdmissionCheck()
+        controller = check.spec.controller_name
+        if controller.endswith("/provisioning-request"):
+            action = "Read what the autoscaler says in the ProvisioningRequest"
+            command = "describe", "provisioningrequests", "-n", evidence.namespace
+            yield kubectl_step(action, *command, look_for="the condition Provisioned")
+        else:
+            action = f"Read the log of {controller or 'the controller'}, which answers the check"
+            yield kubectl_step(action, "describe", "admissioncheck", self.checks[0])
+
+
+class AdmittedWithoutNodes(AdmissionDiagnosis):
+    """Kueue has admitted the workload, but its pods get no node: Kueue counts quota, not nodes."""
+
+    code = "admitted-without-nodes"
+    helps = "What helps any Pending pod. Keep the quota within what the nodes have."
+    state: ClassVar[str] = "has quota, but"
+    reason_continues_state = True
+
+    @classmethod
+    def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
+        verdict = evidence.verdict
+        return cls() if evidence.pending and verdict.had_quota and not verdict.eviction else None
+
+    def reason(self, evidence: AdmissionEvidence) -> str:
+        assert evidence.pending is not None
+        return no_node_reason(evidence.pending)
+
+    def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
+        yield Row(Label.QUOTA, f"admitted{evidence.ago('Admitted')}{clauses.in_flavors(evidence)}")
+
+
+class AdmittedButSuspended(AdmissionDiagnosis):
+    """Kueue has admitted the Workload, but has not resumed its Job or removed its pods' gate."""
+
+    code = "admitted-but-suspended"
+    helps = "If it stays so for more than a moment, read the log of Kueue's controller."
+    fixed_shared_reason = "it has quota, but Kueue has not started it"
+    awaits_kueue = True
+    state: ClassVar[str] = "has quota, but"
+    reason_continues_state = True
+
+    @classmethod
+    def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
+        return cls() if evidence.queued.is_not_resumed and not evidence.verdict.eviction else None
+
+    def reason(self, evidence: AdmissionEvidence) -> str:
+        return "it still has Kueue's gate" if evidence.queued.is_gated else "it is still suspended"
+
+    def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
+        act = "removes the gate" if evidence.queued.is_gated else "resumes a Job"
+        text = f"admitted{evidence.ago('Admitted')}, and Kueue normally {act} within seconds"
+        yield Row(Label.QUOTA, text)
+
+    def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
+        yield check_controller()
+
+
+class Admitted(AdmissionDiagnosis):
+    """The workload has its quota, is giving it back, or has finished. It waits in no queue."""
+
+    code = "admitted"
+    helps = "Nothing is needed."
+    state: ClassVar[str] = "does not wait for quota"
+
+    @classmethod
+    def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
+        has_quota = evidence.verdict.had_quota and not evidence.waits
+        return cls() if has_quota or evidence.workload.finished else None
+
+    def reason(self, evidence: AdmissionEvidence) -> str:
+        if evidence.workload.finished:
+            return "it has finished"
+        if eviction := evidence.verdict.eviction:
+            why = f"for {evidence.name(eviction.by)}" if eviction.by else f"({eviction.reason})"
+            return f"Kueue {'is evicting' if eviction.recorded else 'would evict'} it {why}"
+        return f"Kueue has admitted it to {evidence.queue_name}"
+
+
+class AdmissionNotChecked(AdmissionDiagnosis):
+    """The admission depends on something that was not read, or that kschedx does not replay."""
+
+    code = "admission-not-checked"
+    helps = "Read the Workload's status, which may be outdated."
+    fixed_reason = "{cause}"
+    fixed_shared_reason = "it waits for Kueue, and why is not checked: {cause}"
+    state: ClassVar[str] = "waits for Kueue, and why is not checked"
+
+    cause: str
+
+    @classmethod
+    def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
+        if evidence.queued.workload is None:
+            return cls("none of Kueue's Workloads was read")
+        if part := evidence.decisive_gap:
+            return cls(clauses.gap(part, evidence))
+        unknown = evidence.never_fitting or evidence.verdict.obstacle is QueueObstacle.NOT_READ
+        return cls("not all of Kueue's queues were read") if unknown else None
+
+    def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
+        is_read = evidence.verdict.obstacle is not QueueObstacle.NOT_READ
+        if evidence.queued.workload and is_read and not evidence.never_fitting:
+            by_quota = diagnose_admission(evidence, _BY_QUOTA)
+            if not isinstance(by_quota, AdmissionNotChecked):
+                yield Row(Label.QUOTA, f"leaving that aside, {by_quota.reason(evidence)}")
+
+    def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
+        queue = evidence.queued.metadata.labels.get(QUEUE_LABEL)
+        return None if evidence.queued.workload else waits_until(f"LocalQueue {queue} admits it")
+
+    def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
+        yield describe_workload(evidence)
+
+
+class AdmissibleNow(AdmissionDiagnosis):
+    """The quota is there, and Kueue would admit the workload. Its pods may still lack nodes."""
+
+    code = "admissible-now"
+    helps = "If it stays so for more than a moment, check Kueue's controller."
+    fixed_shared_reason = "it would get quota now"
+    awaits_kueue = True
+    state: ClassVar[str] = "is not admitted yet"
+
+    @classmethod
+    def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
+        return None if evidence.waits else cls()
+
+    def reason(self, evidence: AdmissionEvidence) -> str:
+        fit = evidence.fit
+        but = f", but {fit.reason}" if fit and fit.is_blocked else ""
+        return f"it would get quota now{but}"
+
+    def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
+        verdict, wanted = evidence.verdict, evidence.queued.pod_count
+        count = sum(quota.count for quota in verdict.pod_sets)
+        part = f"{count} of its {wanted} pods" if count < wanted else "it"
+        room = f"{evidence.queue_name} has room for {part}{clauses.in_flavors(evidence)}"
+        yield Row(Label.QUOTA, room, is_replayed=True)
+        if verdict.checks:
+            checks = noun_and_names("admission check", verdict.checks)
+            yield Row(Label.UNSURE, f"it must then pass {checks}, which is not simulated")
+
+    def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
+        return waits_until("Kueue acts, which normally takes seconds") if evidence.is_real else None
+
+    def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
+        if evidence.fit and evidence.fit.is_blocked:
+            action = "Add nodes for its flavor, or make room on those that exist"
+            yield ManualStep(
+                action,
+                result="its pods get nodes once it is admitted",
+                remedy=RemedyKind.ADD_MACHINES,
+            ).with_check(
+                checks.get(
+                    "resourceflavors", "-o", "yaml", look_for="the nodeLabels that a new node needs"
+                )
+            )
+        if evidence.is_real:
+            yield check_controller()
+
+
+class VictimsNotLeaving(AdmissionDiagnosis):
+    """Kueue has evicted other workloads for this one, and they still hold their quota."""
+
+    code = "victims-not-leaving"
+    helps = "Find out why the pods of the evicted workload do not end."
+
+    victims: tuple[str, ...]
+
+    @classmethod
+    def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
+        victims = evidence.verdict.victims
+        evictions = (evidence.kueue.replay.workloads[workload.key].eviction for workload in victims)
+        recorded = victims and all(eviction and eviction.recorded for eviction in evictions)
+        return cls(tuple(workload.key for workload in victims)) if recorded else None
+
+    def reason(self, evidence: AdmissionEvidence) -> str:
+        are, hold = agree(len(self.victims), "is", "are"), agree(len(self.victims), "holds", "hold")
+        return f"{evidence.names(self.victims)} {are} evicted, but still {hold} the quota"
+
+    def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
+        victim, name = evidence.about(self.victims[0]), evidence.name(self.victims[0])
+        yield Row(Label.USED_BY, f"{name}, which Kueue evicted{victim.ago('Evicted')}")
+        for pod in victim.queued.pods[:1]:
+            held = f", with the finalizer {few_names(pod.metadata.finalizers)}"
+            state = "is still Terminating" if pod.terminating else "has not been deleted"
+            text = f"its pod {pod.name} {state}{held if pod.metadata.finalizers else ''}"
+            yield Row(Label.WHY, text)
+
+    def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
+        return waits_until(f"the pods of {evidence.names(self.victims)} are gone")
+
+    def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
+        for pod in evidence.kueue.index.by_key[self.victims[0]].pods[:1]:
+            action = f"Find out with its owner why pod {pod.name} does not end"
+            yield kubectl_step(
+                action, "describe", "pod", pod.name, "-n", pod.namespace, look_for="its events"
+            )
+            return
+        yield check_controller()
+
+
+class EvictsOthers(AdmissionDiagnosis):
+    """The quota is in use, and Kueue would evict other workloads to free it."""
+
+    code = "evicts-others"
+    helps = "Wait. The evicted workloads go back to their queues."
+    awaits_kueue = True
+    state: ClassVar[str] = "is not admitted yet"
+
+    victims: tuple[str, ...]
+
+    @classmethod
+    def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
+        victims = evidence.verdict.victims
+        return cls(tuple(workload.key for workload in victims)) if victims else None
+
+    def reason(self, evidence: AdmissionEvidence) -> str:
+        return f"Kueue would first evict {evidence.names(self.victims)}"
+
+    def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
+        yield from quota_rows(evidence) if evidence.shortfalls else ()
+        yield Row(Label.PREEMPTION, "an evicted workload loses its pods, and goes back in line")
+        if not (evidence.kueue.quick or evidence.admitted_later):
+            yield Row(Label.THEN, "another workload takes the freed quota first", is_replayed=True)
+
+    def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
+        is_next = not evidence.kueue.quick and evidence.admitted_later
+        return waits_until("the evicted pods are gone") if is_next else None
+
+    def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
+        yield advise_waiting(f"Wait, and tell the owner of {evidence.names(self.victims)}")
+
+
+class BehindTheHead(AdmissionDiagnosis):
+    """Another Workload goes first and does not step aside, as the head of a StrictFIFO queue."""
+
+    code = "behind-the-head"
+    helps = "Solve the problem of the head, or use BestEffortFIFO or another queue."
+
+    head: str
+
+    @classmethod
+    def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
+        verdict, now = evidence.verdict, evidence.now
+        fits = now is not None and now.obstacle in (None, QueueObstacle.PREEMPTING)
+        behind = verdict.behind and (fits or verdict.obstacle is not QueueObstacle.TWIN)
+        return cls(verdict.behind) if behind else None
+
+    def reason(self, evidence: AdmissionEvidence) -> str:
+        fits = "would fit, but " if evidence.now and evidence.stuck is None else ""
+        return f"it {fits}waits behind {evidence.name(self.head)}"
+
+    def shared_reason(self, evidence: AdmissionEvidence) -> str:
+        return f"it waits behind {evidence.kueue.index.by_key[self.head].owner}"
+
+    def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
+        head, name = evidence.about(self.head), evidence.name(self.head)
+        if head.queue is not evidence.queue:
+            text = f"{name}, the head of {head.queue_name}, has first claim on the cohort's quota"
+            yield Row(Label.QUOTA, text)
+        elif evidence.queue.spec.queueing_strategy == "StrictFIFO":
+            text = f"{evidence.queue_name} is StrictFIFO, so Kueue tries nothing behind its head"
+            yield Row(Label.STRATEGY, text)
+        if head.verdict.behind != evidence.workload.key:
+            cause = diagnose_admission(head)
+            why = clauses.lacks(head) if isinstance(cause, QuotaUsed) else cause.reason(head)
+            yield Row(Label.WHY, f"{name} is not admitted: {why}")
+        yield from place_rows(evidence)
+        if evidence.shortfalls:
+            yield Row(Label.THEN, f"it lacks quota too: {clauses.lacks(evidence)}")
+
+    def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
+        if diagnose_admission(evidence.about(self.head)).lasting:
+            return STAYS
+        return waits_until(f"{evidence.name(self.head)} is admitted")
+
+    def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
+        command = kschedx("why", evidence.kueue.index.by_key[self.head].target)
+        action = f"See what would help {evidence.name(self.head)}"
+        yield ManualStep(action, confirm=command, changes=False, remedy=RemedyKind.ADD_MACHINES)
+
+
+class QuotaUsed(AdmissionDiagnosis):
+    """Other workloads hold the quota: in the same ClusterQueue, or in queues that borrow it."""
+
+    code = "quota-in-use"
+    helps = "Wait, use another queue, run fewer pods at once, or raise the quota."
+
+    flavor: str
+    resource: str
+    missing: int
+
+    @classmethod
+    def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
+        shortfall = next(iter(evidence.shortfalls), None)
+        return cls(shortfall.flavor, shortfall.resource, missing(shortfall)) if shortfall else None
+
+    def reason(self, evidence: AdmissionEvidence) -> str:
+        unit = Unit(self.resource)
+        too_little = f"too {'few' if unit.is_gpu else 'little'} free {unit.noun}"
+        return f"{evidence.queue_name} has {too_little} in flavor {self.flavor}"
+
+    def shared_reason(self, evidence: AdmissionEvidence) -> str:
+        return f"it waits for {Unit(self.resource).noun} in {evidence.queue_name}"
+
+    def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
+        yield from quota_rows(evidence)
+        yield from flavor_rows(evidence, self.flavor)
+        yield Row(Label.PREEMPTION, f"cannot help: {self.why_no_preemption(evidence)}")
+        yield from place_rows(evidence)
+
+    def why_no_preemption(self, evidence: AdmissionEvidence) -> str:
+        return "the queue's policy does not let it evict enough"
+
+    def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
+        amount = evidence.unit(evidence.shortfalls[0]).amount(self.missing, needed=True)
+        return waits_until(f"others give back at least {amount}")
+
+    def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
+        for key in evidence.holders(evidence.shortfalls[0]):
+            if evidence.about(key).queued.owner != evidence.queued.owner:
+                action = f"Wait for {evidence.name(key)}, and ask its owner when it ends"
+                result = "its quota then goes to the workloads that wait"
+                yield ManualStep(
+                    action, result=result, changes=False, remedy=RemedyKind.WAIT, is_guess=True
+                )
+                return
+
+
+class PreemptionNotAllowed(QuotaUsed):
+    """Workloads of lower priority hold the quota, and the queue's policy forbids evicting them."""
+
+    code = "preemption-not-allowed"
+    helps = "Change the queue's preemption policy. By default it evicts nothing."
+
+    setting: str = ""
+    """The field of the queue's spec.preemption that is Never."""
+
+    @classmethod
+    def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
+        short = [
+            shortfall for shortfall in evidence.shortfalls if isinstance(shortfall, QuotaInUse)
+        ]
+        if not short:
+            return None
+        policy, setting = evidence.queue.spec.preemption, ""
+        lower = [(shortage, *evidence.held_by_lower(shortage)) for shortage in short]
+        if not all(here + borrowed >= shortfall.missing for shortfall, here, borrowed in lower):
+            return None
+        if policy.within_cluster_queue == NEVER and all(h >= o.missing for o, h, _ in lower):
+            setting = "withinClusterQueue"
+        elif policy.borrow_within_cohort.policy == NEVER and any(map(evidence.must_borrow, short)):
+            setting = "borrowWithinCohort"
+        elif policy.reclaim_within_cohort == NEVER and any(borrowed for _, _, borrowed in lower):
+            setting = "reclaimWithinCohort"
+        first = short[0]
+        return cls(first.flavor, first.resource, first.missing, setting) if setting else None
+
+    def reason(self, evidence: AdmissionEvidence) -> str:
+        holds = "workloads of lower priority hold the quota"
+        return f"{holds}, and {evidence.queue_name} does not let it evict them"
+
+    def shared_reason(self, evidence: AdmissionEvidence) -> str:
+        return f"it may not evict workloads of lower priority in {evidence.queue_name}"
+
+    def why_no_preemption(self, evidence: AdmissionEvidence) -> str:
+        borrows = "it would have to borrow, and " if self.setting == "borrowWithinCohort" else ""
+        priority = f"its priority of {evidence.workload.spec.priority}"
+        return f"{borrows}{self.setting} is Never, so {priority} evicts nobody"
+
+
+_BY_QUOTA: Final = (
+    AdmissibleNow,
+    VictimsNotLeaving,
+    EvictsOthers,
+    BehindTheHead,
+    PreemptionNotAllowed,
+    QuotaUsed,
+)
+ADMISSION_DIAGNOSES: Final[tuple[type[AdmissionDiagnosis], ...]] = (
+    never_admitted.NoWorkload,
+    AdmissionCheckOpen,
+    AdmittedWithoutNodes,
+    AdmittedButSuspended,
+    Admitted,
+    never_admitted.LocalQueueMissing,
+    never_admitted.QueueInactive,
+    never_admitted.WorkloadHeld,
+    never_admitted.InvalidRequests,
+    never_admitted.ResourceNotCovered,
+    never_admitted.LargerThanQuota,
+    never_admitted.NoSuitableFlavor,
+    AdmissionNotChecked,
+    *_BY_QUOTA,
+)
+"""All diagnoses. The first that applies wins."""
+
+
+def diagnose_admission(
+    evidence: AdmissionEvidence, kinds: Iterable[type[AdmissionDiagnosis]] = ADMISSION_DIAGNOSES
+) -> AdmissionDiagnosis:
+    """Return the first diagnosis that applies."""
+    found = (diagnosis for kind in kinds if (diagnosis := kind.recognize(evidence)) is not None)
+    return next(found, AdmissionNotChecked("a new try could end otherwise than Kueue's last one"))
+
+
+_TOPOLOGY: Final = (KueueGap.TOPOLOGY, KueueGap.TOPOLOGY_REQUEST)
+_MAX_HOLDERS: Final = 20
+
+
+def explain_admission(
+    evidence: AdmissionEvidence, diagnosis: AdmissionDiagnosis
+) -> AdmissionExplanation:
+    """Make the rows and collect the facts about one Workload."""
+    queued, verdict, workload = evidence.queued, evidence.verdict, evidence.workload
+    has_quota = verdict.had_quota and not evidence.waits
+    starts = not (has_quota and verdict.state is AdmissionState.ADMITTED)
+    starts &= all(part.gap not in _TOPOLOGY for part in verdict.not_checked)
+    fit = evidence.fit if starts else None
+    rows, outlook = [*diagnosis.rows(evidence)], diagnosis.outlook(evidence)
+    is_in_reason = isinstance(diagnosis, AdmissibleNow) and fit and fit.is_blocked
+    if starts and not is_in_reason:
+        rows += node_rows(evidence)
+    named = evidence.decisive_gap if isinstance(diagnosis, AdmissionNotChecked) else None
+    rows += (*unsure_rows(evidence, named), *status_rows(evidence))
+    held = evidence.holders(evidence.shortfalls[0]) if isinstance(diagnosis, QuotaUsed) else []
+    recorded = workload.status.condition("QuotaReserved")
+    fits = False if evidence.pending else None if fit is None else fit.unplaced is None
+    replayed = queued.workload is not None and verdict.obstacle is not QueueObstacle.NOT_READ
+    return AdmissionExplanation(
+        workloads=(str(queued.owner),),
+        pod_count=queued.pod_count,
+        diagnosis=ReportedDiagnosis(
+            diagnosis.code,
+            diagnosis.state,
+            diagnosis.reason(evidence),
+            diagnosis.shared_reason(evidence),
+            in_label_order(rows),
+            (outlook.text,) if outlook else (),
+            {name: getattr(diagnosis, name) for name in diagnosis.__struct_fields__},
+        ),
+        target=queued.target,
+        reason_continues_state=diagnosis.reason_continues_state,
+        finding=fits is False or not isinstance(diagnosis, AdmissibleNow | Admitted),
+        workload=workload.key if queued.workload else "",
+        local_queue=workload.spec.queue_name,
+        cluster_queue=verdict.cluster_queue,
+        has_quota=has_quota,
+        place=verdict.place,
+        holders=tuple(_holder(evidence, key) for key in held[:_MAX_HOLDERS]),
+        evicts=tuple(_holder(evidence, victim.key) for victim in verdict.victims),
+        fits_nodes=fits,
+        nodes_replayed=fits is not None,
+        replayed_with=clauses.KUEUE if replayed else "",
+        recorded_message=clauses.quote(recorded.message) if recorded and recorded.message else "",
+    )
+
+
+def _holder(evidence: AdmissionEvidence, key: str) -> QuotaHolder:
+    other = evidence.about(key)
+    queue, priority = other.verdict.cluster_queue, other.workload.spec.priority
+    return QuotaHolder(str(other.queued.owner), key, queue, priority, other.queued.owner)

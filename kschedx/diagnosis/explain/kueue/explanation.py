@@ -1,0 +1,95 @@
+"""The explanation of why a workload waits for Kueue, in the form that reports show."""
+
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record
+from kschedx.base.words import begin_sentence, end_sentence
+from kschedx.diagnosis.explain.explanation import ReportedDiagnosis
+from kschedx.diagnosis.fixes.fix import Fixes
+from kschedx.diagnosis.rows.row import Label
+from kschedx.model.cluster.ownership import Owner
+
+
+class QuotaHolder(Record):
+    """A workload that holds quota of Kueue."""
+
+    name: str
+    """The owner of the Workload, such as "Job ml/train"."""
+    workload: str
+    """Kueue's Workload, as "namespace/name"."""
+    cluster_queue: str
+    priority: int
+    owner: Hidden[Owner]
+    """The owner that `name` names."""
+
+
+class AdmissionExplanation(Record):
+    """The explanation of why Kueue does not admit a workload, or why its pods get no node.
+
+    In an overview, workloads with the same cause share the explanation of the first.
+    """
+
+    workloads: tuple[str, ...]
+    """The owners of the Workloads, such as "Job ml/train"."""
+    pod_count: int
+    """Number of pods that wait, whether they exist yet or not."""
+    diagnosis: ReportedDiagnosis
+    target: Hidden[str]
+    """The name to pass to `kschedx why` for a full explanation."""
+    owners: Hidden[tuple[Owner, ...]] = ()
+    """The owners that `workloads` names."""
+    subject: Hidden[str] = ""
+    """The subject of the headline, such as "a pod of Job ml/a"; empty for the first workload."""
+    reason_continues_state: Hidden[bool] = False
+    """Whether the headline has no colon between the state and the reason."""
+    finding: bool = True
+    """Whether something blocks the workload."""
+    workload: str = ""
+    """Kueue's Workload as "namespace/name"; empty if there is none."""
+    local_queue: str = ""
+    cluster_queue: str = ""
+    has_quota: bool = False
+    """Whether Kueue has reserved quota for it."""
+    place: int | None = None
+    """Its place in the line of the ClusterQueue, counted from 1; null if it is not in line."""
+    holders: tuple[QuotaHolder, ...] = ()
+    """The workloads that hold the quota which it lacks: the 20 largest at most."""
+    evicts: tuple[QuotaHolder, ...] = ()
+    """The workloads that Kueue evicts for it."""
+    fits_nodes: bool | None = None
+    """Whether all its pods fit the nodes with the selectors and tolerations of their flavors.
+
+    Pods that have to leave before it gets quota count as gone. Null if this was not checked.
+    """
+    nodes_replayed: Hidden[bool] = False
+    """Whether the scheduler was replayed, for the workload or for its fixes."""
+    replayed_with: str = ""
+    """The version of Kueue that was replayed; empty if the admission was not replayed."""
+    recorded_message: str = ""
+    """The message of the Workload's condition QuotaReserved, which may be outdated."""
+    fixes: Fixes | None = None
+    """The changes that would let it start; null if no search for fixes was made."""
+
+    @published
+    def message(self) -> str:
+        """The headline: the workload's state and its cause, in one sentence."""
+        state, reason = self.diagnosis.state, self.diagnosis.reason
+        separator = " " if self.reason_continues_state else ": "
+        return begin_sentence(f"{self.subject or self.workloads[0]} {state}{separator}{reason}")
+
+    @published
+    def caveats(self) -> tuple[str, ...]:
+        """Sentences on what was not checked: the Unsure rows of the diagnosis."""
+        rows = self.diagnosis.rows
+        return tuple(end_sentence(row.text) for row in rows if row.label is Label.UNSURE)
+
+    @property
+    def details(self) -> tuple[tuple[str, str], ...]:
+        """Paragraphs with the names of Kueue's objects and with its messages."""
+        rows = (
+            ("Workload", self.workload),
+            ("LocalQueue", self.local_queue),
+            ("ClusterQueue", self.cluster_queue),
+            *(("Holders", f"{each.name} (priority {each.priority})") for each in self.holders),
+            ("Recorded", self.recorded_message),
+        )
+        return tuple(row for row in rows if row[1])

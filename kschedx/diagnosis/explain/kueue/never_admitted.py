@@ -1,0 +1,444 @@
+"""The diagnoses of workloads that Kueue does not admit, however much quota is free."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import ClassVar, Final, Self
+
+from kschedx.base.record import replace
+from kschedx.base.words import agree, few_names, join_names, noun_and_names
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waits_until
+from kschedx.diagnosis.explain.kueue import clauses
+from kschedx.diagnosis.explain.kueue.diagnosis import (
+    ADMINISTRATOR,
+    AdmissionDiagnosis,
+    check_controller,
+    describe_workload,
+    kubectl_step,
+)
+from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence
+from kschedx.diagnosis.explain.kueue.manifest_changes import SETTINGS, affinity_diff, managing_step
+from kschedx.diagnosis.explain.kueue.owners import GROUP_LABEL, PRIORITY_LABEL, Queued
+from kschedx.diagnosis.explain.kueue.rows import (
+    check_rows,
+    flavor_rows,
+    quota_rows,
+)
+from kschedx.diagnosis.fixes import checks
+from kschedx.diagnosis.fixes.diffs import Diff, diff_of, new_object
+from kschedx.diagnosis.fixes.edits.manual import ManualStep
+from kschedx.diagnosis.fixes.remedy_kinds import RemedyKind
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api import selectors
+from kschedx.model.api.core import Namespace
+from kschedx.model.api.kueue import ClusterQueue, ResourceFlavor, WorkloadPriorityClass
+from kschedx.model.api.numbers import parse_integer
+from kschedx.model.api.optional import GATED_BY, GROUP_SIZE, QUEUE_LABEL
+from kschedx.model.api.policy import LimitRange
+from kschedx.model.api.quantity import PODS
+from kschedx.model.cluster.clock import format_duration
+from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.model.cluster.statements import Origin
+from kschedx.model.cluster.units import Unit
+from kschedx.replay.kueue.results import AboveMaximum, FlavorLabels, FlavorTaint, QueueObstacle
+
+
+class NoWorkload(AdmissionDiagnosis):
+    """Kueue has made no Workload for a suspended Job or a gated pod, so nothing is in a queue."""
+
+    code = "no-workload"
+    helps = "Create the missing priority class or pods, or read Kueue's log."
+    fixed_reason = "{cause}"
+    fixed_shared_reason = "it has no Workload in Kueue: {cause}"
+    lasting = True
+    state: ClassVar[str] = "has no Workload in Kueue"
+
+    cause: str
+    remedy: str = ""
+
+    @classmethod
+    def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
+        lacks = evidence.queued.workload is None and clauses.workloads_read(evidence.snapshot)
+        return cls.of(evidence) if lacks else None
+
+    @classmethod
+    def of(cls, evidence: AdmissionEvidence) -> Self:
+        """Find out why Kueue makes no Workload. Without a known cause, `remedy` is empty."""
+        cause, step = cls._cause_and_step(evidence)
+        return cls(cause, step.sentence if step else "")
+
+    @staticmethod
+    def _cause_and_step(evidence: AdmissionEvidence) -> tuple[str, ManualStep | None]:
+        queued, snapshot = evidence.queued, evidence.snapshot
+        labels, name = queued.metadata.labels, evidence.namespace
+        selector = evidence.kueue.replay.settings.managed_jobs_namespace_selector
+        if selector and (namespace := snapshot.get(Namespace, name)) and not is_managed(evidence):
+            return f"Kueue does not manage namespace {name}", managing_step(selector, namespace)
+        if missing := _missing_pods(queued):
+            count, pods = len(queued.pods), agree(missing, "missing pod", f"{missing} missing pods")
+            cause = f"only {count} of the {count + missing} pods of group {labels[GROUP_LABEL]}"
+            return f"{cause} {agree(count, 'exists', 'exist')}", ManualStep(
+                f"Create the {pods}", remedy=RemedyKind.CREATE_MISSING
+            )
+        wanted = labels.get(PRIORITY_LABEL)
+        known = snapshot.all(WorkloadPriorityClass)
+        if wanted and wanted not in known and snapshot.read(WorkloadPriorityClass):
+            other = f", or name {few_names(list(known), 'or')} in the label {PRIORITY_LABEL}"
+            remedy = f"Create WorkloadPriorityClass {wanted}{other if known else ''}"
+            diff = new_object("WorkloadPriorityClass", wanted, {"value": "PRIORITY"}, "")
+            return f"WorkloadPriorityClass {wanted} does not exist", ManualStep(
+                remedy, diff=diff, remedy=RemedyKind.CREATE_MISSING
+            )
+        frameworks = evidence.kueue.replay.settings.integrations.frameworks
+        integration = queued.integration
+        if (
+            integration.suspends
+            and not queued.pods
+            and frameworks
+            and integration.framework not in frameworks
+        ):
+            remedy = f"Add {integration.framework} to integrations.frameworks in Kueue's settings"
+            added = f"+ - {integration.framework}"
+            diff = Diff(SETTINGS, "integrations.frameworks", (added,))
+            return f"Kueue is not set up to manage {queued.owner.kind}s", ManualStep(
+                remedy, diff=diff, remedy=RemedyKind.CORRECT_VALUE
+            )
+        return "its labels and Kueue's settings show no reason", None
+
+    def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
+        if not self.remedy:
+            age = evidence.since(evidence.queued.metadata.creation_timestamp, ", and it is {} old")
+            yield Row(Label.WHY, f"Kueue normally makes the Workload within seconds{age}")
+
+    def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
+        if is_managed(evidence) and _missing_pods(evidence.queued):
+            return waits_until("all pods of the group exist")
+        return STAYS if self.remedy else None
+
+    def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
+        _, step = self._cause_and_step(evidence)
+        if step is None:
+            yield check_controller()
+            return
+        result = "Kueue makes the Workload, and puts it in its queue"
+        check = checks.manifest("configmap", "kueue-system/kueue-manager-config", "that setting")
+        if "settings" not in step.action:
+            check = checks.warnings(evidence.namespace, "why a pod or the Workload is not created")
+        yield replace(step, result=result).with_check(check)
+
+
+def _missing_pods(queued: Queued) -> int:
+    """Return how many pods a pod group lacks; 0 for anything else."""
+    size = parse_integer(queued.metadata.annotations.get(GROUP_SIZE, "")) or 0
+    is_group = GROUP_LABEL in queued.metadata.labels and queued.pods
+    return max(0, size - len(queued.pods)) if is_group else 0
+
+
+def is_managed(evidence: AdmissionEvidence) -> bool:
+    """Return whether Kueue's settings let it manage the namespace, or that is unknown."""
+    selector = evidence.kueue.replay.settings.managed_jobs_namespace_selector
+    namespace = evidence.snapshot.get(Namespace, evidence.namespace)
+    if selector is None or namespace is None:
+        return True
+    labels = {"kubernetes.io/metadata.name": namespace.name, **namespace.metadata.labels}
+    try:
+        return selectors.parse(selector).matches(labels)
+    except selectors.SelectorError:
+        return True
+
+
+class LocalQueueMissing(AdmissionDiagnosis):
+    """The workload names no LocalQueue of its namespace. Often it names the ClusterQueue."""
+
+    code = "local-queue-missing"
+    helps = "Name a LocalQueue of the same namespace, or create one."
+    lasting = True
+
+    local_queue: str
+    existing: tuple[str, ...]
+
+    @classmethod
+    def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
+        if evidence.verdict.obstacle is not QueueObstacle.NO_LOCAL_QUEUE:
+            return None
+        return cls(evidence.workload.spec.queue_name, tuple(evidence.local_queues))
+
+    def reason(self, evidence: AdmissionEvidence) -> str:
+        if not self.local_queue:
+            return f"it lacks the label {QUEUE_LABEL}"
+        return f"namespace {evidence.namespace} has no LocalQueue {self.local_queue}"
+
+    def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
+        found = noun_and_names("LocalQueue", self.existing) if self.existing else "no LocalQueue"
+        yield Row(Label.FOUND, f"{found} in namespace {evidence.namespace}")
+        if evidence.snapshot.get(ClusterQueue, self.local_queue):
+            text = f"{self.local_queue} is a ClusterQueue, but {QUEUE_LABEL} must name a LocalQueue"
+            yield Row(Label.WHY, text)
+
+
+class QueueInactive(AdmissionDiagnosis):
+    """The queue is stopped, lacks an object that it names, or does not accept the namespace."""
+
+    code = "queue-inactive"
+    helps = "The queue's administrator has to repair the queue."
+    fixed_reason = "{cause}"
+    lasting = True
+
+    cause: str
+    detail: str = ""
+
+    @classmethod
+    def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
+        queue, local = evidence.queue_name, f"LocalQueue {evidence.workload.spec.queue_name}"
+        match evidence.verdict.obstacle:
+            case QueueObstacle.LOCAL_QUEUE_STOPPED:
+                return cls(f"{local} is stopped", "its stopPolicy lets it admit nothing")
+            case QueueObstacle.NO_CLUSTER_QUEUE:
+                return cls(f"{queue} does not exist", f"{local} points to it")
+            case QueueObstacle.CLUSTER_QUEUE_INACTIVE:
+                cause = f"{queue} {clauses.inactivity(evidence.inactive[0])}"
+                return cls(cause, "that makes the queue inactive, so it admits nothing")
+        if evidence.now is None or evidence.now.obstacle is not QueueObstacle.NAMESPACE:
+            return None
+        detail = "the labels of the namespace do not match the queue's namespaceSelector"
+        if evidence.queue.spec.namespace_selector is None:
+            detail = "the queue has no namespaceSelector, which means no namespace at all"
+        return cls(f"{queue} does not accept namespace {evidence.namespace}", detail)
+
+    def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
+        yield Row(Label.WHY, self.detail)
+        if evidence.verdict.obstacle is QueueObstacle.CLUSTER_QUEUE_INACTIVE:
+            for inactivity in evidence.inactive[1:]:
+                yield Row(Label.THEN, f"the queue also {clauses.inactivity(inactivity)}")
+
+    def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
+        if evidence.verdict.obstacle is QueueObstacle.NO_CLUSTER_QUEUE:
+            name = evidence.queue_name.removeprefix("ClusterQueue ")
+            yield _creation_step("ClusterQueue", [name], "Kueue puts the workload in that queue")
+        for inactivity in evidence.inactive:
+            if inactivity.reason == "AdmissionCheckInactive":
+                action = f"Find out why admission check {inactivity.names[0]} is not active"
+                command = "describe", "admissioncheck", inactivity.names[0]
+                yield kubectl_step(action, *command, look_for="the condition Active")
+            elif inactivity.names:
+                is_flavor = inactivity.reason == "FlavorNotFound"
+                kind = "ResourceFlavor" if is_flavor else "AdmissionCheck"
+                others = ", unless its other faults remain" if evidence.inactive[1:] else ""
+                result = f"the queue becomes active{others}"
+                yield _creation_step(kind, inactivity.names, result)
+
+
+_QUOTAS: Final = {"name": "FLAVOR", "resources": [{"name": "RESOURCE", "nominalQuota": "AMOUNT"}]}
+_NEW_SPECS: Final[Mapping[str, Mapping[str, object]]] = {
+    "ResourceFlavor": {"nodeLabels": {"LABEL_OF_ITS_NODES": "VALUE"}},
+    "AdmissionCheck": {"controllerName": "ITS_CONTROLLER"},
+    "ClusterQueue": {
+        "namespaceSelector": {},
+        "resourceGroups": [{"coveredResources": ["RESOURCE"], "flavors": [_QUOTAS]}],
+    },
+}
+
+
+def _creation_step(kind: str, names: Sequence[str], result: str) -> ManualStep:
+    action, ask = f"Create {noun_and_names(kind, names)}", Row(Label.ASK, ADMINISTRATOR)
+    diff = new_object(kind, names[0], _NEW_SPECS[kind])
+    return ManualStep(
+        action, (ask,), result=result, remedy=RemedyKind.CREATE_MISSING, diff=diff
+    ).with_check(checks.get(f"{kind.lower()}.kueue.x-k8s.io", "-o", "yaml", look_for="one to copy"))
+
+
+class InvalidRequests(AdmissionDiagnosis):
+    """A request is above its limit or outside a LimitRange, so Kueue does not try the Workload."""
+
+    code = "invalid-requests"
+    helps = "Correct the requests and limits, and create the workload again."
+    lasting = True
+
+    resources: tuple[str, ...]
+    bound: str
+
+    @classmethod
+    def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
+        now = evidence.now
+        return cls(now.invalid[0].resources, now.invalid[0].bound) if now and now.invalid else None
+
+    def reason(self, evidence: AdmissionEvidence) -> str:
+        bounds = {"limits": "above its limit", "max": "above the maximum of a LimitRange"}
+        bound = bounds.get(self.bound, "below the minimum of a LimitRange")
+        return f"its {few_names(self.resources)} is {bound}"
+
+    def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
+        yield ManualStep(
+            f"Recreate it with valid amounts of {few_names(self.resources)}",
+            result="Kueue accepts its requests",
+            confirm=kubectl("describe", "limitranges", "-n", evidence.namespace),
+            look_for="Min and Max",
+            diff=diff_of(
+                "Its pod template",
+                {},
+                dict.fromkeys(self.resources, "VALID_AMOUNT"),
+                "spec.containers[*].resources.requests",
+            ),
+            remedy=RemedyKind.CORRECT_VALUE,
+        )
+
+
+class ResourceNotCovered(AdmissionDiagnosis):
+    """The pods request a resource that the ClusterQueue does not list, often by a LimitRange."""
+
+    code = "resource-not-covered"
+    helps = "Cover the resource in the queue, or exclude it in Kueue's settings."
+    lasting = True
+
+    resources: tuple[str, ...]
+
+    @classmethod
+    def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
+        return cls(tuple(evidence.uncovered)) if evidence.uncovered else None
+
+    def reason(self, evidence: AdmissionEvidence) -> str:
+        names = few_names(self.resources)
+        return f"it requests {names}, which {evidence.queue_name} does not cover"
+
+    def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
+        name, amount = next(iter(evidence.uncovered.items()))
+        specs = (pod_set.template.spec for pod_set in evidence.workload.spec.pod_sets)
+        containers = [
+            container for spec in specs for container in (*spec.containers, *spec.init_containers)
+        ]
+        askers = [c.name for c in containers if name in c.resources.requests | c.resources.limits]
+        ranges = [
+            limit_range.name
+            for limit_range in evidence.snapshot.all(LimitRange).values()
+            if limit_range.namespace == evidence.namespace
+            and any(name in item.default | item.default_request for item in limit_range.spec.limits)
+        ]
+        source = f", a default of LimitRange {ranges[0]}" if ranges else ""
+        source = f", for container {few_names(list(dict.fromkeys(askers)))}" if askers else source
+        needed = Unit.of(name, amount, ()).amount(amount, needed=True)
+        yield Row(Label.NEEDS, f"{needed}{source}")
+        groups = (group for group in evidence.queue.spec.resource_groups if group.flavors)
+        if covered := [each for group in groups for each in group.covered_resources]:
+            yield Row(Label.QUOTA, f"covers only {join_names(covered)}")
+
+
+class LargerThanQuota(AdmissionDiagnosis):
+    """The workload needs more than its ClusterQueue can get, even if the whole cohort is idle."""
+
+    code = "larger-than-quota"
+    helps = "Run fewer pods at once, use a larger queue, or raise the quota."
+    lasting = True
+
+    flavor: str
+    resource: str
+    needed: int
+    maximum: int
+
+    @classmethod
+    def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
+        stuck = evidence.never_fitting
+        if stuck is None or any(isinstance(misfit, FlavorTaint) for misfit in stuck.misfits):
+            return None
+        if evidence.queue.spec.cohort_name and not evidence.snapshot.read(ClusterQueue):
+            return None  # unknown queues may lend it more
+        for shortfall in evidence.shortfalls:
+            if isinstance(shortfall, AboveMaximum):
+                return cls(
+                    shortfall.flavor,
+                    shortfall.resource,
+                    shortfall.earlier + shortfall.request,
+                    shortfall.maximum,
+                )
+        return None
+
+    def reason(self, evidence: AdmissionEvidence) -> str:
+        return f"it needs more {Unit(self.resource).noun} than {evidence.queue_name} can ever give"
+
+    def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
+        yield from quota_rows(evidence)
+        yield from (others := tuple(flavor_rows(evidence, evidence.shortfalls[0].flavor)))
+        if others and self.resource != PODS:
+            yield Row(Label.WHY, "all pods of a pod set must get their quota from one flavor")
+
+
+class NoSuitableFlavor(AdmissionDiagnosis):
+    """Each flavor has a taint that the pods do not tolerate, or labels that they exclude."""
+
+    code = "no-suitable-flavor"
+    helps = "Tolerate the flavor's taint, or correct the pods' node selector."
+    lasting = True
+
+    pod_set: str
+
+    @classmethod
+    def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
+        stuck = evidence.never_fitting
+        rules_out = stuck and any(not isinstance(misfit, AboveMaximum) for misfit in stuck.misfits)
+        return cls(stuck.name) if stuck and rules_out else None
+
+    def reason(self, evidence: AdmissionEvidence) -> str:
+        pods = f"pod set {self.pod_set}" if evidence.workload.spec.pod_sets[1:] else "its pods"
+        return f"no flavor of {evidence.queue_name} suits {pods}"
+
+    def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
+        misfits = evidence.stuck.misfits if evidence.stuck else ()
+        specs = {each.name: each.template.spec for each in evidence.workload.spec.pod_sets}
+        labels = [f"{key}={value}" for key, value in specs[self.pod_set].node_selector.items()]
+        if labels and any(isinstance(misfit, FlavorLabels) for misfit in misfits):
+            yield Row(Label.NEEDS, f"nodes with {few_names(labels)}")
+        yield from flavor_rows(evidence)
+
+    def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
+        specs = {each.name: each.template.spec for each in evidence.workload.spec.pod_sets}
+        owner, misfits = evidence.queued.owner, evidence.stuck.misfits if evidence.stuck else ()
+        pods = f"pod set {self.pod_set}" if len(specs) > 1 else f"{owner.kind} {owner.name}"
+        for name in (misfit.flavor for misfit in misfits if isinstance(misfit, FlavorLabels)):
+            labels = evidence.snapshot.all(ResourceFlavor)[name].spec.node_labels
+            if diff := affinity_diff(pods, specs[self.pod_set], labels):
+                action = f"Recreate it with a node affinity that matches flavor {name}"
+                result = "its affinity no longer excludes that flavor"
+                yield ManualStep(action, result=result, remedy=RemedyKind.RELAX_RULE, diff=diff)
+                return
+
+
+class WorkloadHeld(AdmissionDiagnosis):
+    """The Workload is deactivated, gated, or waits for its next try after an eviction."""
+
+    code = "workload-held"
+    helps = "Remove the cause of the eviction, and activate the Workload again."
+    fixed_reason = "{cause}"
+
+    cause: str
+
+    @classmethod
+    def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
+        gate = evidence.workload.metadata.annotations.get(GATED_BY)
+        causes: dict[QueueObstacle | None, str] = {
+            QueueObstacle.DEACTIVATED: "its Workload is deactivated",
+            QueueObstacle.GATED: f"its admission is gated by {gate}",
+            QueueObstacle.ON_HOLD: "the controller of its job holds it back",
+            QueueObstacle.BACKOFF: "it was evicted, and Kueue waits before it tries again",
+        }
+        cause = causes.get(evidence.verdict.obstacle)
+        return cls(cause) if cause else None
+
+    def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
+        if evicted := evidence.workload.status.condition("Evicted", "True"):
+            message = clauses.quote(evicted.message or evicted.reason)
+            source = Origin.of(evidence.workload, "status.conditions[Evicted]")
+            yield Row(Label.REPORTED, f"evicted{evidence.ago('Evicted')}: {message}", source=source)
+        yield from check_rows(evidence)
+
+    def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
+        calendar, at = evidence.kueue.calendar, evidence.workload.status.requeue_state.requeue_at
+        match evidence.verdict.obstacle:
+            case QueueObstacle.DEACTIVATED:
+                return STAYS
+            case QueueObstacle.GATED:
+                return waits_until("the controller that set the gate removes it")
+            case QueueObstacle.BACKOFF if at:
+                left = calendar.seconds(at) if calendar.known else None
+                when = f"in {format_duration(left)}" if left and left > 0 else f"at {at}"
+                return waits_until(f"Kueue puts it back in line, {when}")
+        return None
+
+    def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
+        yield describe_workload(evidence)

@@ -1,0 +1,61 @@
+"""Lead: one thing that the investigation has found behind a diagnosis."""
+
+from __future__ import annotations
+
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record
+from kschedx.diagnosis.explain.forecasts.outlook import Outlook
+from kschedx.diagnosis.explain.leads.certainty import Certainty
+from kschedx.diagnosis.fixes.edits.manual import ManualStep
+from kschedx.diagnosis.rows.row import Row
+from kschedx.model.cluster.needs import NeedKind
+from kschedx.model.cluster.statements import Origin, Statement, StatementKind
+
+
+class Lead(Record):
+    """A fact that may be behind a diagnosis, such as the broken agent that a pod waits for."""
+
+    code: str
+    """The kind of lead, such as "actor-broken", or the diagnosis of a broken actor."""
+    subject: str
+    """The object or program, such as "DaemonSet kube-system/cilium"."""
+    message: str
+    """What is the matter with it, as a clause."""
+    certainty: Certainty
+    because: tuple[Lead, ...] = ()
+    """The leads behind this one."""
+    need: NeedKind | None = None
+    """What the subject should provide; null if the lead comes from a comparison or a Warning."""
+    source: Origin | None = None
+    """The field that reports `message`; null if it is derived."""
+    rows: Hidden[tuple[Row, ...]] = ()
+    """What it adds to the card. Without any, only the list of leads in --details has it."""
+    in_headline: Hidden[bool] = False
+    key: Hidden[str] = ""
+    """The subject as "namespace/name", if it is a pod or can own pods."""
+    wanted: Hidden[str] = ""
+    """The clause that stands for the diagnosis in the headline, such as "it needs a new node"."""
+    outlook: Hidden[Outlook | None] = None
+    """What happens if nobody acts. It replaces the outlook of the diagnosis."""
+    steps: Hidden[tuple[ManualStep, ...]] = ()
+    state: Hidden[str] = ""
+    """The predicate of `message`, such as "keeps crashing", if its subject is the need's name."""
+
+    @property
+    def statement(self) -> Statement:
+        return Statement(self.message, self.source)
+
+    @published
+    def kind(self) -> StatementKind:
+        """What `message` rests on. `certainty` says whether it has to do with the diagnosis."""
+        return self.statement.kind
+
+    @property
+    def chain(self) -> tuple[Lead, ...]:
+        """This lead and those behind it, as far as they are sure enough for a headline."""
+        return self, *next((each.chain for each in self.because if each.in_headline), ())
+
+    @property
+    def deepest(self) -> Lead:
+        """The last lead of the chain that is about an actor, or else this one."""
+        return next((each for each in reversed(self.chain) if each.need), self)

@@ -1,0 +1,212 @@
+"""The causes that would still block a pod after the reported problem is fixed.
+
+This applies to problems that stop the scheduler before it evaluates any node, such as an unbound
+claim. The scheduler's own message does not mention the further causes.
+"""
+
+from collections.abc import Iterator
+from typing import Final
+
+from kschedx.base.deferred import ByClass, entry_for
+from kschedx.base.published import NodeNames, published
+from kschedx.base.record import Record, replace
+from kschedx.base.words import agree, all_nodes, format_count, join_names
+from kschedx.diagnosis.explain.rejections.blockers import (
+    Blocker,
+    Combination,
+    NodeResult,
+    ReportedCause,
+    blockers,
+    causes_of,
+    node_results,
+    traces_of_all,
+)
+from kschedx.diagnosis.explain.topic import Topic, TopicParagraph
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.causes import claims
+from kschedx.replay.engine.causes.cause import FilterResult
+from kschedx.replay.engine.causes.optional import (
+    DEVICE_CLAIM_BEING_DELETED,
+    DEVICE_CLAIM_CAUSE,
+    DEVICE_CLAIM_NOT_FOUND,
+    DEVICE_CLAIM_OF_ANOTHER_POD,
+    DEVICE_CLASS_NOT_FOUND,
+    REQUEST_NOT_SUPPORTED,
+)
+from kschedx.replay.engine.plugin import CycleError
+from kschedx.replay.engine.rules import HypotheticalRules, IgnoredRejection
+
+_STATE_ONCE_FIXED: Final[ByClass[str]] = {
+    claims.ClaimNotFound: "exists and is bound",
+    claims.EphemeralClaimPending: "exists and is bound",
+    claims.ClaimOfAnotherPod: "belongs to the pod",
+    claims.ClaimBeingDeleted: "is recreated",
+    claims.ClaimLost: "has a volume again",
+    claims.VolumeNotFound: "has a volume again",
+    DEVICE_CLAIM_NOT_FOUND: "exists",
+    DEVICE_CLAIM_BEING_DELETED: "is recreated",
+    DEVICE_CLAIM_OF_ANOTHER_POD: "belongs to the pod",
+    DEVICE_CLASS_NOT_FOUND: "names a DeviceClass that exists",
+    REQUEST_NOT_SUPPORTED: "asks for nothing that the scheduler does not support",
+}
+_MAX_CAUSES: Final = 3
+"""The maximum number of causes to name in the message; the rest are only counted."""
+
+
+class AlsoBlocked(Record):
+    """The expected result once the problem in `rejection`, such as an unbound claim, is fixed."""
+
+    condition: str
+    """A phrase that says what is assumed to be fixed, such as "once the claim is bound"."""
+    supposes: tuple[str, ...]
+    """The assumptions made, such as "claim default/data is bound"."""
+    unknown_claims: tuple[str, ...]
+    """The pod's unbound PersistentVolumeClaims.
+
+    It is unknown which nodes will reach their volumes.
+    """
+    device_claims: tuple[str, ...]
+    """The ResourceClaims that this check leaves out.
+
+    It is unknown which nodes have their devices.
+    """
+    rejection: tuple[ReportedCause, ...]
+    """Further problems that the scheduler would report after the first one is fixed.
+
+    Each rejects the pod before any node is checked. The results for the nodes assume that these
+    problems are fixed too.
+    """
+    node_count: int
+    feasible: NodeNames = ()
+    """Names of the nodes that the pod would fit."""
+    refusing_count: int = 0
+    """The number of nodes that would still reject the pod, not counting unchecked nodes."""
+    blockers: tuple[Blocker, ...] = ()
+    combinations: tuple[Combination, ...] = ()
+    """Groups of nodes that are blocked by the same combination of several causes."""
+    error: str = ""
+    """The scheduler's error message if it would fail; otherwise empty."""
+    nodes: tuple[NodeResult, ...] = ()
+    """The result for each node if --nodes is given; otherwise empty."""
+
+    @published
+    def message(self) -> str:
+        """The result in one sentence, such as "once the claim is bound, n1 would fit"."""
+        return f"{self.condition}, {'; '.join(self._outcome())}"
+
+    def paragraphs(self) -> Iterator[TopicParagraph]:
+        """Yield paragraphs on the further causes to fix, and on what is still unknown."""
+        for cause in self.rejection:
+            yield Topic.THEN, cause.message
+        yield Topic.THEN, self.message
+        if self.unknown_claims:
+            volumes = agree(len(self.unknown_claims), "volume is", "volumes are")
+            yield Topic.NOT_KNOWN, f"which nodes the pod can use until its {volumes} bound"
+        if self.device_claims:
+            names = join_names(self.device_claims)
+            yield Topic.NOT_KNOWN, f"which nodes have devices for claim {names}"
+
+    def _outcome(self) -> Iterator[str]:
+        if self.error:
+            yield f"the scheduler would fail with an internal error: {self.error}"
+            return
+        if self.feasible:
+            have = agree(len(self.feasible), "it has", "they have")
+            devices = f" if {have} the devices" if self.device_claims else ""
+            yield f"{join_names(self.feasible)} would fit{devices}"
+        if self.refusing_count:
+            nodes = self._how_many(self.refusing_count)
+            yield f"{nodes} would still reject the pod: {self._causes()}"
+        unchecked = self.node_count - len(self.feasible) - self.refusing_count
+        if unchecked:
+            yield f"{self._how_many(unchecked)} could not be checked"
+
+    def _how_many(self, count: int) -> str:
+        if count < self.node_count:
+            return f"{count} of {format_count(self.node_count, 'node')}"
+        return all_nodes(count)
+
+    def _causes(self) -> str:
+        checked = [blocker for blocker in self.blockers if blocker.checked]
+        causes = [
+            f"{blocker.subject} on {len(blocker.nodes)}" if len(checked) > 1 else blocker.subject
+            for blocker in checked[:_MAX_CAUSES]
+        ]
+        if more := checked[_MAX_CAUSES:]:
+            causes.append(f"and {format_count(len(more), 'more cause')}")
+        return ", ".join(causes)
+
+
+def also_blocked(
+    hypothetical: HypotheticalRules, pod: PodView, cluster: ClusterView, *, with_nodes: bool = False
+) -> AlsoBlocked:
+    """Find what else would block the pod once a problem such as an unbound claim is fixed.
+
+    `hypothetical` holds the filter rules that would then apply. They are run on every node. If
+    `with_nodes` is set, the result for each node is included.
+    """
+    rules, resolved = hypothetical.rules, hypothetical.resolved
+    assumed = dict(state for ignored in resolved for state in _assumed_states(ignored))
+    is_device = {
+        claim: _is_about_device_claim(rejection)
+        for rejection in resolved
+        for claim in rejection.claims
+    }
+    supposes = tuple(f"{name} {state}" for name, state in assumed.items())
+    condition = join_names(supposes)
+    if len(supposes) == len(is_device) == 1:
+        condition = f"the claim {next(iter(assumed.values()))}"
+    next_up = AlsoBlocked(
+        condition=f"once {condition}",
+        supposes=supposes,
+        unknown_claims=tuple(claim for claim in is_device if not is_device[claim]),
+        device_claims=tuple(claim for claim in is_device if is_device[claim]),
+        rejection=causes_of(ignored.rejection for ignored in resolved[1:]),
+        node_count=len(cluster.nodes),
+        error=hypothetical.error,
+    )
+    if rules is None:
+        return next_up
+    try:
+        by_node = rules.traces(cluster, every=True)
+    except CycleError as error:
+        return replace(next_up, error=str(error))
+    traces = list(traces_of_all(by_node, rules.narrowed_by, cluster.nodes))
+    grouped, combinations = blockers({trace.node: trace for trace in traces})
+    return replace(
+        next_up,
+        feasible=tuple(trace.node for trace in traces if trace.outcome is FilterResult.FITS),
+        refusing_count=sum(trace.outcome > FilterResult.NOT_CHECKED for trace in traces),
+        blockers=grouped,
+        combinations=combinations,
+        nodes=node_results(traces, {}, pod, cluster) if with_nodes else (),
+    )
+
+
+def assumptions(resolved: IgnoredRejection) -> Iterator[str]:
+    """Yield phrases that describe a pod's problem as fixed."""
+    for name, state in _assumed_states(resolved):
+        yield f"{name} {state}"
+
+
+def _is_about_device_claim(resolved: IgnoredRejection) -> bool:
+    return any(
+        isinstance(cause, DEVICE_CLAIM_CAUSE.if_loaded) for cause in resolved.rejection.causes
+    )
+
+
+def _assumed_states(resolved: IgnoredRejection) -> Iterator[tuple[str, str]]:
+    """Yield (subject, state) pairs that describe a pod's problem as fixed.
+
+    For example, yield ("claim default/data", "is bound") if `resolved` is about an unbound claim.
+    There is one pair for each claim or plugin that is ignored.
+    """
+    by_claim = {
+        str(cause.facts().get("claim")): entry_for(type(cause), _STATE_ONCE_FIXED) or "is bound"
+        for cause in resolved.rejection.causes
+    }
+    for claim in resolved.claims:
+        yield f"claim {claim}", by_claim[claim]
+    for rule in resolved.rules:
+        yield rule, "is ignored"

@@ -1,0 +1,213 @@
+"""Translation of the scheduler message recorded in a pod's status into plain words.
+
+This message is the only evidence if the snapshot has no nodes.
+"""
+
+import re
+from collections import Counter
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+from kschedx.base.published import Hidden
+from kschedx.base.record import Record
+from kschedx.base.words import Paragraph, format_count, quoted
+from kschedx.diagnosis.explain.reported.agreement import parse_fit_error
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.events import Reported
+from kschedx.model.cluster.ownership import workload_kind
+from kschedx.model.cluster.statements import Origin
+from kschedx.model.ecosystem.scheduler_advice import (
+    FIRST_REASONS,
+    PINNED_REASON,
+    SELECTOR_REASON,
+    rank_of,
+)
+from kschedx.model.ecosystem.scheduler_reasons import MEANINGS
+
+_MAX_SUMMARY_LENGTH: Final = 110
+_PUBLIC: Final = (
+    r"Insufficient (?:cpu|memory|ephemeral-storage|hugepages-(?:2Mi|1Gi)|(?:nvidia|amd)\.com/gpu)",
+    r"node\(s\) (?:were|had) (?:not ready|(?:memory|disk|pid) pressure|unavailable network)",
+    r"node\(s\) didn't satisfy plugin\(s\) \[NodeAffinity\]",
+    r"pod has unbound (?:immediate )?PersistentVolumeClaims",
+    *(pattern for pattern, _, _ in MEANINGS if not re.search(r"\\[Sw]|\.[*+]", pattern)),
+)
+"""The patterns of the reasons that consist of fixed words."""
+_ANY_TAINT: Final = "node(s) had untolerated taint(s)"
+_NO_NODES: Final = "no nodes available to schedule pods"
+_NOT_ELIGIBLE: Final = {
+    "not eligible due to preemptionPolicy=Never": "the pod may not evict others (preemptionPolicy)",
+    "not eligible due to a terminating pod on the nominated node": (
+        "it waits for evicted pods to terminate"
+    ),
+}
+
+
+class RecordedReason(Record):
+    """One reason in a scheduler's message."""
+
+    text: str
+    """The reason as the scheduler words it."""
+    message: str
+    """The reason in plain words, or the scheduler's wording if kschedx does not know it."""
+    look_at: str
+    """A command or field to inspect next; may be empty."""
+    nodes: int
+    """The number of nodes that this reason excludes; all of them if none was evaluated."""
+
+
+class RecordedMessage(Record):
+    """The message that the cluster's scheduler recorded for a pod. kschedx has not verified it."""
+
+    text: str
+    """The scheduler's original message."""
+    recorded_at: str
+    """The time at which the pod was first marked unschedulable; empty if unknown."""
+    node_count: int
+    """The number of nodes according to the message; 0 if the message gives none."""
+    reasons: tuple[RecordedReason, ...]
+    """The reasons in the message, starting with the one that excludes the most nodes."""
+    preemption: str
+    """The message's part about preemption, in plain words; may be empty."""
+    is_daemon: Hidden[bool] = False
+    """Whether the pod belongs to a DaemonSet, which ties it to one node by its node affinity."""
+
+    def rank(self, reason: RecordedReason) -> int:
+        """Return how unlikely it is that the pod is meant for the nodes with this reason."""
+        return rank_of(reason.text, reason.nodes, self.node_count)
+
+    @property
+    def by_weight(self) -> list[RecordedReason]:
+        """The reasons of the pod's own nodes first, and without those that only tie it to them."""
+        ties = f"{PINNED_REASON}|{SELECTOR_REASON}" if self.is_daemon else PINNED_REASON
+        found = [
+            reason for reason in self.reasons if not re.search(ties, reason.text)
+        ] or self.reasons
+        return sorted(
+            found, key=lambda reason: (not re.search(FIRST_REASONS, reason.text), self.rank(reason))
+        )
+
+    @property
+    def is_pinned(self) -> bool:
+        """Whether the pod may use only one node."""
+        others = sum(
+            reason.nodes for reason in self.reasons if re.search(PINNED_REASON, reason.text)
+        )
+        return self.is_daemon or 0 < others == self.node_count - 1
+
+    @property
+    def short_resources(self) -> list[str]:
+        found = (re.fullmatch(r"Insufficient (\S+)", reason.text) for reason in self.reasons)
+        return [match[1] for match in found if match]
+
+    @property
+    def no_eviction_helps(self) -> bool:
+        """Whether the scheduler has found that it would not help to evict any pod from any node."""
+        return f": {self.node_count} Preemption is not helpful" in self.text
+
+    @property
+    def summary(self) -> str:
+        """The reason that matters most, and the number of further reasons."""
+        first, *others = self.by_weight
+        total = format_count(self.node_count, "node")
+        nodes = f" for {first.nodes} of {total}" if first.nodes else ""
+        nodes = " for its own node" if self.is_pinned and first.nodes == 1 and not others else nodes
+        more = f", and {format_count(len(others), 'other reason')}" if others else ""
+        return f"{quoted(first.text, _MAX_SUMMARY_LENGTH)}{nodes}{more}"
+
+    def rows(self, limit: int, source: Origin | None) -> Iterator[Row]:
+        """Yield a row for each reason in plain words. Those beyond `limit` are details."""
+        for place, reason in enumerate(self.by_weight):
+            row = partial(Row, source=source, is_detail=place >= limit)
+            words = f'"{reason.text}"' if reason.message == reason.text else reason.message
+            if reason.nodes:
+                yield row(Label.NODES, f"{format_count(reason.nodes, 'node')}: {words}")
+            elif reason.message != reason.text:
+                yield row(Label.WHY, words)
+
+    @property
+    def title(self) -> str:
+        """The heading to show above the list of reasons."""
+        since = f" (Pending since {self.recorded_at})" if self.recorded_at else ""
+        return f"The scheduler's own message in plain words{since}:"
+
+    def paragraphs(self) -> Iterator[Paragraph]:
+        """Yield the paragraphs that quote the scheduler's recorded message."""
+        if self.preemption:
+            yield "Preemption", self.preemption
+        yield "Scheduler", self.text
+
+
+def recorded_message(pod: Pod) -> RecordedMessage | None:
+    """Parse the message of the pod's PodScheduled condition; return None if there is none."""
+    condition = pod.condition("PodScheduled")
+    if condition is None or condition.status != "False" or not condition.message:
+        return None
+    text, recorded_at = condition.message, condition.last_transition_time or ""
+    parsed = parse_fit_error(text)
+    if parsed is None:
+        return RecordedMessage(text, recorded_at, 0, (_reason(text.rstrip("."), 0),), "")
+    counts = parsed.reasons or {parsed.prefilter: parsed.node_count}
+    reasons = [_reason(reason_text, nodes) for reason_text, nodes in counts.items() if reason_text]
+    reasons.sort(key=lambda reason: (-reason.nodes, reason.text))
+    preemption = _preemption(parsed.tail)
+    is_daemon = workload_kind(pod.metadata.controller).one_per_node
+    return RecordedMessage(
+        text, recorded_at, parsed.node_count, tuple(reasons), preemption, is_daemon
+    )
+
+
+def quoted_reason(pod: Pod) -> str:
+    """Return the pod's recorded scheduler message, shortened and quoted; empty if it has none."""
+    condition = pod.condition("PodScheduled")
+    if condition is None or condition.status != "False" or condition.reason == "SchedulingGated":
+        return ""
+    text = condition.message
+    parsed = parse_fit_error(text)
+    if parsed is not None and parsed.tail:
+        text = text.rpartition(parsed.tail)[0]
+    quote = Reported("", (), text).quote
+    return f'"{quote}"' if quote else ""
+
+
+def without_names(message: str) -> str:
+    """Return a scheduler's message with only its numbers and known words; empty if it has others.
+
+    A taint loses its key and value. The part on preemption stays only if it has no other words.
+    """
+    parsed = parse_fit_error(message)
+    if parsed is None:
+        return message if message == _NO_NODES else ""
+    counts = Counter[str]()
+    for text, nodes in (parsed.reasons or {parsed.prefilter: 0}).items():
+        is_taint = re.match(r"node\(s\) had (untolerated )?taint", text)
+        counts[_ANY_TAINT if is_taint else text] += nodes
+    if not all(any(re.fullmatch(pattern, text) for pattern in _PUBLIC) for text in counts):
+        return ""
+    reasons = ", ".join(
+        sorted(f"{nodes} {text}" if nodes else text for text, nodes in counts.items())
+    )
+    rest = parsed.tail.partition("preemption: ")[2]
+    tail = without_names(rest) if rest and "preemption: " not in rest else ""
+    message = f"0/{parsed.node_count} nodes are available: {reasons}."
+    return f"{message} preemption: {tail}" if tail else message
+
+
+def _reason(text: str, nodes: int) -> RecordedReason:
+    for pattern, meaning, look_at in MEANINGS:
+        if match := re.fullmatch(pattern, text):
+            return RecordedReason(text, match.expand(meaning), look_at, nodes)
+    return RecordedReason(text, text, "", nodes)
+
+
+def _preemption(tail: str) -> str:
+    text = tail.rpartition("preemption: ")[2]
+    parsed = parse_fit_error(text)
+    if parsed is None:
+        return _NOT_ELIGIBLE.get(text, "")
+    return "; ".join(
+        f"{format_count(nodes, 'node')}: {_reason(reason_text, nodes).message}"
+        for reason_text, nodes in (parsed.reasons or {}).items()
+    )

@@ -1,0 +1,125 @@
+"""The usage of a node's resources, and the part that DaemonSet and static pods always take."""
+
+from __future__ import annotations
+
+from kschedx.base.published import published
+from kschedx.base.record import Record
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.quantity import PODS
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.ownership import Owner, is_one_per_node, owner_of, template_owner
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.causes.room import InsufficientResource
+
+
+class NodeRoom(Record):
+    """A pod's request for one resource, and a node's usage of it. Cpu is in millicores."""
+
+    resource: str
+    need: int
+    used: int
+    allocatable: int
+    daemon_sets: int = 0
+    """The amount requested by DaemonSet pods and static pods on the node."""
+    workload: int = 0
+    """The amount requested on the node by other pods of the same workload."""
+    reserved: int = 0
+    """The amount that is reserved on the node for nominated pods."""
+
+    @published
+    def free(self) -> int:
+        """The node's unrequested amount; negative if its pods request more than is allocatable."""
+        return self.allocatable - self.used
+
+    @published
+    def short_by(self) -> int:
+        return max(0, self.need - self.free) if self.need else 0
+
+    @property
+    def message(self) -> str:
+        """The needed and the free amount as text, such as "needs 9 cpu, 3 of 12 free"."""
+        cause = InsufficientResource(self.resource, self.need, self.used, self.allocatable)
+        return cause.sentence()
+
+    @property
+    def shares(self) -> dict[str, int]:
+        """The node's amount of the resource, split into parts such as "other pods" and "free"."""
+        return {
+            "DaemonSets and static pods": self.daemon_sets,
+            "this workload": self.workload,
+            "other pods": self.used - self.daemon_sets - self.workload,
+            "reserved": self.reserved,
+            "free": max(0, self.free - self.reserved),
+        }
+
+
+def node_usage(pod: PodView, node: NodeView, cluster: ClusterView) -> tuple[NodeRoom, ...]:
+    """Return the node's usage of each resource that the pod requests, and of its pod slots."""
+    residents, siblings = [], []
+    for other in node.pods:
+        if is_one_per_node(other.pod):
+            residents.append(other)
+        elif other.namespace == pod.namespace and _same_workload(pod.pod, other.pod, cluster):
+            siblings.append(other)
+    waiting = reserving_pods(node.name, pod, cluster)
+
+    def total(pods: list[PodView], resource: str) -> int:
+        return sum(each.requests.get(resource, 0) for each in pods)
+
+    used, has = node.requested, node.allocatable
+    return (
+        *(
+            NodeRoom(
+                resource,
+                need,
+                used.get(resource, 0),
+                has.get(resource, 0),
+                total(residents, resource),
+                total(siblings, resource),
+                sum(other.spec_requests.get(resource, 0) for other in waiting),
+            )
+            for resource, need in pod.spec_requests.items()
+            if need > 0
+        ),
+        NodeRoom(
+            PODS, 1, len(node.pods), has.get(PODS, 0), len(residents), len(siblings), len(waiting)
+        ),
+    )
+
+
+def reserving_pods(node: str, pod: PodView, cluster: ClusterView) -> list[PodView]:
+    """Return the other pods that are nominated to the node with at least the pod's priority."""
+    nominated = cluster.nominated.get(node, ())
+    return [other for other in nominated if other.key != pod.key and other.priority >= pod.priority]
+
+
+def _same_workload(pod: Pod, other: Pod, cluster: ClusterView) -> bool:
+    workload = _workload(pod, cluster)
+    return workload is not None and workload == _workload(other, cluster)
+
+
+def daemon_requests(node: NodeView, resource: str) -> int:
+    """Return what the node's DaemonSet and static pods request, which no other pod can use."""
+    return sum(pod.requests.get(resource, 0) for pod in node.daemon_pods)
+
+
+def _workload(pod: Pod, cluster: ClusterView) -> Owner | None:
+    item = template_owner(pod, cluster.snapshot)
+    return Owner.of(item) if item is not None else owner_of(pod.metadata)
+
+
+def is_resized(pod: Pod) -> bool:
+    """Return whether the pod has an in-place resize that its kubelet has not applied yet.
+
+    During such a resize, the scheduler counts the larger of the old and the new requests.
+    """
+    if pod.status.resize or any(map(pod.condition, ("PodResizePending", "PodResizeInProgress"))):
+        return True
+    wanted = {each.name: each.resources.requests for each in pod.spec.containers}
+    return any(
+        status.allocated_resources.get(name, amount) != amount
+        for status in pod.status.container_statuses
+        if status.allocated_resources
+        for name, amount in wanted.get(status.name, {}).items()
+    )

@@ -1,0 +1,215 @@
+"""The classification of a pod's scheduling state, which names the kind of problem it has."""
+
+import enum
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from kschedx.diagnosis.explain.forecasts.what_if import PreemptionSummary, WhatIf
+from kschedx.diagnosis.explain.reported.placement import Nomination, Placement
+from kschedx.diagnosis.explain.resources.room import daemon_requests
+from kschedx.model.cluster.kube_gangs import gang_of
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.attempt import Attempt
+from kschedx.replay.engine.causes.cause import NOT_CHECKED, Cause, FilterResult
+from kschedx.replay.engine.causes.claims import StorageExhausted
+from kschedx.replay.engine.causes.never_tried import SchedulerNotServed, SchedulingGated
+from kschedx.replay.engine.causes.optional import TOO_FEW_DEVICES
+from kschedx.replay.engine.causes.room import (
+    ClaimInUse,
+    DiskInUse,
+    HostPortTaken,
+    InsufficientResource,
+    TooManyPods,
+    VolumeLimitReached,
+    exceeds_node,
+)
+from kschedx.replay.engine.traces import Traces
+
+
+class Situation(enum.StrEnum):
+    """The classes of a pod's scheduling state, in the order of lists: the most severe first."""
+
+    REJECTED_BEFORE_NODES = "rejected-before-nodes"
+    """The pod is rejected before any node is checked, typically for a missing or unbound claim."""
+    NO_NODES = "no-nodes"
+    PLACEMENT_EXCLUDES_ALL = "placement-excludes-all"
+    """Placement rules exclude every node, regardless of free capacity."""
+    TOO_SMALL = "too-small"
+    """The nodes that the pod may use are too small for it, even without other workloads."""
+    FULL_NOW = "full-now"
+    """Some nodes would fit the pod, but other pods currently use their capacity."""
+    ROLLOUT_DEADLOCK = "rollout-deadlock"
+    """A rollout is stuck: this pod needs the old pods to go, but they stay until it runs."""
+    VOLUME_ELSEWHERE = "volume-elsewhere"
+    """The pod has a node, but cannot start because a volume is attached to another node."""
+    PREEMPTION_BY_HAND = "preemption-by-hand"
+    """Deleting pods of lower priority would help, but the scheduler does not evict them."""
+    PREEMPTION_WILL_HELP = "preemption-will-help"
+    SCHEDULER_ERROR = "scheduler-error"
+    """The scheduler fails with an error before it can decide whether the pod fits."""
+    SCHEDULER_NOT_SERVED = "scheduler-not-served"
+    HELD_BY_GATES = "held-by-gates"
+    NOT_CHECKED = "not-checked"
+    """The result depends on something that the snapshot lacks or that kschedx does not model."""
+    WAITING_FOR_TERMINATING = "waiting-for-terminating"
+    """The pod fits once other pods have terminated."""
+    BEING_DELETED = "being-deleted"
+    FITS_NOW = "fits-now"
+    ALREADY_PLACED = "already-placed"
+    FINISHED = "finished"
+
+    @property
+    def finding(self) -> bool:
+        """Whether the situation is a problem to report."""
+        return self not in (Situation.FITS_NOW, Situation.ALREADY_PLACED, Situation.FINISHED)
+
+    @property
+    def rank(self) -> int:
+        """The situation's position in the order of severity, with 0 for the most severe."""
+        return list(Situation).index(self)
+
+
+FITS_NO_NODE: Final = (
+    Situation.PLACEMENT_EXCLUDES_ALL,
+    Situation.TOO_SMALL,
+    Situation.FULL_NOW,
+    Situation.ROLLOUT_DEADLOCK,
+    Situation.PREEMPTION_BY_HAND,
+    Situation.PREEMPTION_WILL_HELP,
+    Situation.WAITING_FOR_TERMINATING,
+)
+"""The situations in which every node was evaluated and rejects the pod."""
+
+LACKS_A_NODE: Final = frozenset(
+    {
+        Situation.REJECTED_BEFORE_NODES,
+        Situation.NO_NODES,
+        Situation.PLACEMENT_EXCLUDES_ALL,
+        Situation.TOO_SMALL,
+        Situation.FULL_NOW,
+        Situation.ROLLOUT_DEADLOCK,
+        Situation.PREEMPTION_BY_HAND,
+    }
+)
+"""The situations in which the scheduler never finds the pod a node by itself."""
+_CAPACITY_CAUSES: Final = (
+    InsufficientResource,
+    TooManyPods,
+    HostPortTaken,
+    VolumeLimitReached,
+    ClaimInUse,
+    DiskInUse,
+    StorageExhausted,
+)
+"""The causes that mean that a resource is used up or taken, such as cpu or a host port."""
+CAPACITY_CODES: Final = frozenset(cause.code for cause in _CAPACITY_CAUSES)
+_HELD: Final[dict[type[Cause], Situation]] = {
+    SchedulerNotServed: Situation.SCHEDULER_NOT_SERVED,
+    SchedulingGated: Situation.HELD_BY_GATES,
+}
+
+
+def classify_attempt(
+    attempt: Attempt,
+    cluster: ClusterView,
+    placement: Placement | None,
+    nomination: Nomination | None,
+) -> Situation | None:
+    """Classify the pod's state, such as finished; None if every node was checked and rejects it."""
+    pod = attempt.pod.pod
+    if pod.terminal:
+        return Situation.FINISHED
+    if pod.spec.node_name:
+        waits = placement is not None and placement.volumes
+        return Situation.VOLUME_ELSEWHERE if waits else Situation.ALREADY_PLACED
+    if pod.terminating:
+        return Situation.BEING_DELETED
+    if attempt.held is not None:
+        return next(
+            (_HELD[type(cause)] for cause in attempt.held.causes if type(cause) in _HELD),
+            Situation.REJECTED_BEFORE_NODES,
+        )
+    return _classify_tried(attempt, cluster, nomination)
+
+
+def _classify_tried(
+    attempt: Attempt, cluster: ClusterView, nomination: Nomination | None
+) -> Situation | None:
+    if attempt.error:
+        return Situation.SCHEDULER_ERROR
+    if attempt.node_count == 0:
+        return Situation.NO_NODES
+    if attempt.winners:
+        undecided = attempt.may_reject or gang_of(attempt.pod.pod, cluster.snapshot)
+        return Situation.NOT_CHECKED if undecided else Situation.FITS_NOW
+    if nomination is not None and nomination.victims and not nomination.then:
+        return Situation.WAITING_FOR_TERMINATING
+    if attempt.outcome is FilterResult.NOT_CHECKED:
+        return Situation.NOT_CHECKED
+    return None if attempt.prefilter is None else Situation.REJECTED_BEFORE_NODES
+
+
+def classify_unschedulable(
+    attempt: Attempt, cluster: ClusterView, preemption: PreemptionSummary | None, what_if: WhatIf
+) -> Situation:
+    """Return the Situation of a pod that fits no node.
+
+    Ways to free capacity are checked first, such as preemption or waiting for terminating pods. If
+    none helps, the result depends on why the nodes reject the pod.
+    """
+    if preemption is not None and preemption.nodes:
+        return Situation.PREEMPTION_WILL_HELP
+    if what_if.after_terminating is not None:
+        return Situation.WAITING_FOR_TERMINATING
+    if what_if.deadlock is not None or what_if.outdated is not None:
+        return Situation.ROLLOUT_DEADLOCK
+    if what_if.by_hand is not None:
+        return Situation.PREEMPTION_BY_HAND
+    return _classify_by_causes(attempt.grouped, cluster)
+
+
+def _classify_by_causes(traces: Traces, cluster: ClusterView) -> Situation:
+    lacking_room = [
+        group
+        for group in traces.alike
+        if (certain := _certain(group.example.causes)) and all(map(_is_capacity_cause, certain))
+    ]
+    if not lacking_room:
+        return Situation.PLACEMENT_EXCLUDES_ALL
+    too_small = all(
+        _too_small(cluster.nodes[name], _certain(causes))
+        for group in lacking_room
+        if not any(map(exceeds_node, group.example.causes))
+        for name, causes in group.causes.items()
+    )
+    return Situation.TOO_SMALL if too_small else Situation.FULL_NOW
+
+
+def _certain(causes: Iterable[Cause]) -> list[Cause]:
+    return [cause for cause in causes if cause.outcome is not NOT_CHECKED]
+
+
+def _is_capacity_cause(cause: Cause) -> bool:
+    if isinstance(cause, StorageExhausted) and not cause.capacities:
+        return False  # the capacity is unknown, which does not mean that none is left
+    if isinstance(cause, TOO_FEW_DEVICES.if_loaded):
+        return bool(cause.lacking) and all(request.matching_count for request in cause.lacking)
+    return isinstance(cause, _CAPACITY_CAUSES)
+
+
+def _too_small(node: NodeView, causes: Sequence[Cause]) -> bool:
+    """Return whether the node is too small for the pod even if it ran only its DaemonSet pods."""
+    return any(
+        (
+            isinstance(cause, InsufficientResource)
+            and cause.requested > cause.allocatable - daemon_requests(node, cause.resource)
+        )
+        or (isinstance(cause, TooManyPods) and cause.allocatable < 1)
+        or (
+            isinstance(cause, TOO_FEW_DEVICES.if_loaded)
+            and any(r.matching_count < (r.count or 1) for r in cause.lacking)
+        )
+        or (isinstance(cause, VolumeLimitReached) and cause.adding > cause.limit)
+        for cause in causes
+    )

@@ -1,0 +1,127 @@
+"""Read-only commands that show what a card cannot, each with what to look for in its output."""
+
+from typing import Final, NamedTuple
+
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.meta import Object
+from kschedx.model.cluster.printed_commands import describe_command, kubectl
+
+EVERYWHERE: Final = "--all-namespaces"
+
+
+class Check(NamedTuple):
+    """A read-only command, and the words that follow "look for"."""
+
+    command: str
+    look_for: str
+
+    @property
+    def rows(self) -> tuple[Row, ...]:
+        if not self.command:
+            return ()
+        hint = (Row(Label.CHECK, f"look for {self.look_for}"),) if self.look_for else ()
+        return Row(Label.CHECK, "", (self.command,)), *hint
+
+
+def get(*arguments: str, look_for: str) -> Check:
+    """Return the check that runs `kubectl get` with these arguments."""
+    return Check(kubectl("get", *arguments), look_for)
+
+
+def described(item: Object, look_for: str) -> Check:
+    """Return the check that shows an object with its events."""
+    return Check(describe_command(item), look_for)
+
+
+def manifest(kind: str, key: str, look_for: str) -> Check:
+    """Return the check that shows the object with this name, or "namespace/name", as YAML."""
+    namespace, _, name = key.rpartition("/")
+    place = ("-n", namespace) if namespace else ()
+    return get(kind, name, *place, "-o", "yaml", look_for=look_for)
+
+
+def columns(resource: str, *options: str, look_for: str, **paths: str) -> Check:
+    """Return the check that lists objects by name, with a column for each of the `paths`."""
+    listed = (f"{title}:{path}" for title, path in {"NAME": ".metadata.name", **paths}.items())
+    return get(resource, *options, "-o", f"custom-columns={','.join(listed)}", look_for=look_for)
+
+
+def warnings(namespace: str, look_for: str) -> Check:
+    """Return the check that lists the Warning events of a namespace; of all if that is empty."""
+    place = ("-n", namespace) if namespace else (EVERYWHERE,)
+    return get("events", *place, "--field-selector=type=Warning", look_for=look_for)
+
+
+def pod_labels(namespace: str, look_for: str) -> Check:
+    """Return the check that lists all labels of the pods of a namespace."""
+    return get("pods", "-n", namespace, "--show-labels", look_for=look_for)
+
+
+def node_pods(node: str, look_for: str) -> Check:
+    """Return the check that lists the pods of a node, with their addresses."""
+    on_node = f"--field-selector=spec.nodeName={node}"
+    return get("pods", EVERYWHERE, on_node, "-o", "wide", look_for=look_for)
+
+
+def node_state(node: str, look_for: str = "its other conditions, and its events") -> Check:
+    """Return the check that describes a node."""
+    return Check(kubectl("describe", "node", node), look_for)
+
+
+def node_history(node: str) -> Check:
+    """Return the check that lists the events of a node, which may be gone."""
+    about = f"--field-selector=involvedObject.kind=Node,involvedObject.name={node}"
+    return get("events", EVERYWHERE, about, look_for="who removed it. Events last about an hour")
+
+
+def node_labels(look_for: str) -> Check:
+    """Return the check that lists all labels of the nodes."""
+    return get("nodes", "--show-labels", look_for=look_for)
+
+
+def node_taints(look_for: str) -> Check:
+    """Return the check that lists the taints of the nodes."""
+    return columns("nodes", TAINTS=".spec.taints", look_for=look_for)
+
+
+def on_node(node: str, command: str, look_for: str) -> Check:
+    """Return a check with a fixed command, which only works on the node's machine."""
+    return Check(command, f"{look_for} (run it on {node})")
+
+
+def kubelet_log(node: str, look_for: str = "the last error before it stopped working") -> Check:
+    """Return the check that shows the end of the log of a node's kubelet."""
+    return on_node(node, "journalctl -u kubelet -n 200", look_for)
+
+
+def kubelet_settings(node: str, look_for: str) -> Check:
+    """Return the check that shows the configuration with which a node's kubelet runs."""
+    return get(f"--raw=/api/v1/nodes/{node}/proxy/configz", look_for=look_for)
+
+
+def storage_drivers(look_for: str = "a driver that can be the provisioner") -> Check:
+    """Return the check that lists the CSI drivers and the StorageClasses."""
+    return get("csidrivers,storageclasses", look_for=look_for)
+
+
+def backups(namespace: str) -> Check:
+    """Return the check that lists the snapshots of the volumes of a namespace."""
+    return get("volumesnapshots", "-n", namespace, look_for="a snapshot to restore the data from")
+
+
+def claim_users(namespace: str, look_for: str) -> Check:
+    """Return the check that lists the pods of a namespace, with their nodes and claims."""
+    claims = ".spec.volumes[*].persistentVolumeClaim.claimName"
+    return columns("pods", "-n", namespace, NODE=".spec.nodeName", CLAIMS=claims, look_for=look_for)
+
+
+def scheduler_lease(look_for: str = "the holder, and a renewTime of seconds ago") -> Check:
+    """Return the check that shows which kube-scheduler leads."""
+    return manifest("lease", "kube-system/kube-scheduler", look_for)
+
+
+def webhooks(look_for: str) -> Check:
+    """Return the check that lists all admission webhooks with their Services."""
+    kinds = "validatingwebhookconfigurations,mutatingwebhookconfigurations"
+    service = ".webhooks[*].clientConfig.service.name"
+    return columns(kinds, WEBHOOKS=".webhooks[*].name", SERVICES=service, look_for=look_for)

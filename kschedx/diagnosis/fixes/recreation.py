@@ -1,0 +1,144 @@
+"""Commands that change what cannot be patched: a pod, a Job, the Jobs of a CronJob, a claim."""
+
+from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import Any, Final
+
+from kschedx.model.api.json_patch import Operation
+from kschedx.model.api.meta import Object
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.storage import BETA_CLASS, SELECTED_NODE, PersistentVolumeClaim
+from kschedx.model.api.workloads.job import CronJob, Job
+from kschedx.model.api.workloads.workload import Workload, runs_on_schedule
+from kschedx.model.cluster.claims import claim_name
+from kschedx.model.cluster.ownership import Owner, owner_of, pods_of
+from kschedx.model.cluster.printed_commands import (
+    IF_FOUND,
+    join_commands,
+    kubectl,
+    patch_command,
+    replace_command,
+)
+from kschedx.model.cluster.references import ObjectIdentity
+from kschedx.model.snapshot.snapshot import Snapshot
+
+_MAX_DELETED_JOBS: Final = 20
+_COMPUTED_IN_POD: Final = {"spec": dict.fromkeys(("nodeName", "priority", "preemptionPolicy"))}
+"""A merge patch that removes what the cluster has set. The API server rejects other values."""
+_UID_LABELS: Final = {
+    "labels": dict.fromkeys(("controller-uid", "batch.kubernetes.io/controller-uid"))
+}
+_COMPUTED_IN_JOB: Final = {
+    "metadata": _UID_LABELS,
+    "spec": {"selector": None, "template": {"metadata": _UID_LABELS}},
+}
+BINDING_ANNOTATIONS: Final = (
+    "pv.kubernetes.io/bind-completed",
+    "pv.kubernetes.io/bound-by-controller",
+    "volume.kubernetes.io/storage-provisioner",
+    "volume.beta.kubernetes.io/storage-provisioner",
+    SELECTED_NODE,
+    BETA_CLASS,
+)
+"""The annotations of a claim that record its binding and provisioning, or override its class."""
+
+
+def recreatable(target: ObjectIdentity, pod: Pod, snapshot: Snapshot) -> Object | None:
+    """Return the pod's CronJob, or the pod itself or its Job if nothing is lost with them."""
+    kind = {recreated.kind_name: recreated for recreated in (Pod, Job, CronJob)}.get(target.kind)
+    item = kind and snapshot.get(kind, f"{target.namespace}/{target.name}")
+    if item is None or not (pod.metadata.uid and _loses_nothing(item, snapshot)):
+        return None
+    return pod if kind is Pod else item
+
+
+def _loses_nothing(item: Object, snapshot: Snapshot) -> bool:
+    """Return whether none of the work of a pod or Job has begun, and no data is deleted with it."""
+    pods = [item] if isinstance(item, Pod) else []
+    if isinstance(item, Workload) and item.runs_to_completion:
+        pods = list(pods_of(snapshot, item))
+        if item.has_ended or item.run_counts.succeeded or (item.run_counts.active and not pods):
+            return False
+    owners = {member.metadata.uid for member in (item, *pods) if not runs_on_schedule(member)}
+    ephemeral = {
+        claim_name(pod, volume) for pod in pods for volume in pod.spec.volumes if volume.ephemeral
+    }
+    return all(pod.pending for pod in pods) and not any(
+        claim.spec.volume_name and claim.name not in ephemeral
+        for claim in snapshot.all(PersistentVolumeClaim).values()
+        for owner in claim.metadata.owner_references
+        if owner.uid in owners
+    )
+
+
+def recreate_command(item: Object, patch: Sequence[Operation], snapshot: Snapshot) -> str:
+    """Return the command that patches a pod, a Job or a CronJob, and replaces what is stuck."""
+    if not runs_on_schedule(item):
+        computed = _COMPUTED_IN_POD if isinstance(item, Pod) else _COMPUTED_IN_JOB
+        named = item.kind_name.lower(), item.name, "-n", item.namespace
+        return replace_command(named, patch, computed) if _loses_nothing(item, snapshot) else ""
+    commands = [patch_command(item.kind_name, item.namespace, item.name, patch)]
+    if stuck := jobs_to_delete(item, snapshot):
+        commands.append(
+            kubectl("delete", "job", *stuck, "-n", item.namespace, "--ignore-not-found")
+        )
+    return join_commands(commands)
+
+
+def jobs_to_delete(cron: Object, snapshot: Snapshot) -> list[str]:
+    """Return the names of a CronJob's waiting Jobs; none if they are too many for a command."""
+    jobs = (job for job in snapshot.all(Job).values() if owner_of(job.metadata) == Owner.of(cron))
+    stuck = sorted(job.name for job in jobs if _loses_nothing(job, snapshot))
+    return stuck if len(stuck) <= _MAX_DELETED_JOBS else []
+
+
+def recreate_claim_command(
+    claim: str, spec: Mapping[str, Any], unused_by: Pod | None = None
+) -> str:
+    """Return the command that recreates a claim ("namespace/name") with these fields of its spec.
+
+    It may be pasted much later, so it first checks that the claim still has no data: the claim must
+    be Pending, or else the pod `unused_by` must still wait for its first node.
+    """
+    namespace, _, name = claim.partition("/")
+    item = "pvc", name, "-n", namespace
+    metadata = {"annotations": dict.fromkeys(BINDING_ANNOTATIONS)}
+    patch = {"metadata": metadata, "spec": {"volumeName": None, **spec}}
+    if unused_by is None:
+        is_unbound = [{"op": "test", "path": "/status/phase", "value": "Pending"}]
+        return replace_command(item, is_unbound, patch)
+    return join_commands([still_waits(unused_by), replace_command(item, patch)])
+
+
+def renew_claim_command(claim: str, template: str, unused_by: Pod | None = None) -> str:
+    """Return the command line that lets a StatefulSet make a claim without data anew.
+
+    Nothing waits for a deletion, as kubectl hangs if the object is recreated before it looks.
+    """
+    namespace, _, name = claim.partition("/")
+    item, pod = ("pvc", name, "-n", namespace), name.removeprefix(f"{template}-")
+    return join_commands(
+        [
+            still_waits(unused_by) if unused_by else still_unbound(item),
+            kubectl("delete", *item, "--wait=false"),
+            kubectl("delete", "pod", pod, "-n", namespace, *IF_FOUND),
+        ]
+    )
+
+
+def still_unbound(claim: Sequence[str]) -> str:
+    """Return a command that fails if the claim, given as kubectl's arguments, has a volume."""
+    return kubectl("wait", *claim, "--timeout=0", "--for=jsonpath={.status.phase}=Pending")
+
+
+def still_waits(pod: Pod) -> str:
+    """Return a command line that fails unless this very pod still waits for its first node."""
+    states = f"jsonpath={{.metadata.uid}}={pod.metadata.uid}", "condition=PodScheduled=false"
+    check = partial(kubectl, "wait", "pod", pod.name, "-n", pod.namespace, "--timeout=0")
+    return join_commands(check(f"--for={state}") for state in states)
+
+
+def copy_class_command(original: str, name: str, fields: Mapping[str, str] | None = None) -> str:
+    """Return the command line that copies a StorageClass. The copy is never the default."""
+    patch = {"metadata": {"name": name, "annotations": None, "labels": None}, **(fields or {})}
+    return replace_command(("storageclass", original), patch, then=["create"])

@@ -1,0 +1,107 @@
+"""The reason and the rows for a refusal of the API server, in any answer."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from kschedx.base.similar import nearest_first
+from kschedx.base.words import join_names
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.meta import Object
+from kschedx.model.api.quantity import PODS
+from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
+from kschedx.model.cluster.clock import Calendar
+from kschedx.model.cluster.mutations.addition import Addition, AdditionSource
+from kschedx.model.cluster.pod_creation import CreationRefusal, ResourceRefusal, SecurityRefusal
+from kschedx.model.cluster.quotas import QuotaRefusal, counted_resource
+from kschedx.model.cluster.units import Unit
+from kschedx.model.snapshot.snapshot import Snapshot
+
+_CLASSES: Final[dict[str, type[Object]]] = {
+    "priority-class-missing": PriorityClass,
+    "runtime-class-missing": RuntimeClass,
+}
+
+
+def refusal_reason(refusal: CreationRefusal) -> str:
+    """Return a clause for a verdict, such as "ResourceQuota compute is full"."""
+    if isinstance(refusal, QuotaRefusal) and refusal.need and not refusal.is_miscounted:
+        state = "is full" if refusal.used >= refusal.need else "is too small"
+        return f"ResourceQuota {refusal.name} {state}"
+    return refusal.clause or refusal.message
+
+
+def refusal_rows(
+    refusal: CreationRefusal, count: int = 1, calendar: Calendar | None = None
+) -> Iterator[Row]:
+    """Yield what the `count` refused pods ask for, and what the quota or the rule allows.
+
+    With a `calendar`, a controller's report has its age.
+    """
+    if (report := refusal.report) is not None:
+        event = report.occurrences(calendar) if calendar else report.reason
+        event += f" of {refusal.reporter}" if refusal.reporter else ""
+        yield Row(Label.REPORTED, f"{event}{report.with_words}", source=report.source)
+    elif isinstance(refusal, QuotaRefusal) and refusal.need:
+        yield from () if refusal.is_miscounted else _quota_rows(refusal, count)
+    elif isinstance(refusal, SecurityRefusal):
+        if refusal.injected:
+            text = f"the capability NET_ADMIN, for the injected container {refusal.injected}"
+            yield Row(Label.NEEDS, text)
+        yield Row(Label.FOUND, f'it objects to "{refusal.reasons}"')
+    else:
+        yield from _resource_rows(refusal) if isinstance(refusal, ResourceRefusal) else ()
+        yield from map(_addition_row, refusal.additions)
+
+
+def class_rows(refusal: CreationRefusal, snapshot: Snapshot) -> Iterator[Row]:
+    """Yield the classes that exist beside one that is missing, the nearest first."""
+    kind = _CLASSES.get(refusal.code)
+    if names := nearest_first(refusal.name, snapshot.all(kind) if kind else ()):
+        yield Row(Label.FOUND, join_names(names))
+
+
+def _resource_rows(refusal: ResourceRefusal) -> Iterator[Row]:
+    if refusal.bound:
+        yield Row(Label.NEEDS, refusal.asked)
+        yield Row(Label.QUOTA, refusal.bound)
+    elif refusal.name and not refusal.injected:
+        text = f"the template sets no limit, so it gets the default of LimitRange {refusal.name}"
+        yield Row(Label.FOUND, text)
+
+
+def _quota_rows(refusal: QuotaRefusal, count: int) -> Iterator[Row]:
+    resource = refusal.resource
+    unit = Unit.of_quota(counted_resource(resource), refusal.need, refusal.used, refusal.hard)
+    usage = f"{unit.number(refusal.used, needed=True)} of {unit.number(refusal.hard)}"
+    if resource == PODS or resource.startswith("count/"):
+        yield Row(Label.QUOTA, f"{usage} {resource} used")
+        return
+    is_request = resource.removeprefix("requests.") == unit.resource
+    noun = unit.resource if is_request else resource
+    need = f"{unit.part(refusal.need)} {noun}"
+    if refusal.claim:
+        yield Row(Label.NEEDS, f"{need} for claim {refusal.claim}")
+    elif count > 1:
+        yield Row(Label.NEEDS, f"{count} x {need}{_parts(refusal, unit)}")
+    else:
+        yield Row(Label.NEEDS, f"{need}{_parts(refusal, unit)}")
+    yield from (_addition_row(each) for each in refusal.additions if not each.is_injected)
+    yield Row(Label.QUOTA, f"{usage} {noun} {'requested' if is_request else 'used'}")
+
+
+def _parts(refusal: QuotaRefusal, unit: Unit) -> str:
+    """Return words such as " (1 for the app, 0.1 for proxy)"; empty if nothing is injected."""
+    added = zip(refusal.additions, refusal.added_amounts, strict=True)
+    injected = {each.container: amount for each, amount in added if each.is_injected}
+    shares = {"the app": refusal.need - sum(injected.values()), **injected}
+    parts = (f"{unit.part(amount)} for {name}" for name, amount in shares.items())
+    return f" ({', '.join(parts)})" if injected else ""
+
+
+def _addition_row(addition: Addition) -> Row:
+    container = f"container {addition.container}"
+    if addition.is_injected:
+        return Row(Label.NEEDS, f"{container} is injected, and not in the template")
+    if addition.source in (AdditionSource.VPA, AdditionSource.VPA_MINIMUM):
+        return Row(Label.NEEDS, f"VerticalPodAutoscaler {addition.name} resizes {container}")
+    return Row(Label.NEEDS, f"admission gives {container} other resources than the template")

@@ -1,0 +1,37 @@
+"""The rows on why a workload lacks pods."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from kschedx.base.words import join_names
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.event import Event
+from kschedx.model.api.meta import Object
+from kschedx.model.api.policy import LimitRange, ResourceQuota
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
+
+
+def max_unavailable_row(limit: int) -> Row:
+    """Return the row of a rollout that already lacks as many pods as it may."""
+    text = f"maxUnavailable {limit} lets no more old pods stop until another new one is Ready"
+    return Row(Label.STRATEGY, text)
+
+
+def what_was_read(item: Object, snapshot: Snapshot) -> Iterator[Row]:
+    """Yield rows on where kschedx has looked for the reason why a workload lacks pods."""
+    is_stored = snapshot.get(type(item), key_of(item)) is not None
+    places = {
+        "its status": is_stored,
+        "its events": is_stored and snapshot.read(Event),
+        "the ResourceQuotas": snapshot.read(ResourceQuota),
+        "the LimitRanges": snapshot.read(LimitRange),
+    }
+    if read := [name for name, is_read in places.items() if is_read]:
+        yield Row(Label.FOUND, f"no refusal in {join_names(read, 'or')}")
+    if unread := [name for name, is_read in places.items() if not is_read]:
+        yield Row(Label.UNSURE, f"kschedx has not read {join_names(unread, 'or')}")
+
+
+UNSEEN_PODS: Final = Row(
+    Label.UNSURE, "the nodes may have other pods: if they do not, add --complete"
+)

@@ -1,0 +1,45 @@
+"""Event, with the fields that explain a Pending pod. Upstream: api/core/v1/types.go (v1.35.4)."""
+
+from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.numbers import Int32
+from kschedx.model.api.storage import ObjectReference
+
+
+class EventSource(Struct, frozen=True):
+    component: str = ""
+
+
+class EventSeries(Struct, frozen=True):
+    """The repetitions of an event, as the newer events API records them."""
+
+    count: Int32 = 0
+    last_observed_time: str | None = None
+
+
+class Event(Object, frozen=True, kw_only=True):
+    involved_object: ObjectReference = ObjectReference()
+    type: str = ""
+    reason: str = ""
+    message: str = ""
+    source: EventSource = EventSource()
+    reporting_component: str = ""
+    reporting_instance: str = ""
+    count: Int32 = 0
+    last_timestamp: str | None = None
+    event_time: str | None = None
+    series: EventSeries | None = None
+
+    @property
+    def seen_at(self) -> str:
+        """Timestamp of the event's last occurrence; empty if it has none."""
+        last = self.series.last_observed_time if self.series is not None else None
+        return last or self.last_timestamp or self.event_time or ""
+
+    @property
+    def times(self) -> int:
+        return max(self.count, self.series.count if self.series is not None else 0, 1)
+
+    @property
+    def component(self) -> str:
+        """The program that reported the event, such as "kubelet"."""
+        return self.source.component or self.reporting_component

@@ -1,0 +1,111 @@
+"""The arguments of scheduler plugins in a KubeSchedulerConfiguration.
+
+Upstream: kube-scheduler config/v1/types_pluginargs.go (v0.35.4).
+"""
+
+import re
+from collections.abc import Mapping
+from typing import Annotated, Any, Final, TypeVar
+
+import msgspec
+
+from kschedx.base.errors import KschedxError
+from kschedx.model.api.meta import Struct
+from kschedx.model.api.numbers import Int32, Int64
+from kschedx.model.api.pod import NodeAffinity, TopologySpreadConstraint
+
+
+class PluginArgs(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    kind: str = ""
+    api_version: str = ""
+
+
+class DefaultPreemptionArgs(PluginArgs, frozen=True, kw_only=True):
+    min_candidate_nodes_percentage: Annotated[int, msgspec.Meta(ge=0, le=100)] = 10
+    min_candidate_nodes_absolute: Annotated[int, msgspec.Meta(ge=0)] = 100
+
+
+class ResourceSpec(Struct, frozen=True, forbid_unknown_fields=True):
+    name: str = ""
+    weight: Int64 = 0
+
+
+class UtilizationShapePoint(Struct, frozen=True, forbid_unknown_fields=True):
+    utilization: Int32 = 0
+    score: Int32 = 0
+
+
+class RequestedToCapacityRatioParam(Struct, frozen=True, forbid_unknown_fields=True):
+    shape: tuple[UtilizationShapePoint, ...] = ()
+
+
+class ScoringStrategy(Struct, frozen=True, forbid_unknown_fields=True):
+    type: str = ""
+    resources: tuple[ResourceSpec, ...] = ()
+    requested_to_capacity_ratio: RequestedToCapacityRatioParam | None = None
+
+
+class NodeResourcesFitArgs(PluginArgs, frozen=True, kw_only=True):
+    ignored_resources: tuple[str, ...] = ()
+    ignored_resource_groups: tuple[str, ...] = ()
+    scoring_strategy: ScoringStrategy | None = None
+
+
+class NodeResourcesBalancedAllocationArgs(PluginArgs, frozen=True, kw_only=True):
+    resources: tuple[ResourceSpec, ...] = ()
+
+
+class NodeAffinityArgs(PluginArgs, frozen=True, kw_only=True):
+    added_affinity: NodeAffinity | None = None
+
+
+_UNITS: Final = {"h": 3600, "m": 60, "s": 1, "ms": 1e-3, "us": 1e-6, "µs": 1e-6, "ns": 1e-9}
+_DURATION: Final = r"\+?(?:0|(?:[0-9]+(?:\.[0-9]*)?(?:h|ms|m|s|us|µs|ns))+)"
+Duration = Annotated[str, msgspec.Meta(pattern=rf"^{_DURATION}$")]
+"""A Go duration, such as "1m30s" or "20ms"."""
+
+
+def seconds(duration: Duration) -> float:
+    """Convert a Go duration to seconds."""
+    parts = re.findall(r"([0-9.]+)([a-zµ]+)", duration)
+    return sum(float(number) * _UNITS[unit] for number, unit in parts)
+
+
+class DynamicResourcesArgs(PluginArgs, frozen=True, kw_only=True):
+    filter_timeout: Duration = "10s"
+    binding_timeout: Duration = "10m"
+
+
+class VolumeBindingArgs(PluginArgs, frozen=True, kw_only=True):
+    bind_timeout_seconds: Int64 = 600
+    shape: tuple[UtilizationShapePoint, ...] = ()
+
+
+class InterPodAffinityArgs(PluginArgs, frozen=True, kw_only=True):
+    hard_pod_affinity_weight: Int32 = 1
+    ignore_preferred_terms_of_existing_pods: bool = False
+
+
+class PodTopologySpreadArgs(PluginArgs, frozen=True, kw_only=True):
+    defaulting_type: str = ""
+    default_constraints: tuple[TopologySpreadConstraint, ...] = ()
+
+
+T = TypeVar("T", bound=PluginArgs)
+
+
+def unusable_args(plugin: str, problem: str) -> KschedxError:
+    """Return an error that says why kube-scheduler would reject a plugin's arguments."""
+    return KschedxError(
+        "scheduler-config-unreadable",
+        f"scheduler configuration: arguments of {plugin}: {problem}",
+        hint="kube-scheduler rejects this configuration too",
+    )
+
+
+def read_args(kind: type[T], plugin: str, args: Mapping[str, Any]) -> T:
+    """Decode the arguments of a plugin. Raises KschedxError for wrong types and unknown fields."""
+    try:
+        return msgspec.convert({k: v for k, v in args.items() if v is not None}, kind)
+    except msgspec.ValidationError as problem:
+        raise unusable_args(plugin, str(problem)) from None

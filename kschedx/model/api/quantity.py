@@ -1,0 +1,269 @@
+"""Parsing and formatting of Kubernetes quantities ("1500m", "2Gi", "1e3") as exact integers.
+
+Upstream: apimachinery pkg/api/resource/quantity.go (v0.35.4), ParseQuantity, Value, MilliValue.
+Differences: the functions `nano`, `milli` and `whole` are not limited to 64 bits. The function
+`amount` has that limit, as the scheduler does.
+"""
+
+import re
+from functools import lru_cache
+from typing import Annotated, Final
+
+import msgspec
+
+from kschedx.model.api.numbers import MAX_INT64, MIN_INT64
+
+_SYNTAX: Final = (
+    r"^\s*[+-]?(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)"
+    r"(?:[KMGTPE]i|[numkMGTPE]|[eE][+-]?0*[0-9]{1,9})?\s*$"
+)
+Quantity = Annotated[str, msgspec.Meta(pattern=_SYNTAX)] | int | float
+"""A quantity as written in a manifest. Decoding rejects strings with invalid syntax."""
+
+CPU: Final = "cpu"
+MEMORY: Final = "memory"
+EPHEMERAL_STORAGE: Final = "ephemeral-storage"
+STORAGE: Final = "storage"
+PODS: Final = "pods"
+HUGEPAGES: Final = "hugepages-"
+"""The start of the resource name for each size of huge pages."""
+
+_BINARY: Final = {"Ki": 10, "Mi": 20, "Gi": 30, "Ti": 40, "Pi": 50, "Ei": 60}
+_DECIMAL: Final = {"n": -9, "u": -6, "m": -3, "k": 3, "M": 6, "G": 9, "T": 12, "P": 15, "E": 18}
+_STORED_UNITS: Final = {"E": 18, "P": 15, "T": 12, "G": 9, "M": 6, "k": 3, "": 0, "m": -3}
+_NANO_DIGITS: Final = 9
+_MAX_DIGITS: Final = 100
+"""Maximum number of digits kept on each side of a quantity's decimal point.
+
+The API server accepts more digits, but they make no difference once the value is rounded and cut to
+64 bits.
+"""
+_SMALL_DIGITS: Final = 18
+"""Number of decimal digits that always fit into 64 bits."""
+_BINARY_DIGITS: Final = 14
+"""Maximum size, in decimal digits, of a binary quantity that Kubernetes stores as an int64.
+
+The suffix counts too: 3 digits for Ki, 6 for Mi, and so on. So "512Mi" has 3 + 6 digits.
+"""
+_MAX_EXACT_LENGTH: Final = 7
+"""Maximum number of characters for showing an amount exactly, as in "99999Mi"."""
+
+
+class QuantityError(ValueError):
+    """Error for a string that is not a Kubernetes quantity."""
+
+
+def _parse(quantity: Quantity) -> tuple[bool, str, str, str]:
+    """Split a quantity into (is negative, integer digits, fraction digits, suffix).
+
+    Raises QuantityError.
+    """
+    text = quantity.strip() if isinstance(quantity, str) else repr(quantity)
+    if re.search(_SYNTAX, text) is None:
+        raise QuantityError(f"{text[:60]!r} is not a quantity")
+    suffix = text.lstrip("+-.0123456789")
+    integer, _, fraction = text.removesuffix(suffix).lstrip("+-").partition(".")
+    return text.startswith("-"), integer, fraction, suffix
+
+
+@lru_cache(maxsize=65536)
+def is_quantity(value: Quantity) -> bool:
+    """Return whether the text is a Kubernetes quantity."""
+    try:
+        _parse(value)
+    except QuantityError:
+        return False
+    return True
+
+
+@lru_cache(maxsize=65536)
+def nano(quantity: Quantity) -> int:
+    """Convert a quantity to billionths: "1m" gives 1000000.
+
+    The result is rounded away from zero. Raises QuantityError if the text is not a quantity.
+    """
+    negative, integer, fraction, suffix = _parse(quantity)
+    exponent = 0
+    if suffix and suffix not in _BINARY:
+        exponent = _DECIMAL[suffix] if suffix in _DECIMAL else int(suffix[1:])
+    if len(integer) + len(fraction) + abs(exponent) > _MAX_DIGITS:
+        integer, fraction = _truncate_digits(integer, fraction, exponent)
+        exponent = 0
+    value: int = int(integer + fraction)
+    exponent += _NANO_DIGITS - len(fraction)
+    if suffix in _BINARY:
+        value <<= _BINARY[suffix]
+    value = value * 10**exponent if exponent >= 0 else -(-value // 10**-exponent)
+    if suffix in _BINARY:
+        value = min(value, MAX_INT64 * 10**_NANO_DIGITS)
+    return -value if negative else value
+
+
+def _truncate_digits(integer: str, fraction: str, exponent: int) -> tuple[str, str]:
+    """Multiply a number by 10^exponent, and return its (integer, fraction) digits.
+
+    Each part is cut to at most _MAX_DIGITS + 1 digits.
+    """
+    digits = (integer + fraction).lstrip("0")
+    point = len(digits) - len(fraction) + exponent
+    if point > 0:
+        integer = digits[:point] + "0" * min(point - len(digits), _MAX_DIGITS)
+        fraction = digits[point:]
+    else:
+        integer, fraction = "", "0" * min(-point, _MAX_DIGITS) + digits
+    if not digits:
+        return "0", ""
+    if len(integer) > _MAX_DIGITS:
+        integer = f"1{integer[-_MAX_DIGITS:]}"
+    fraction = fraction.rstrip("0")
+    if len(fraction) > _MAX_DIGITS:
+        fraction = f"{fraction[:_MAX_DIGITS]}1"
+    return integer, fraction
+
+
+@lru_cache(maxsize=65536)
+def canonical(quantity: Quantity) -> str:
+    """Return a quantity as an API server stores it: "3000m" as "3", "1024Mi" as "1Gi".
+
+    Upstream: Quantity.CanonicalizeBytes.
+    Differences: upstream leaves some quantities unchanged if they are written with three decimals
+    or with an exponent.
+    """
+    return format_as_stored(milli(quantity), suffix_of(quantity))
+
+
+def suffix_of(quantity: Quantity) -> str:
+    """Return the suffix that a quantity is written with, such as "Mi", "m" or "e3"."""
+    return _parse(quantity)[3]
+
+
+def format_as_stored(value: int, suffix: str) -> str:
+    """Format an amount the way an API server stores it.
+
+    `value` is in thousandths, so 1500 gives "1500m". `suffix` is the suffix that the quantity was
+    written with, such as "Mi". It selects binary, decimal or exponent notation.
+    """
+    if suffix in _BINARY and abs(value) >= 1024 * 1000 and value % 1000 == 0:
+        return _exact_bytes(value // 1000)
+    for name, exponent in _STORED_UNITS.items():
+        if value and value % 10 ** (exponent + 3) == 0:
+            unit = f"e{exponent}" if exponent and suffix[1:].lstrip("+-0").isdecimal() else name
+            return f"{value // 10 ** (exponent + 3)}{unit}"
+    return "0"
+
+
+def _away_from_zero(value: int, unit: int) -> int:
+    rounded = -(-abs(value) // unit)
+    return rounded if value >= 0 else -rounded
+
+
+@lru_cache(maxsize=65536)
+def milli(quantity: Quantity) -> int:
+    """Return the quantity in thousandths, rounded away from zero: "100m" is 100."""
+    return _away_from_zero(nano(quantity), 10**6)
+
+
+@lru_cache(maxsize=65536)
+def whole(quantity: Quantity) -> int:
+    """Return the quantity in whole units, rounded away from zero: "1500m" is 2."""
+    return _away_from_zero(nano(quantity), 10**9)
+
+
+def full_amount(resource: str, quantity: Quantity) -> int:
+    """Like `amount`, but without an overflow, as a ResourceQuota compares quantities."""
+    return milli(quantity) if resource == CPU else whole(quantity)
+
+
+@lru_cache(maxsize=65536)
+def amount(resource: str, quantity: Quantity) -> int:
+    """Convert a quantity to the scheduler's integer: millicores for cpu, otherwise whole units.
+
+    A value that is too large for 64 bits overflows as in Kubernetes. The result is 0 if Kubernetes
+    stores the quantity as an int64 times a power of ten, as it does "1e30". Otherwise the result is
+    the low 64 bits.
+    """
+    value = full_amount(resource, quantity)
+    if MIN_INT64 <= value <= MAX_INT64:
+        return value
+    return 0 if _stored_as_int64(quantity) else wrap_int64(value)
+
+
+def _stored_as_int64(quantity: Quantity) -> bool:
+    _, integer, fraction, suffix = _parse(quantity)
+    digits = integer.lstrip("0") + fraction
+    if suffix not in _BINARY:
+        return len(digits) <= _SMALL_DIGITS
+    shift = _BINARY[suffix]
+    enough_room = len(digits) + shift * 3 // 10 <= _BINARY_DIGITS
+    return not fraction and enough_room and int(digits or "0") << shift <= MAX_INT64
+
+
+def wrap_int64(value: int) -> int:
+    """Wrap a number around to a signed 64-bit integer, as an overflow in Go does."""
+    return (value - MIN_INT64) % 2**64 + MIN_INT64
+
+
+def _in_bytes(resource: str) -> bool:
+    return resource in (MEMORY, EPHEMERAL_STORAGE, STORAGE) or resource.startswith(HUGEPAGES)
+
+
+def unit(resource: str) -> str:
+    """Return the unit in which a resource is counted: "milli", "bytes", or "" for none."""
+    if resource == CPU:
+        return "milli"
+    return "bytes" if _in_bytes(resource) else ""
+
+
+def show(resource: str, value: int) -> str:
+    """Format an amount for display: 1500 cpu as "1500m", 2147483648 memory as "2Gi"."""
+    return show_bytes(value) if _in_bytes(resource) else exact(resource, value)
+
+
+def exact(resource: str, value: int) -> str:
+    """Format an amount without rounding, for use in a manifest."""
+    if _in_bytes(resource):
+        decimal = (
+            f"{value // size}{s}" for s, size in (("G", 10**9), ("M", 10**6)) if not value % size
+        )
+        return min((_exact_bytes(value), *decimal), key=len)
+    if resource == CPU:
+        return f"{value}m" if value % 1000 else f"{value // 1000}"
+    return str(value)
+
+
+def show_each(resource: str, *values: int) -> list[str]:
+    """Format amounts for display, exactly if rounding would make different ones look equal."""
+    shown = [show(resource, value) for value in values]
+    if len(set(shown)) < len(set(values)):
+        return [_exact_bytes(value) for value in values]  # only bytes are rounded
+    return shown
+
+
+def show_shortfall(resource: str, missing: int, of: int) -> str:
+    """Format a missing amount, such as "2Gi". Below 1% of the total it is in exact bytes."""
+    if _in_bytes(resource) and missing * 100 < of:
+        return f"{missing} bytes"
+    return show(resource, missing)
+
+
+def show_bytes(value: int) -> str:
+    """Format bytes with a binary suffix, rounded to one decimal if the exact text is long."""
+    text = _exact_bytes(value)
+    if len(text) <= _MAX_EXACT_LENGTH or abs(value) < 1 << 20:
+        return text
+    for suffix, shift in (("Ti", 40), ("Gi", 30)):
+        if abs(value) >= 10 << shift:
+            return f"{value / (1 << shift):.1f}{suffix}"
+    return f"{value / (1 << 20):.1f}Mi"
+
+
+def _exact_bytes(value: int) -> str:
+    for suffix, shift in reversed(_BINARY.items()):
+        if value and value % (1 << shift) == 0:
+            return f"{value >> shift}{suffix}"
+    return str(value)
+
+
+def from_thousandths(resource: str, value: int) -> int:
+    """Convert thousandths to millicores for cpu, and otherwise to whole units, rounded up."""
+    return value if resource == CPU else -(-value // 1000)

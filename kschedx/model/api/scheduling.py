@@ -1,0 +1,74 @@
+"""Priority classes, runtime classes, and the gangs that are built into kube-scheduler.
+
+Upstream: api/scheduling/v1, api/node/v1 (v1.35.4); for gangs, api/scheduling (v1alpha1 on).
+"""
+
+from kschedx.model.api.meta import Condition, Object, StringMap, Struct
+from kschedx.model.api.numbers import Int32
+from kschedx.model.api.pod import ResourceList, Toleration
+
+PREEMPT_NEVER = "Never"
+"""The preemptionPolicy of pods that never preempt other pods."""
+SYSTEM_PRIORITIES = {"system-node-critical": 2000001000, "system-cluster-critical": 2000000000}
+
+
+class PriorityClass(Object, frozen=True, kw_only=True):
+    value: Int32 = 0
+    global_default: bool = False
+    preemption_policy: str | None = None
+
+
+class Overhead(Struct, frozen=True):
+    pod_fixed: ResourceList = {}
+
+
+class RuntimeClassScheduling(Struct, frozen=True):
+    node_selector: StringMap = {}
+    tolerations: tuple[Toleration, ...] = ()
+
+
+class RuntimeClass(Object, frozen=True, kw_only=True):
+    overhead: Overhead | None = None
+    scheduling: RuntimeClassScheduling | None = None
+
+
+class GangSchedulingPolicy(Struct, frozen=True):
+    min_count: Int32 = 0
+
+
+class GroupPolicy(Struct, frozen=True):
+    gang: GangSchedulingPolicy | None = None
+    """The gang settings. None means the policy `basic`, which schedules pods one by one."""
+
+
+class KubePodGroupSpec(Struct, frozen=True):
+    scheduling_policy: GroupPolicy = GroupPolicy()
+
+
+class KubePodGroupStatus(Struct, frozen=True):
+    conditions: tuple[Condition, ...] = ()
+
+
+class KubePodGroup(Object, frozen=True, kw_only=True):
+    """Kubernetes' built-in PodGroup (scheduling.k8s.io, since 1.36), not Volcano's PodGroup."""
+
+    spec: KubePodGroupSpec = KubePodGroupSpec()
+    status: KubePodGroupStatus = KubePodGroupStatus()
+
+
+class WorkloadPodGroup(Struct, frozen=True):
+    name: str = ""
+    policy: GroupPolicy = GroupPolicy()
+
+
+class KubeWorkloadSpec(Struct, frozen=True):
+    pod_groups: tuple[WorkloadPodGroup, ...] = ()
+
+
+class KubeWorkload(Object, frozen=True, kw_only=True):
+    """Kubernetes' built-in Workload (scheduling.k8s.io), not Kueue's Workload.
+
+    In Kubernetes 1.35, pod groups are defined inside this object.
+    """
+
+    spec: KubeWorkloadSpec = KubeWorkloadSpec()

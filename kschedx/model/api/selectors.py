@@ -1,0 +1,408 @@
+"""Label selectors and node selectors.
+
+Upstream: apimachinery pkg/labels/selector.go, component-helpers
+scheduling/corev1/nodeaffinity/nodeaffinity.go (v0.35.4).
+Differences: error messages show an empty list of values as null. That is how an API server sends
+such a list.
+"""
+
+import re
+from collections.abc import Hashable, Iterator, Mapping
+from functools import lru_cache
+from typing import Final, Self
+
+from kschedx.base.errors import UsageError
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import replace
+from kschedx.model.api.label_syntax import (
+    WORDING,
+    go_quote,
+    invalid_value_error,
+    join_errors,
+    label_key_error,
+    label_value_error,
+)
+from kschedx.model.api.meta import LabelSelector, LabelSelectorRequirement, Struct
+from kschedx.model.api.numbers import Int32, parse_integer
+
+IN: Final = "In"
+NOT_IN: Final = "NotIn"
+EXISTS: Final = "Exists"
+DOES_NOT_EXIST: Final = "DoesNotExist"
+GREATER_THAN: Final = "Gt"
+LESS_THAN: Final = "Lt"
+_OPERATORS: Final = (IN, NOT_IN, EXISTS, DOES_NOT_EXIST, GREATER_THAN, LESS_THAN)
+
+
+class NodeSelectorRequirement(LabelSelectorRequirement, frozen=True):
+    """A requirement for a node's label or field. It also allows the operators Gt and Lt."""
+
+
+class NodeSelectorTerm(Struct, frozen=True):
+    match_expressions: tuple[NodeSelectorRequirement, ...] = ()
+    match_fields: tuple[NodeSelectorRequirement, ...] = ()
+
+
+class NodeSelector(Struct, frozen=True):
+    node_selector_terms: tuple[NodeSelectorTerm, ...] = ()
+
+    def with_accepted_value(self, key: str, value: str) -> Self:
+        """Return a copy with `value` added to every "key in (...)" requirement for `key`."""
+
+        def widen(requirement: NodeSelectorRequirement) -> NodeSelectorRequirement:
+            lacks = (requirement.key, requirement.operator) == (
+                key,
+                IN,
+            ) and value not in requirement.values
+            return (
+                replace(requirement, values=(*requirement.values, value)) if lacks else requirement
+            )
+
+        terms = tuple(
+            replace(term, match_expressions=tuple(map(widen, term.match_expressions)))
+            for term in self.node_selector_terms
+        )
+        return replace(self, node_selector_terms=terms)
+
+
+class PreferredSchedulingTerm(Struct, frozen=True):
+    weight: Int32 = 0
+    preference: NodeSelectorTerm = NodeSelectorTerm()
+
+
+class SelectorError(ValueError):
+    """Error for an invalid selector, with the message that Kubernetes 1.35 gives."""
+
+    def message(self, minor: int) -> str:
+        """Return the message as Kubernetes 1.<minor> words it."""
+        return str(self)
+
+
+class _RequirementError(SelectorError):
+    """Error for an invalid requirement. Its `args` are the key, the operator and the values."""
+
+    def message(self, minor: int) -> str:
+        key, operator, values = self.args
+        return join_errors(_requirement_errors(key, operator, values, minor))
+
+    def __str__(self) -> str:
+        return self.message(WORDING)
+
+
+_NEEDS_VALUES: Final = "for 'in', 'notin' operators, values set can't be empty"
+_TAKES_NO_VALUES: Final = "values set must be empty for exists and does not exist"
+_NEEDS_ONE_VALUE: Final = "for 'Gt', 'Lt' operators, exactly one value is required"
+_NEEDS_INTEGER: Final = "for 'Gt', 'Lt' operators, the value must be an integer"
+
+
+@lru_cache(maxsize=4096)  # each replay parses the same selectors
+def _is_valid(key: str, operator: str, values: tuple[str, ...]) -> bool:
+    return not _requirement_errors(key, operator, values)
+
+
+def _requirement_errors(
+    key: str, operator: str, values: tuple[str, ...], minor: int = WORDING
+) -> list[str]:
+    """Return the errors that labels.NewRequirement reports, in the same order."""
+    if operator not in _OPERATORS:
+        return [_unsupported_operator_error(operator, _OPERATORS)]
+    complaints = []
+    if complaint := label_key_error(key, minor):
+        complaints.append(invalid_value_error("key", key, complaint))
+    complaints += _operator_errors(operator, values, minor)
+    for index, value in enumerate(values):
+        if complaint := label_value_error(value, minor):
+            complaints.append(invalid_value_error(f"values[{index}][{key}]", value, complaint))
+    return complaints
+
+
+def _operator_errors(operator: str, values: tuple[str, ...], minor: int) -> list[str]:
+    if operator in (IN, NOT_IN):
+        return [] if values else [invalid_value_error("values", None, _NEEDS_VALUES, minor)]
+    if operator in (EXISTS, DOES_NOT_EXIST):
+        return [invalid_value_error("values", values, _TAKES_NO_VALUES, minor)] if values else []
+    complaints = []
+    if len(values) != 1:
+        complaints.append(invalid_value_error("values", values or None, _NEEDS_ONE_VALUE, minor))
+    return complaints + [
+        invalid_value_error(f"values[{index}]", value, _NEEDS_INTEGER)
+        for index, value in enumerate(values)
+        if parse_integer(value) is None
+    ]
+
+
+def _unsupported_operator_error(operator: str, supported: tuple[str, ...]) -> str:
+    names = ", ".join(map(go_quote, supported))
+    return f"operator: Unsupported value: {go_quote(operator)}: supported values: {names}"
+
+
+class Requirement:
+    __slots__ = ("bound", "key", "operator", "values")
+
+    def __init__(self, key: str, operator: str, values: tuple[str, ...]) -> None:
+        """Validate the requirement like labels.NewRequirement. Raises SelectorError."""
+        if not _is_valid(key, operator, values):
+            raise _RequirementError(key, operator, values)
+        self.key = key
+        self.operator = operator
+        self.values = frozenset(values)
+        self.bound = parse_integer(values[0]) if operator in (GREATER_THAN, LESS_THAN) else None
+
+    def matches(self, labels: Mapping[str, str]) -> bool:
+        value = labels.get(self.key)
+        operator = self.operator
+        if operator == IN:
+            return value is not None and value in self.values
+        if operator == NOT_IN:
+            return value is None or value not in self.values
+        if operator == EXISTS:
+            return value is not None
+        if operator == DOES_NOT_EXIST:
+            return value is None
+        number = parse_integer(value) if value is not None else None
+        if number is None or self.bound is None:
+            return False
+        return number > self.bound if operator == GREATER_THAN else number < self.bound
+
+    def __str__(self) -> str:
+        return show_requirement(
+            LabelSelectorRequirement(self.key, self.operator, tuple(sorted(self.values)))
+        )
+
+
+class Selector:
+    """A parsed label selector. `requirements` is None for the selector that matches nothing."""
+
+    __slots__ = ("_text", "exact", "requirements")
+
+    def __init__(
+        self, exact: Mapping[str, str], requirements: tuple[Requirement, ...] | None
+    ) -> None:
+        self.exact = tuple(exact.items())
+        self.requirements = requirements
+        self._text: str | None = None
+
+    def matches(self, labels: Mapping[str, str]) -> bool:
+        if self.requirements is None:
+            return False
+        for key, value in self.exact:
+            if labels.get(key) != value:
+                return False
+        for requirement in self.requirements:  # noqa: SIM110  # called for every pod: a generator is slower
+            if not requirement.matches(labels):
+                return False
+        return True
+
+    def combine(self, other: "Selector") -> "Selector":
+        """Return a selector that requires both this one and `other`. Upstream: Selector.Add."""
+        if self.requirements is None or other.requirements is None:
+            return NOTHING
+        both = Selector({}, self.requirements + other.requirements)
+        both.exact = tuple(dict.fromkeys(self.exact + other.exact))
+        return both
+
+    def __str__(self) -> str:
+        """Format the selector as for kubectl -l, or as "nothing" or "everything"."""
+        if self._text is None:
+            self._text = self._words()
+        return self._text
+
+    def _words(self) -> str:
+        if self.requirements is None:
+            return "nothing"
+        parts = [f"{key}={value}" for key, value in sorted(self.exact)]
+        return ", ".join([*parts, *map(str, self.requirements)]) or "everything"
+
+    @property
+    def empty(self) -> bool:
+        """Whether the selector has no requirements, and so matches every object."""
+        return self.requirements == () and not self.exact
+
+
+NOTHING: Final = Selector({}, None)
+EVERYTHING: Final = Selector({}, ())
+
+
+def shared(selector: Selector) -> Selector:
+    """Return one object for equal selectors, so that they can be the key of a cache."""
+    parts = [(r.key, r.operator, r.values) for r in selector.requirements or ()]
+    known = _place_for((selector.exact, selector.requirements is None, *parts))
+    if not known:
+        known.append(selector)
+    return known[0]
+
+
+@lru_cache(maxsize=4096)
+def _place_for(content: Hashable) -> list[Selector]:
+    return []
+
+
+def parse(selector: LabelSelector | None) -> Selector:
+    """Parse a label selector. None matches nothing, and an empty selector matches everything.
+
+    Raises SelectorError if the selector is invalid. Upstream: metav1.LabelSelectorAsSelector.
+    """
+    if selector is None:
+        return NOTHING
+    for key, value in selector.match_labels.items():
+        if not _is_valid(key, IN, (value,)):
+            raise _RequirementError(key, IN, (value,))
+    return Selector(selector.match_labels, tuple(map(_expression, selector.match_expressions)))
+
+
+def _expression(expression: LabelSelectorRequirement) -> Requirement:
+    if expression.operator not in (IN, NOT_IN, EXISTS, DOES_NOT_EXIST):
+        operator = go_quote(expression.operator)
+        raise SelectorError(f"{operator} is not a valid label selector operator")
+    return Requirement(expression.key, expression.operator, expression.values)
+
+
+def from_labels(labels: Mapping[str, str]) -> Selector:
+    """Return a selector for these labels, which are not validated. Upstream: SelectorFromSet."""
+    return Selector(labels, ())
+
+
+class NodeTerm:
+    """One parsed node selector term. A term that cannot be parsed matches no node."""
+
+    __slots__ = ("fields", "labels", "term", "valid")
+
+    def __init__(self, term: NodeSelectorTerm) -> None:
+        self.term = term
+        self.labels: tuple[Requirement, ...] = ()
+        self.valid = bool(term.match_expressions or term.match_fields)
+        self.fields: tuple[tuple[str, bool, str], ...] = ()
+        """The term's `matchFields`, as (field, whether the operator is In, value)."""
+        try:
+            self.labels = tuple(
+                Requirement(e.key, e.operator, e.values) for e in term.match_expressions
+            )
+            self.fields = tuple(_field(e) for e in term.match_fields)
+        except SelectorError:
+            self.valid = False
+
+    def matches(self, name: str, labels: Mapping[str, str]) -> bool:
+        return (
+            self.valid
+            and all(r.matches(labels) for r in self.labels)
+            and all(
+                ((name if field == "metadata.name" else "") == value) is equal
+                for field, equal, value in self.fields
+            )
+        )
+
+
+def _field(requirement: NodeSelectorRequirement, minor: int = WORDING) -> tuple[str, bool, str]:
+    if requirement.operator not in (IN, NOT_IN):
+        raise SelectorError(_unsupported_operator_error(requirement.operator, (IN, NOT_IN)))
+    if len(requirement.values) != 1:
+        raise SelectorError(
+            invalid_value_error(
+                "values", requirement.values or None, "must have one element", minor
+            )
+        )
+    return requirement.key, requirement.operator == IN, requirement.values[0]
+
+
+def term_errors(term: NodeSelectorTerm, minor: int = WORDING) -> Iterator[str]:
+    """Yield all validation errors of a node selector term, each with its field path."""
+    for index, each in enumerate(term.match_expressions):
+        for complaint in _requirement_errors(each.key, each.operator, each.values, minor):
+            yield f"matchExpressions[{index}].{complaint}"
+    for index, each in enumerate(term.match_fields):
+        try:
+            _field(each, minor)
+        except SelectorError as error:
+            yield f"matchFields[{index}].{error}"
+
+
+@lru_cache(maxsize=4096)
+def node_terms(selector: NodeSelector) -> tuple[NodeTerm, ...]:
+    """Parse the terms of a node selector. A node has to satisfy one of them."""
+    return tuple(NodeTerm(term) for term in selector.node_selector_terms)
+
+
+def any_term(terms: tuple[NodeTerm, ...], name: str, labels: Mapping[str, str]) -> bool:
+    """Return whether a node satisfies at least one of the node selector terms."""
+    return any(term.matches(name, labels) for term in terms)
+
+
+_PART: Final = lazy_compile(
+    r"""\s*(?:
+        (?P<absent>!)\s*(?P<missing>[^\s=!,()]+)
+      | (?P<set_key>[^\s=!,()]+)\s+(?P<set>in|notin)\s*\((?P<values>[^()]*)\)
+      | (?P<key>[^\s=!,()]+)\s*(?P<operator>==|=|!=)\s*(?P<value>[^\s=!,()]*)
+      | (?P<present>[^\s=!,()]+)
+    )\s*(?:,|$)""",
+    re.VERBOSE,
+)
+
+
+def parse_selector_text(text: str) -> Selector:
+    """Parse a selector as for kubectl -l: "app=web,tier in (a, b),!legacy". Raises UsageError.
+
+    Upstream: labels.Parse. Differences: Gt and Lt are not supported.
+    """
+    expressions: list[LabelSelectorRequirement] = []
+    position = 0
+    if text.rstrip().endswith(","):
+        raise _selector_usage_error(text, "it ends in a comma")
+    while position < len(text.rstrip()):
+        part = _PART.match(text, position)
+        if part is None:
+            raise _selector_usage_error(text, f"unexpected {text[position:].strip()!r}")
+        expressions.append(_requirement_of(part))
+        position = part.end()
+    try:
+        return parse(LabelSelector(match_expressions=tuple(expressions)))
+    except SelectorError as error:
+        raise _selector_usage_error(text, str(error)) from error
+
+
+def _requirement_of(part: re.Match[str]) -> LabelSelectorRequirement:
+    if part["missing"]:
+        return LabelSelectorRequirement(part["missing"], DOES_NOT_EXIST)
+    if part["present"]:
+        return LabelSelectorRequirement(part["present"], EXISTS)
+    if part["set_key"]:
+        values = tuple(value.strip() for value in part["values"].split(","))
+        operator = IN if part["set"] == "in" else NOT_IN
+        return LabelSelectorRequirement(part["set_key"], operator, values)
+    operator = NOT_IN if part["operator"] == "!=" else IN
+    return LabelSelectorRequirement(part["key"], operator, (part["value"],))
+
+
+def _selector_usage_error(text: str, why: str) -> UsageError:
+    return UsageError(
+        "not-a-selector",
+        f"{text!r} is not a label selector: {why}",
+        hint="use a selector as for kubectl -l: app=web,tier in (a, b),!legacy",
+    )
+
+
+def show_requirement(requirement: LabelSelectorRequirement) -> str:
+    """Format a requirement as text, such as "disk in (ssd)", "gen > 3" or "pool exists"."""
+    key, operator = requirement.key, requirement.operator
+    values = ", ".join(value or '""' for value in requirement.values)
+    words = {
+        IN: f"{key} in ({values})",
+        NOT_IN: f"{key} not in ({values})",
+        EXISTS: f"{key} exists",
+        DOES_NOT_EXIST: f"{key} does not exist",
+        GREATER_THAN: f"{key} > {values}",
+        LESS_THAN: f"{key} < {values}",
+    }
+    return words.get(operator, f"{key} {operator} ({values})")
+
+
+def show_node_term(term: NodeSelectorTerm) -> str:
+    """Format the requirements of a node selector term, joined by "and"."""
+    return " and ".join(show_requirement(r) for r in (*term.match_expressions, *term.match_fields))
+
+
+def may_match(selector: LabelSelector | None, labels: Mapping[str, str]) -> bool:
+    """Return False only if there is a valid selector that rejects these labels."""
+    try:
+        return selector is None or parse(selector).matches(labels)
+    except SelectorError:
+        return True

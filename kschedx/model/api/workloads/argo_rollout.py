@@ -1,0 +1,451 @@
+"""The Rollout of Argo Rollouts.
+
+Upstream: argo-rollouts pkg/apis/rollouts/v1alpha1/types.go, validation/validation.go (v1.10.2).
+"""
+
+import math
+import re
+from collections.abc import Collection, Iterator, Mapping
+from typing import ClassVar, Final, Self
+
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import field, replace
+from kschedx.model.api.json_patch import Operation
+from kschedx.model.api.meta import IntOrString, LabelSelector, ObjectMeta, OwnerReference, Struct
+from kschedx.model.api.numbers import Int32, parse_integer, scaled_value
+from kschedx.model.api.pod import Pod, PodTemplate
+from kschedx.model.api.validation import InvalidField
+from kschedx.model.api.workloads.strategy import RolloutLimits, StrategyChange, int_or_percent
+from kschedx.model.api.workloads.workload import (
+    ROLLOUT_HASH_LABEL,
+    Rollable,
+    Scalable,
+    Workload,
+    WorkloadCondition,
+)
+
+SCALE_DOWN_DEADLINE: Final = "scale-down-deadline"
+"""The annotation with the time at which a Rollout's old ReplicaSet is scaled down."""
+_DURATION_PART: Final = lazy_compile(r"(\d{1,12}(?:\.\d*)?|\.\d+)(h|ms|m|s|us|µs|ns)", re.ASCII)
+_SECONDS: Final = {"h": 3600, "m": 60, "s": 1, "ms": 1e-3, "us": 1e-6, "µs": 1e-6, "ns": 1e-9}
+_REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
+_PREFERRED: Final = "preferredDuringSchedulingIgnoredDuringExecution"
+_CANARY: Final = "/spec/strategy/canary"
+_SMALLER_STEPS: Final = (25, 10, 5)
+"""The increases of the weight, in percent, that are tried in place of larger ones."""
+
+
+class Present(Struct, frozen=True):
+    """A section of a Rollout that matters only by being present, such as an analysis."""
+
+
+class RolloutPause(Struct, frozen=True):
+    duration: IntOrString | None = None
+
+    @property
+    def seconds(self) -> int | None:
+        """The length of the pause; None if it waits for a person, and -1 if it is invalid."""
+        text = self.duration
+        if not isinstance(text, str):
+            return text
+        if (whole := parse_integer(text)) is not None:
+            return whole
+        if not text or _DURATION_PART.sub("", text):
+            return -1
+        return int(sum(float(n) * _SECONDS[unit] for n, unit in _DURATION_PART.findall(text)))
+
+
+class SetCanaryScale(Struct, frozen=True):
+    weight: Int32 | None = None
+    replicas: Int32 | None = None
+    match_traffic_weight: bool = False
+
+
+class CanaryStep(Struct, frozen=True):
+    set_weight: Int32 | None = None
+    pause: RolloutPause | None = None
+    set_canary_scale: SetCanaryScale | None = None
+    analysis: Present | None = None
+    experiment: Present | None = None
+    plugin: Present | None = None
+
+    @property
+    def scales(self) -> bool:
+        return self.set_weight is not None or self.set_canary_scale is not None
+
+    @property
+    def tests(self) -> bool:
+        """Whether the step waits for a result that no snapshot shows, such as an analysis."""
+        return (self.analysis, self.experiment, self.plugin) != (None, None, None)
+
+    def __str__(self) -> str:
+        if self.set_weight is not None:
+            return f"setWeight {self.set_weight}"
+        names = ("set_canary_scale", "pause", "analysis", "experiment", "plugin")
+        name = next((name for name in names if getattr(self, name) is not None), "route")
+        return "setCanaryScale" if name == "set_canary_scale" else name
+
+
+class PreferredApart(Struct, frozen=True):
+    weight: Int32 = 0
+
+
+class RolloutAntiAffinity(Struct, frozen=True):
+    required: Present | None = field(name=_REQUIRED, default=None)
+    preferred: PreferredApart | None = field(name=_PREFERRED, default=None)
+
+
+class TrafficRouting(Struct, frozen=True):
+    max_traffic_weight: Int32 | None = None
+
+
+class ReplicaProgressThreshold(Struct, frozen=True):
+    type: str = ""
+    value: Int32 = 0
+
+
+class UpdateSettings(Struct, frozen=True):
+    """The settings that the canary and blue-green strategies share."""
+
+    max_unavailable: IntOrString | None = None
+    anti_affinity: RolloutAntiAffinity | None = None
+    scale_down_delay_seconds: Int32 | None = None
+    scale_down_delay_revision_limit: Int32 | None = None
+    abort_scale_down_delay_seconds: Int32 | None = None
+
+
+class CanaryStrategy(UpdateSettings, frozen=True):
+    steps: tuple[CanaryStep, ...] = ()
+    max_surge: IntOrString | None = None
+    traffic_routing: TrafficRouting | None = None
+    dynamic_stable_scale: bool = False
+    min_pods_per_replica_set: Int32 | None = None
+    replica_progress_threshold: ReplicaProgressThreshold | None = None
+    analysis: Present | None = None
+    canary_metadata: ObjectMeta | None = None
+    stable_metadata: ObjectMeta | None = None
+
+    @property
+    def routed(self) -> bool:
+        """Whether a router splits the traffic, so that the pod counts do not have to."""
+        return self.traffic_routing is not None
+
+    @property
+    def max_weight(self) -> int:
+        """The weight that stands for all traffic."""
+        stated = self.traffic_routing and self.traffic_routing.max_traffic_weight
+        return stated if stated and stated > 0 else 100
+
+
+class BlueGreenStrategy(UpdateSettings, frozen=True):
+    preview_replica_count: Int32 | None = None
+    auto_promotion_enabled: bool | None = None
+    auto_promotion_seconds: Int32 = 0
+    pre_promotion_analysis: Present | None = None
+    post_promotion_analysis: Present | None = None
+    preview_metadata: ObjectMeta | None = None
+    active_metadata: ObjectMeta | None = None
+
+
+class ArgoStrategy(Struct, frozen=True):
+    canary: CanaryStrategy | None = None
+    blue_green: BlueGreenStrategy | None = None
+
+
+class WorkloadRef(Struct, frozen=True):
+    kind: str = ""
+    name: str = ""
+    scale_down: str = ""
+
+
+class RollbackWindow(Struct, frozen=True):
+    revisions: Int32 = 0
+
+
+class ArgoRolloutSpec(Struct, frozen=True):
+    replicas: Int32 | None = None
+    selector: LabelSelector | None = None
+    template: PodTemplate | None = None
+    workload_ref: WorkloadRef | None = None
+    strategy: ArgoStrategy = ArgoStrategy()
+    min_ready_seconds: Int32 = 0
+    paused: bool = False
+    progress_deadline_seconds: Int32 | None = None
+    progress_deadline_abort: bool = False
+    restart_at: str | None = None
+    rollback_window: RollbackWindow | None = None
+
+
+class PauseCondition(Struct, frozen=True):
+    start_time: str | None = None
+
+
+class WeightDestination(Struct, frozen=True):
+    weight: Int32 = 0
+    pod_template_hash: str = ""
+
+
+class TrafficWeights(Struct, frozen=True):
+    canary: WeightDestination = WeightDestination()
+    stable: WeightDestination = WeightDestination()
+
+
+class CanaryStatus(Struct, frozen=True):
+    weights: TrafficWeights | None = None
+
+
+class BlueGreenStatus(Struct, frozen=True):
+    active_selector: str = ""
+    scale_up_preview_check_point: bool = False
+
+
+class ArgoRolloutStatus(Struct, frozen=True):
+    stable_rs: str = field(name="stableRS", default="")
+    current_pod_hash: str = ""
+    current_step_index: Int32 | None = None
+    abort: bool = False
+    promote_full: bool = False
+    controller_pause: bool = False
+    pause_conditions: tuple[PauseCondition, ...] = ()
+    canary: CanaryStatus = CanaryStatus()
+    blue_green: BlueGreenStatus = BlueGreenStatus()
+    restarted_at: str | None = None
+    observed_generation: IntOrString | None = None
+    conditions: tuple[WorkloadCondition, ...] = ()
+
+
+class ReferencedTemplate(Struct, frozen=True):
+    """The pod template and selector of the workload that a Rollout's `workloadRef` names."""
+
+    template: PodTemplate = PodTemplate()
+    selector: LabelSelector | None = None
+
+
+class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
+    spec: ArgoRolloutSpec = ArgoRolloutSpec()
+    status: ArgoRolloutStatus = ArgoRolloutStatus()
+    referenced: ReferencedTemplate | None = None
+    """What `workloadRef` points to. kschedx fills this in; no manifest has it."""
+
+    kind_name: ClassVar[str] = "Rollout"
+    uses_replica_sets: ClassVar[bool] = True
+    revision_label: ClassVar[str] = ROLLOUT_HASH_LABEL
+    restart_is_rollout: ClassVar[bool] = False
+    generated_terms: ClassVar[Mapping[str, str]] = {ROLLOUT_HASH_LABEL: "setting antiAffinity"}
+
+    @property
+    def canary(self) -> CanaryStrategy:
+        """The canary strategy; one without steps if the Rollout is blue-green."""
+        return self.spec.strategy.canary or CanaryStrategy()
+
+    @property
+    def settings(self) -> UpdateSettings:
+        return self.spec.strategy.blue_green or self.canary
+
+    @property
+    def is_basic_canary(self) -> bool:
+        """Whether the Rollout is a canary without traffic routing, the only one with a maxSurge."""
+        return self.spec.strategy.blue_green is None and not self.canary.routed
+
+    @property
+    def template(self) -> PodTemplate:
+        if self.spec.workload_ref is None:
+            return super().template
+        return (self.referenced or ReferencedTemplate()).template
+
+    def with_template(self, template: PodTemplate) -> Self:
+        if self.spec.workload_ref is None:
+            return super().with_template(template)
+        referenced = self.referenced and replace(self.referenced, template=template)
+        return replace(self, referenced=referenced)
+
+    @property
+    def selector(self) -> LabelSelector | None:
+        return self.spec.selector or (self.referenced.selector if self.referenced else None)
+
+    @property
+    def template_source(self) -> OwnerReference | None:
+        source = self.spec.workload_ref
+        return None if source is None else OwnerReference(source.kind, source.name)
+
+    def with_template_of(self, source: Workload) -> Self:
+        return replace(self, referenced=ReferencedTemplate(source.template, source.selector))
+
+    @property
+    def limits(self) -> RolloutLimits:
+        """The values of maxSurge and maxUnavailable, as numbers of pods."""
+        replicas = self.replicas
+        stated = self.settings.max_unavailable
+        unavailable = scaled_value(stated, replicas, default="25%", round_up=False)
+        if self.spec.strategy.blue_green is not None:
+            return RolloutLimits(0, min(unavailable, replicas))
+        surge = scaled_value(self.canary.max_surge, replicas, default="25%", round_up=True)
+        return RolloutLimits(surge, min(unavailable if surge or unavailable else 1, replicas))
+
+    @property
+    def replica_limits(self) -> RolloutLimits | None:
+        return self.limits if self.is_basic_canary else None
+
+    def with_limits(self, max_surge: int, max_unavailable: int) -> Self:
+        canary = replace(self.canary, max_surge=max_surge, max_unavailable=max_unavailable)
+        return self._with_spec(strategy=ArgoStrategy(canary))
+
+    def ready_pods_kept(self, ready: int, pending_ordinal: int | None) -> int:
+        return self.replicas - (self.limits.max_unavailable if self.is_basic_canary else 0)
+
+    @property
+    def strategy(self) -> object:
+        return self.spec.strategy, self.spec.paused
+
+    @property
+    def strategy_summary(self) -> str:
+        if self.spec.strategy.blue_green is not None:
+            return "blue-green"
+        if self.canary.routed:
+            return "canary with traffic routing"
+        return f"canary, surge {self.limits.max_surge}, unavailable {self.limits.max_unavailable}"
+
+    @property
+    def is_rolling_out(self) -> bool:
+        return self.status.current_pod_hash != self.status.stable_rs and not self.status.abort
+
+    @property
+    def update_state(self) -> str:
+        status = self.status
+        if status.abort:
+            return "has been aborted"
+        if not (status.stable_rs and status.current_pod_hash and self.is_rolling_out):
+            return ""
+        state = "is paused" if status.pause_conditions or self.paused else "is under way"
+        return f"{state} at {self._current_step}" if self._current_step else state
+
+    @property
+    def _current_step(self) -> str:
+        """The canary's step, such as "step 1 of 3 (setWeight 10)"; empty if it is at none."""
+        steps, index = self.canary.steps, self.status.current_step_index or 0
+        return (
+            f"step {index + 1} of {len(steps)} ({steps[index]})" if 0 <= index < len(steps) else ""
+        )
+
+    @property
+    def surge_pods(self) -> int:
+        return self.limits.max_surge if self.is_basic_canary else self.replicas
+
+    @property
+    def needs_spare_capacity(self) -> bool:
+        return self.surge_pods > 0 and self.replicas > 0
+
+    def why_old_pods_stay(self, pod: Pod, running: int, available: int) -> str | None:
+        is_new = pod.labels.get(ROLLOUT_HASH_LABEL) != self.status.stable_rs
+        if not is_new or self.status.abort or available < running:
+            return None
+        if self.spec.strategy.blue_green is not None:
+            return "as blue-green switches only when all new pods run"
+        if self._current_step:
+            return f"as {self._current_step} requires"
+        if self.canary.routed:
+            return "as traffic moves only to running pods"
+        return ""
+
+    @property
+    def not_simulated(self) -> str:
+        source = self.spec.workload_ref
+        if source is not None and self.referenced is None:
+            return f"its template is in {source.kind} {source.name}, which was not found"
+        problem = next(self._problems(), "")
+        return f"Argo Rollouts rejects {problem}" if problem else ""
+
+    def _problems(self) -> Iterator[str]:
+        """Yield the settings for which the controller reports InvalidSpec and does nothing."""
+        canary, strategy = self.canary, self.spec.strategy
+        if (strategy.canary is None) == (strategy.blue_green is None):
+            yield "a strategy that is not either canary or blueGreen"
+        if not self.template.spec.containers:
+            yield "a template without containers"
+        limits = (canary.max_surge, canary.max_unavailable)
+        if None not in limits and not any(map(int_or_percent, limits)):
+            yield "maxSurge 0 together with maxUnavailable 0"
+        preview = (strategy.blue_green or BlueGreenStrategy()).preview_replica_count or 0
+        if min(*map(int_or_percent, limits), self.replicas, preview) < 0:
+            yield "a negative number of pods"
+        routed_only = {
+            "dynamicStableScale": canary.dynamic_stable_scale,
+            "scaleDownDelaySeconds": canary.scale_down_delay_seconds is not None,
+            "setCanaryScale": any(step.set_canary_scale is not None for step in canary.steps),
+        }
+        if not canary.routed:
+            yield from (f"{name} without trafficRouting" for name, on in routed_only.items() if on)
+        if canary.dynamic_stable_scale and canary.scale_down_delay_seconds is not None:
+            yield "dynamicStableScale together with scaleDownDelaySeconds"
+        for number, step in enumerate(canary.steps, 1):
+            if not 0 <= (step.set_weight or 0) <= canary.max_weight:
+                yield f"the weight of step {number}"
+            if step.pause is not None and (step.pause.seconds or 0) < 0:
+                yield f"the duration of step {number}"
+
+    def validate(self) -> Iterator[InvalidField]:
+        yield from ()  # the API server stores even a Rollout that its controller rejects
+
+    def validate_update(
+        self, before: Self, fields: Collection[str], template_fields: Collection[str]
+    ) -> Iterator[InvalidField]:
+        yield from ()
+
+    def leaner_strategies(self) -> Iterator[StrategyChange]:
+        apart = self.settings.anti_affinity
+        if apart is not None and apart.required is not None:
+            section = "canary" if self.spec.strategy.blue_green is None else "blueGreen"
+            path = f"/spec/strategy/{section}/antiAffinity"
+            preferred = {_PREFERRED: {"weight": 100}}
+            action = "make the antiAffinity preferred instead of required"
+            drawbacks = ["new pods may share a node with stable ones"]
+            loosen: Operation = {"op": "replace", "path": path, "value": preferred}
+            yield StrategyChange.of(action, drawbacks, (loosen,))
+            if self.is_rolling_out and not self.template_source:
+                # An existing ReplicaSet keeps its rule, and only a new template gets another one.
+                label = "/spec/template/metadata/labels/anti-affinity"
+                yield StrategyChange.of(
+                    f"{action}, and add a pod label to restart the update",
+                    drawbacks,
+                    (loosen, {"op": "add", "path": label, "value": "preferred"}),
+                )
+        if self.canary.routed:
+            yield from self._dynamic_scaling()
+
+    def _dynamic_scaling(self) -> Iterator[StrategyChange]:
+        """Yield changes that stop stable pods as traffic leaves them, in ever smaller steps."""
+        canary = self.canary
+        patch: list[Operation] = []
+        action, drawbacks = "", ["each new step moves traffic without a pause"]
+        if not canary.dynamic_stable_scale:
+            patch.append({"op": "add", "path": f"{_CANARY}/dynamicStableScale", "value": True})
+            action = "set dynamicStableScale"
+            drawbacks = ["stable pods stop as traffic leaves them, so an abort takes longer"]
+            if canary.scale_down_delay_seconds is not None:
+                patch.append({"op": "remove", "path": f"{_CANARY}/scaleDownDelaySeconds"})
+                action += " instead of scaleDownDelaySeconds"
+            yield StrategyChange.of(action, drawbacks, tuple(patch))
+            action += " and "
+        if self.is_rolling_out:
+            drawbacks.append("the update starts again at its first step")
+        for percent in _SMALLER_STEPS:
+            increase = max(canary.max_weight * percent // 100, 1)
+            if steps := tuple(self._steps_between(increase)):
+                more = f"{action}add steps that raise the weight by at most {increase}"
+                yield StrategyChange.of(more, drawbacks, (*patch, *steps))
+            if math.ceil(self.replicas * percent / 100) <= 1:
+                return
+
+    def _steps_between(self, increase: int) -> Iterator[Operation]:
+        """Yield operations that add steps wherever the weight rises by more than `increase`."""
+        steps, index, before = self.canary.steps, 0, 0
+        if not steps:
+            yield {"op": "add", "path": f"{_CANARY}/steps", "value": []}
+        for step in (*steps, CanaryStep(self.canary.max_weight)):
+            if step.set_weight is not None:
+                for weight in range(before + increase, step.set_weight, increase):
+                    path = f"{_CANARY}/steps/{index}"
+                    yield {"op": "add", "path": path, "value": {"setWeight": weight}}
+                    index += 1
+                before = step.set_weight
+            index += 1

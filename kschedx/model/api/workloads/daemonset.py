@@ -1,0 +1,140 @@
+"""DaemonSet. Upstream: api/apps/v1, pkg/apis/apps/validation/validation.go (v1.35.4)."""
+
+from collections.abc import Iterator
+from typing import ClassVar, Self
+
+from kschedx.model.api.meta import IntOrString, LabelSelector, Struct
+from kschedx.model.api.numbers import Int32, Int64, scaled_value
+from kschedx.model.api.pod import Pod, PodTemplate
+from kschedx.model.api.validation import InvalidField
+from kschedx.model.api.workloads.strategy import (
+    ON_DELETE,
+    ROLLING_UPDATE,
+    RolloutLimits,
+    StrategyChange,
+    int_or_percent,
+    validate_limits,
+    validate_type,
+)
+from kschedx.model.api.workloads.workload import Rollable
+
+
+class RollingUpdateDaemonSet(Struct, frozen=True):
+    max_unavailable: IntOrString | None = None
+    max_surge: IntOrString | None = None
+
+
+class DaemonSetUpdateStrategy(Struct, frozen=True):
+    type: str = ""
+    rolling_update: RollingUpdateDaemonSet | None = None
+
+
+class DaemonSetSpec(Struct, frozen=True):
+    selector: LabelSelector | None = None
+    template: PodTemplate = PodTemplate()
+    update_strategy: DaemonSetUpdateStrategy = DaemonSetUpdateStrategy()
+    min_ready_seconds: Int32 = 0
+
+
+class DaemonSetStatus(Struct, frozen=True):
+    desired_number_scheduled: Int32 = 0
+    current_number_scheduled: Int32 = 0
+    number_ready: Int32 = 0
+    updated_number_scheduled: Int32 = 0
+    number_available: Int32 = 0
+    observed_generation: Int64 = 0
+
+
+class DaemonSet(Rollable, frozen=True, kw_only=True):
+    spec: DaemonSetSpec = DaemonSetSpec()
+    status: DaemonSetStatus = DaemonSetStatus()
+
+    one_per_node: ClassVar[bool] = True
+    recreates_deleted_pods: ClassVar[bool] = True
+    has_anonymous_pods: ClassVar[bool] = True
+
+    @property
+    def desired_pods(self) -> int:
+        return self.status.desired_number_scheduled
+
+    @property
+    def replaces_pods(self) -> bool:
+        return self.spec.update_strategy.type != ON_DELETE
+
+    def limits(self, nodes: int) -> RolloutLimits:
+        """Return maxSurge and maxUnavailable as pod counts, for a DaemonSet on `nodes` nodes.
+
+        Percentages are rounded up.
+
+        Upstream: pkg/controller/daemon/update.go updatedDesiredNodeCounts.
+        """
+        rolling = self.spec.update_strategy.rolling_update or RollingUpdateDaemonSet()
+        surge = scaled_value(rolling.max_surge, nodes, default=0, round_up=True)
+        default = 0 if surge else 1
+        unavailable = scaled_value(rolling.max_unavailable, nodes, default=default, round_up=True)
+        return RolloutLimits(surge, unavailable if surge or unavailable else 1)
+
+    def max_unavailable_of(self, pods: int) -> int:
+        return self.limits(pods).max_unavailable
+
+    @property
+    def _surges(self) -> bool:
+        rolling = self.spec.update_strategy.rolling_update
+        return rolling is not None and rolling.max_surge not in (None, 0, "0%")
+
+    @property
+    def strategy(self) -> object:
+        return self.spec.update_strategy
+
+    @property
+    def strategy_summary(self) -> str:
+        return self.spec.update_strategy.type or ROLLING_UPDATE
+
+    @property
+    def is_rolling_out(self) -> bool:
+        return 0 < self.status.updated_number_scheduled < self.status.desired_number_scheduled
+
+    @property
+    def has_pods_to_update(self) -> bool:
+        """Whether some node lacks a pod of the current template, even if no node has one yet."""
+        return self.status.updated_number_scheduled < self.status.desired_number_scheduled
+
+    def may_have_changed_since(self, pod: Pod) -> bool:
+        all_updated = 0 < self.status.updated_number_scheduled == self.desired_pods
+        return not all_updated and super().may_have_changed_since(pod)
+
+    @property
+    def needs_spare_capacity(self) -> bool:
+        return self.replaces_pods and self._surges
+
+    @property
+    def has_simple_rollout(self) -> bool:
+        return self.spec.update_strategy.type in ("", ROLLING_UPDATE) and not self._surges
+
+    def ready_pods_kept(self, ready: int, pending_ordinal: int | None) -> int:
+        nodes = max(self.desired_pods, ready + 1)
+        return nodes - self.max_unavailable_of(nodes)
+
+    def leaner_strategies(self) -> Iterator[StrategyChange]:
+        if self.needs_spare_capacity:
+            limits = {"maxSurge": 0, "maxUnavailable": 1}
+            yield StrategyChange.of(
+                "let the rollout stop each old pod first (maxSurge 0, maxUnavailable 1)",
+                (),
+                [{"op": "add", "path": "/spec/updateStrategy/rollingUpdate", "value": limits}],
+            )
+
+    def one_pod_at_a_time(self) -> Self:
+        rolling = RollingUpdateDaemonSet(max_unavailable=1, max_surge=0)
+        return self._with_spec(update_strategy=DaemonSetUpdateStrategy(ROLLING_UPDATE, rolling))
+
+    def validate(self) -> Iterator[InvalidField]:
+        yield from super().validate()
+        strategy, field = self.spec.update_strategy, "spec.updateStrategy"
+        rolling = strategy.rolling_update
+        yield from validate_type(field, strategy.type, ON_DELETE, has_rolling=False)
+        if rolling is not None and strategy.type == ROLLING_UPDATE:
+            yield from validate_limits(field, rolling.max_unavailable, rolling.max_surge)
+            if int_or_percent(rolling.max_unavailable) and int_or_percent(rolling.max_surge):
+                why = f"needs maxUnavailable 0, but that is {rolling.max_unavailable}"
+                yield InvalidField(f"{field}.rollingUpdate.maxSurge", why)

@@ -1,0 +1,134 @@
+"""Job and CronJob.
+
+Upstream: api/batch/v1 (v1.35.4).
+Differences: a CronJob's schedule is not read.
+"""
+
+from typing import ClassVar, Final
+
+from kschedx.model.api.meta import LabelSelector, ObjectMeta, Struct
+from kschedx.model.api.numbers import Int32
+from kschedx.model.api.pod import PodTemplate
+from kschedx.model.api.workloads.workload import PodOwner, RunCounts, Workload, WorkloadCondition
+
+NEXT_RUN: Final = "-next-run"
+"""The end of the name of the Job that stands for a CronJob's next run."""
+
+
+class FailureCondition(Struct, frozen=True):
+    type: str = ""
+
+
+class ExitCodes(Struct, frozen=True):
+    operator: str = ""
+    values: tuple[Int32, ...] = ()
+
+
+class FailureRule(Struct, frozen=True):
+    action: str = ""
+    on_pod_conditions: tuple[FailureCondition, ...] | None = None
+    on_exit_codes: ExitCodes | None = None
+
+    def matches(self, exit_code: int, *, is_disrupted: bool) -> bool:
+        if codes := self.on_exit_codes:
+            return (exit_code in codes.values) == (codes.operator == "In")
+        conditions = self.on_pod_conditions or ()
+        return is_disrupted and FailureCondition("DisruptionTarget") in conditions
+
+
+class PodFailurePolicy(Struct, frozen=True):
+    rules: tuple[FailureRule, ...] = ()
+
+
+class JobSpec(Struct, frozen=True):
+    parallelism: Int32 | None = None
+    completions: Int32 | None = None
+    active_deadline_seconds: int | None = None
+    backoff_limit: Int32 = 6
+    backoff_limit_per_index: Int32 | None = None
+    suspend: bool = False
+    selector: LabelSelector | None = None
+    template: PodTemplate = PodTemplate()
+    pod_replacement_policy: str = ""
+    pod_failure_policy: PodFailurePolicy | None = None
+
+    @property
+    def failure_rules(self) -> tuple[FailureRule, ...]:
+        return self.pod_failure_policy.rules if self.pod_failure_policy else ()
+
+    def action_for(self, exit_code: int, *, is_disrupted: bool) -> str:
+        """Return the action for a stopped pod. One that is plainly deleted is not disrupted."""
+        rules = (r for r in self.failure_rules if r.matches(exit_code, is_disrupted=is_disrupted))
+        return next((rule.action for rule in rules), "Count")
+
+    @property
+    def waits_for_stopping_pods(self) -> bool:
+        return self.pod_replacement_policy == "Failed" or self.pod_failure_policy is not None
+
+
+class JobStatus(Struct, frozen=True):
+    active: Int32 = 0
+    succeeded: Int32 = 0
+    failed: Int32 = 0
+    start_time: str | None = None
+    conditions: tuple[WorkloadCondition, ...] = ()
+
+
+class Job(Workload, frozen=True, kw_only=True):
+    spec: JobSpec = JobSpec()
+    status: JobStatus = JobStatus()
+
+    runs_to_completion: ClassVar[bool] = True
+    compares_amounts: ClassVar[bool] = True
+
+    @property
+    def replicas(self) -> int:
+        return self.parallel_pods(succeeded=0)
+
+    @property
+    def has_ended(self) -> bool:
+        return any(c.type in ("Complete", "Failed") and c.status == "True" for c in self.conditions)
+
+    @property
+    def run_counts(self) -> RunCounts:
+        return RunCounts(self.status.active, self.status.succeeded, self.status.failed)
+
+    @property
+    def is_out_of_retries(self) -> bool:
+        return self.status.failed >= self.spec.backoff_limit
+
+    @property
+    def desired_pods(self) -> int:
+        return 0 if self.has_ended else self.parallel_pods(self.status.succeeded)
+
+    def parallel_pods(self, succeeded: int) -> int:
+        """Return how many pods the Job runs in parallel once `succeeded` pods have succeeded."""
+        spec = self.spec
+        if spec.suspend:
+            return 0
+        parallelism = 1 if spec.parallelism is None else spec.parallelism
+        if spec.completions is None:
+            return parallelism
+        return max(0, min(parallelism, spec.completions - succeeded))
+
+
+class JobTemplate(Struct, frozen=True):
+    spec: JobSpec = JobSpec()
+    metadata: ObjectMeta = ObjectMeta()
+
+
+class CronJobSpec(Struct, frozen=True):
+    suspend: bool = False
+    concurrency_policy: str = ""
+    job_template: JobTemplate = JobTemplate()
+
+
+class CronJob(PodOwner, frozen=True, kw_only=True):
+    spec: CronJobSpec = CronJobSpec()
+
+    runs_to_completion: ClassVar[bool] = True
+    runs_on_schedule: ClassVar[bool] = True
+
+    @property
+    def template(self) -> PodTemplate:
+        return self.spec.job_template.spec.template

@@ -1,0 +1,174 @@
+"""StatefulSet. Upstream: api/apps/v1, pkg/apis/apps/validation/validation.go (v1.38.0-rc.0)."""
+
+from collections.abc import Iterator
+from typing import ClassVar, Final, Self
+
+from kschedx.base.record import replace
+from kschedx.model.api.meta import IntOrString, LabelSelector, Object, Struct
+from kschedx.model.api.numbers import Int32, Int64, scaled_value
+from kschedx.model.api.pod import Pod, PodTemplate
+from kschedx.model.api.release import Release
+from kschedx.model.api.storage import PersistentVolumeClaimTemplate
+from kschedx.model.api.validation import InvalidField, Remedy
+from kschedx.model.api.workloads.strategy import ON_DELETE, RECREATE, ROLLING_UPDATE, validate_type
+from kschedx.model.api.workloads.workload import (
+    REVISION_LABEL,
+    ClaimRetentionPolicy,
+    Rollable,
+    Scalable,
+    WorkloadCondition,
+)
+
+RECREATE_GATE: Final = "StatefulSetRecreateStrategy"
+
+
+class RollingUpdateStatefulSet(Struct, frozen=True):
+    partition: Int32 | None = None
+    max_unavailable: IntOrString | None = None
+
+
+class StatefulSetUpdateStrategy(Struct, frozen=True):
+    type: str = ""
+    rolling_update: RollingUpdateStatefulSet | None = None
+
+
+class StatefulSetOrdinals(Struct, frozen=True):
+    start: Int32 = 0
+
+
+class StatefulSetSpec(Struct, frozen=True):
+    replicas: Int32 | None = None
+    selector: LabelSelector | None = None
+    template: PodTemplate = PodTemplate()
+    volume_claim_templates: tuple[PersistentVolumeClaimTemplate, ...] = ()
+    service_name: str = ""
+    pod_management_policy: str = ""
+    update_strategy: StatefulSetUpdateStrategy = StatefulSetUpdateStrategy()
+    revision_history_limit: Int32 | None = None
+    min_ready_seconds: Int32 = 0
+    ordinals: StatefulSetOrdinals | None = None
+    persistent_volume_claim_retention_policy: ClaimRetentionPolicy | None = None
+
+
+class StatefulSetStatus(Struct, frozen=True):
+    replicas: Int32 = 0
+    ready_replicas: Int32 = 0
+    current_replicas: Int32 = 0
+    updated_replicas: Int32 = 0
+    available_replicas: Int32 = 0
+    current_revision: str = ""
+    update_revision: str = ""
+    observed_generation: Int64 = 0
+    conditions: tuple[WorkloadCondition, ...] = ()
+
+
+class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
+    spec: StatefulSetSpec = StatefulSetSpec()
+    status: StatefulSetStatus = StatefulSetStatus()
+
+    other_strategies: ClassVar[tuple[str, ...]] = (ON_DELETE, RECREATE)
+    """The types of update strategy besides RollingUpdate, if their feature gates are on."""
+    has_ordinals: ClassVar[bool] = True
+    numbers_pods_in_sequence: ClassVar[bool] = True
+    recreates_deleted_pods: ClassVar[bool] = True
+
+    @property
+    def claim_templates(self) -> tuple[PersistentVolumeClaimTemplate, ...]:
+        return self.spec.volume_claim_templates
+
+    @property
+    def claim_retention(self) -> ClaimRetentionPolicy:
+        return self.spec.persistent_volume_claim_retention_policy or ClaimRetentionPolicy()
+
+    @property
+    def newest_revision(self) -> str:
+        return self.status.update_revision
+
+    @property
+    def creates_pods_in_order(self) -> bool:
+        return self.spec.pod_management_policy != "Parallel"
+
+    @property
+    def replaces_pods(self) -> bool:
+        return self.spec.update_strategy.type != ON_DELETE
+
+    @property
+    def recreates(self) -> bool:
+        return self.spec.update_strategy.type == RECREATE and RECREATE in self.other_strategies
+
+    @property
+    def strategy(self) -> object:
+        return self.spec.update_strategy
+
+    @property
+    def strategy_summary(self) -> str:
+        policy = self.spec.pod_management_policy or "OrderedReady"
+        stated = self.spec.update_strategy.type
+        return policy if stated in ("", ROLLING_UPDATE) else f"{policy}, {stated}"
+
+    @property
+    def first_ordinal(self) -> int:
+        return self.spec.ordinals.start if self.spec.ordinals is not None else 0
+
+    @property
+    def partition(self) -> int:
+        """The `partition` of the rolling update: how many pods keep the old revision."""
+        rolling = self.spec.update_strategy.rolling_update
+        return (rolling.partition or 0) if rolling is not None else 0
+
+    def max_unavailable_of(self, pods: int) -> int:
+        """Return how many of so many pods may be unavailable during a rolling update.
+
+        It applies only if the feature gate MaxUnavailableStatefulSet is on.
+
+        Upstream: pkg/controller/statefulset/stateful_set_utils.go getStatefulSetMaxUnavailable.
+        """
+        rolling = self.spec.update_strategy.rolling_update
+        value = rolling.max_unavailable if rolling is not None else None
+        return max(scaled_value(value, pods, default=1, round_up=False), 1)
+
+    @property
+    def has_simple_rollout(self) -> bool:
+        rolls = self.spec.update_strategy.type in ("", ROLLING_UPDATE)
+        return rolls and not self.spec.volume_claim_templates and not self.partition
+
+    def is_template_current_for(self, pod: Pod) -> bool:
+        return pod.labels.get(REVISION_LABEL) == self.status.update_revision
+
+    def may_have_changed_since(self, pod: Pod) -> bool:
+        return not self.is_template_current_for(pod)
+
+    def ready_pods_kept(self, ready: int, pending_ordinal: int | None) -> int:
+        if self.recreates:
+            return 0
+        # A Parallel StatefulSet restarts the pods above the Pending one without waiting for it.
+        last = pending_ordinal == self.first_ordinal + self.replicas - 1
+        return (self.replicas if last or self.creates_pods_in_order else ready) - 1
+
+    def with_partition(self, partition: int) -> Self:
+        rolling = self.spec.update_strategy.rolling_update or RollingUpdateStatefulSet()
+        rolling = replace(rolling, partition=partition)
+        return self._with_spec(update_strategy=StatefulSetUpdateStrategy(ROLLING_UPDATE, rolling))
+
+    def one_pod_at_a_time(self) -> Self:
+        rolling = RollingUpdateStatefulSet(partition=0)
+        return self._with_spec(update_strategy=StatefulSetUpdateStrategy(ROLLING_UPDATE, rolling))
+
+    def validate(self) -> Iterator[InvalidField]:
+        yield from super().validate()
+        strategy, field = self.spec.update_strategy, "spec.updateStrategy"
+        has_rolling = strategy.rolling_update is not None
+        stated = strategy.type or ROLLING_UPDATE  # OpenKruise's kind gets no defaults here
+        yield from validate_type(field, stated, *self.other_strategies, has_rolling=has_rolling)
+
+    def validate_gates(self, server: Release, before: Object | None) -> Iterator[InvalidField]:
+        kept = isinstance(before, StatefulSet) and before.recreates
+        if self.recreates and not kept and not server.enabled(RECREATE_GATE):
+            yield InvalidField(
+                "spec.updateStrategy.type",
+                "must be RollingUpdate or OnDelete",
+                Remedy(
+                    "Use one of those types",
+                    f"Recreate needs the feature gate {RECREATE_GATE}, which is on from 1.38",
+                ),
+            )

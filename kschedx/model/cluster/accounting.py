@@ -1,0 +1,559 @@
+"""Computation of a pod's effective requests and limits from its containers and status.
+
+Upstream: component-helpers resource/helpers.go (v0.34.4 to v0.38.0-rc.0), PodRequests;
+pkg/scheduler/framework/types.go CalculateResource, pkg/scheduler/util/pod_resources.go.
+Differences: the feature gate DRANodeAllocatableResources is not modelled. A container that was
+removed from the spec but still runs is not counted, although Kubernetes 1.38 counts it.
+"""
+
+from collections.abc import Callable, Iterable, Mapping
+from functools import lru_cache
+from typing import Final, Self
+
+from kschedx.base.record import Record, field
+from kschedx.model.api.feature_gates import RESIZE_PREEMPTION
+from kschedx.model.api.label_syntax import label_key_error
+from kschedx.model.api.numbers import MAX_INT64, MIN_INT64
+from kschedx.model.api.pod import Container, ContainerStatus, Pod, PodSpec, ResourceList
+from kschedx.model.api.quantity import (
+    CPU,
+    EPHEMERAL_STORAGE,
+    HUGEPAGES,
+    MEMORY,
+    Quantity,
+    amount,
+    milli,
+    whole,
+    wrap_int64,
+)
+from kschedx.model.api.release import Release
+
+Amounts = Mapping[str, int]
+"""Amounts by resource name, with cpu in millicores and everything else in whole units."""
+
+DEFAULT_MILLI_CPU: Final = 100
+DEFAULT_MEMORY: Final = 200 * 1024 * 1024
+_NATIVE: Final = "kubernetes.io/"
+_QUOTA: Final = "requests."
+
+
+class Accounting(Record):
+    """The version-dependent rules for counting a pod's resources."""
+
+    pod_level: bool = True
+    """Whether `spec.resources` overrides the sum of the containers (gate PodLevelResources)."""
+    resize_status: bool = True
+    """Whether the resources in container statuses count too (InPlacePodVerticalScaling)."""
+    pod_level_resize_status: bool = False
+    """Whether the pod-level resources in the status count, in addition to those in the spec.
+
+    The feature gate is InPlacePodLevelResourcesVerticalScaling.
+    """
+    resize_by_pod_sums: bool = False
+    """Whether the requests of a resized pod are summed first and then compared (since 1.37).
+
+    A container has three sets of requests: those in its spec, the allocated ones, and the actuated
+    (applied) ones. If true, each set is summed over the containers, and the largest sum counts. If
+    false, the largest of the three is taken for each container, and the results are summed.
+    """
+    status_includes_overhead: bool = False
+    """Whether the resources in a pod's status already include its overhead (since 1.38).
+
+    The overhead is then subtracted from them, so that it is not counted twice.
+    """
+    allocated_counts_alone: bool = False
+    """Whether `status.allocatedResources` counts without `status.resources` (since 1.38)."""
+    scoring_defaults_always: bool = False
+    """Whether scoring uses default container requests even if the pod has pod-level requests.
+
+    This is true since Kubernetes 1.38. The defaults then apply to every resource that
+    `spec.resources` does not request.
+    """
+    nonzero_counts_sidecars: bool = True
+    """Whether scoring counts the sidecars and pod-level requests of placed pods (since 1.32)."""
+    ports_of_sidecars: bool = True
+    """Whether the host ports of sidecars count (since 1.33)."""
+    like_1_11: bool = False
+    """Whether requests are counted as in Kubernetes 1.11.
+
+    That version ignores sidecars, pod overhead and `spec.resources`. It also ignores the init
+    containers of pods that are already on a node.
+    """
+
+    @classmethod
+    def of(cls, release: Release) -> Self:
+        return cls(
+            pod_level=release.enabled("PodLevelResources"),
+            resize_status=release.enabled("InPlacePodVerticalScaling"),
+            pod_level_resize_status=release.enabled("InPlacePodLevelResourcesVerticalScaling"),
+            resize_by_pod_sums=release.minor >= 37,
+            status_includes_overhead=release.minor >= 38,
+            allocated_counts_alone=release.minor >= 38,
+            scoring_defaults_always=release.minor >= 38,
+            nonzero_counts_sidecars=release.minor >= 32,
+            ports_of_sidecars=release.minor >= 33,
+        )
+
+
+@lru_cache(maxsize=4096)
+def is_extended(resource: str) -> bool:
+    """Return whether this is an extended resource, such as "nvidia.com/gpu".
+
+    Upstream: pkg/apis/core/v1/helper IsExtendedResourceName.
+    """
+    return (
+        "/" in resource
+        and _NATIVE not in resource
+        and not resource.startswith(_QUOTA)
+        and not label_key_error(_QUOTA + resource)
+    )
+
+
+@lru_cache(maxsize=4096)
+def is_scalar(resource: str) -> bool:
+    """Return whether this is a scalar resource, such as huge pages or an extended resource.
+
+    Upstream: pkg/scheduler/util IsScalarResourceName.
+    """
+    return (
+        resource.startswith((HUGEPAGES, "attachable-volumes-"))
+        or _NATIVE in resource
+        or is_extended(resource)
+    )
+
+
+@lru_cache(maxsize=4096)
+def is_tracked(resource: str) -> bool:
+    """Return whether the scheduler tracks this resource. Upstream: framework Resource.Add."""
+    return resource in (CPU, MEMORY, EPHEMERAL_STORAGE) or is_scalar(resource)
+
+
+def supported_at_pod_level(resource: str) -> bool:
+    """Return whether spec.resources may set this. Upstream: IsSupportedPodLevelResource."""
+    return resource in (CPU, MEMORY) or resource.startswith(HUGEPAGES)
+
+
+def thousandths(amounts: ResourceList) -> dict[str, int]:
+    """Convert each quantity to thousandths of its unit. For example, cpu "2" becomes 2000."""
+    return {name: milli(quantity) for name, quantity in amounts.items()}
+
+
+def _add(total: dict[str, int], more: Amounts) -> None:
+    for name, value in more.items():
+        total[name] = total.get(name, 0) + value
+
+
+def _take_maximum(total: dict[str, int], other: Amounts) -> None:
+    for name, value in other.items():
+        if name not in total or value > total[name]:
+            total[name] = value
+
+
+def in_units(
+    thousandths: Amounts, written: Callable[[str], Iterable[Quantity]] = lambda _: ()
+) -> dict[str, int]:
+    """Convert amounts from thousandths to the scheduler's units.
+
+    cpu stays in millicores. Other resources are rounded up to whole units. Resources that the
+    scheduler does not track are dropped.
+
+    `written` is needed only if an amount overflows 64 bits. It returns the resource's quantities as
+    written in the manifest. A sum of several quantities wraps around, whereas a single quantity
+    overflows as in `quantity.amount`.
+    """
+    units = {
+        name: value if name == CPU else -(-value // 1000)
+        for name, value in thousandths.items()
+        if is_tracked(name)
+    }
+    for name, value in units.items():
+        if not MIN_INT64 <= value <= MAX_INT64:
+            parts = list(written(name))
+            alone = len(parts) == 1
+            units[name] = amount(name, parts[0]) if alone else wrap_int64(value)
+    return units
+
+
+def resize_infeasible(pod: Pod) -> bool:
+    """Return whether the kubelet reports that the pod's resize can never fit on its node."""
+    pending = pod.condition("PodResizePending")
+    return pending is not None and pending.reason == "Infeasible"
+
+
+def resize_may_evict(pod: Pod, release: Release) -> bool:
+    """Return whether the pod waits for room to grow, and may evict pods of its node for that."""
+    pending = pod.condition("PodResizePending")
+    is_deferred = pending is not None and pending.reason == "Deferred"
+    may_preempt = pod.spec.preemption_policy != "Never" and not pod.terminating
+    return is_deferred and may_preempt and release.enabled(RESIZE_PREEMPTION)
+
+
+class _ContainerWithStatus(Record):
+    container: Container
+    status: ContainerStatus | None
+    infeasible: bool
+    """Whether the pod's requested resize can never fit on the node."""
+
+
+def _spec(seen: _ContainerWithStatus) -> dict[str, int]:
+    return thousandths(seen.container.resources.requests)
+
+
+def _largest(seen: _ContainerWithStatus) -> dict[str, int]:
+    """Return the requests that count for a resized container before Kubernetes 1.37.
+
+    For each resource, this is the largest of the request in the spec, the allocated request and the
+    actuated (applied) request. If the resize is infeasible, the spec is ignored.
+    """
+    status = seen.status
+    if status is None or status.resources is None:
+        return _spec(seen)
+    requests = {} if seen.infeasible else _spec(seen)
+    _take_maximum(requests, thousandths(status.resources.requests))
+    _take_maximum(requests, thousandths(status.allocated_resources))
+    return requests
+
+
+def _allocated_requests(seen: _ContainerWithStatus) -> dict[str, int]:
+    if seen.status is not None and seen.status.allocated_resources:
+        return thousandths(seen.status.allocated_resources)
+    return {} if seen.infeasible else _spec(seen)
+
+
+def _actuated_requests(seen: _ContainerWithStatus) -> dict[str, int]:
+    resources = seen.status.resources if seen.status is not None else None
+    if resources is not None and resources.requests:
+        return thousandths(resources.requests)
+    return _allocated_requests(seen)
+
+
+class _Sum(Record):
+    default_requests: Amounts
+    statuses: Mapping[str, ContainerStatus] = field(default_factory=dict)
+    infeasible: bool = False
+    init_statuses: bool = False
+    """Whether the statuses of all init containers count, and not only sidecars' (since 1.37)."""
+
+    def _need(
+        self,
+        container: Container,
+        share: Callable[[_ContainerWithStatus], dict[str, int]],
+        *,
+        with_status: bool,
+    ) -> dict[str, int]:
+        status = self.statuses.get(container.name) if with_status else None
+        requests = share(_ContainerWithStatus(container, status, self.infeasible))
+        for name, value in self.default_requests.items():
+            requests.setdefault(name, value)
+        return requests
+
+    def of(
+        self, pod: Pod, share: Callable[[_ContainerWithStatus], dict[str, int]]
+    ) -> dict[str, int]:
+        """Return the peak total requests of the pod's containers, in thousandths of a unit.
+
+        The peak is the largest total among containers that run at the same time. `share` is a
+        function that returns the requests of one container.
+
+        Upstream: AggregateContainerRequests.
+        """
+        total: dict[str, int] = {}
+        for container in pod.spec.containers:
+            _add(total, self._need(container, share, with_status=True))
+        if pod.spec.init_containers:
+            sidecars: dict[str, int] = {}
+            worst: dict[str, int] = {}
+            for container in pod.spec.init_containers:
+                with_status = container.restartable or self.init_statuses
+                need = self._need(container, share, with_status=with_status)
+                if container.restartable:
+                    _add(total, need)
+                    _add(sidecars, need)
+                    need = sidecars
+                else:
+                    _add(need, sidecars)
+                _take_maximum(worst, need)
+            _take_maximum(total, worst)
+        return total
+
+
+def _reports_resources(pod: Pod, accounting: Accounting) -> bool:
+    """Return whether the pod's status may report resources that differ from its spec."""
+    status = pod.status
+    if status.resources is not None or (status.allocated_resources and pod.spec.resources):
+        return True
+    if accounting.resize_by_pod_sums and resize_infeasible(pod):  # it then counts even alone
+        return True
+    for report in status.container_statuses:
+        if _differs(report, pod.spec.containers):
+            return True
+    for report in status.init_container_statuses:
+        if _differs(report, pod.spec.init_containers):
+            return True
+    return False
+
+
+def _differs(report: ContainerStatus, containers: Iterable[Container]) -> bool:
+    """Return whether the kubelet reports requests that differ from the container's spec."""
+    actuated, allocated = report.resources, report.allocated_resources
+    if actuated is None and not allocated:
+        return False
+    for container in containers:
+        if container.name == report.name:
+            wanted = container.resources.requests
+            if allocated and allocated != wanted:
+                return True
+            return actuated is not None and actuated.requests != wanted
+    return True
+
+
+def _reported_for_pod(pod: Pod, accounting: Accounting) -> dict[str, int]:
+    """Return the larger of the pod's actuated and allocated requests, in thousandths."""
+    status = pod.status
+    total = thousandths(status.resources.requests) if status.resources is not None else {}
+    _take_maximum(total, thousandths(status.allocated_resources))
+    if accounting.status_includes_overhead:
+        for name in total.keys() & pod.spec.overhead.keys():
+            total[name] = max(0, total[name] - milli(pod.spec.overhead[name]))
+    return total
+
+
+def _with_statuses(pod: Pod, accounting: Accounting, default_requests: Amounts) -> dict[str, int]:
+    """Sum the container requests of a running pod, taking in-place resizes into account.
+
+    The amounts in the pod's status count if they are larger than those in its spec. If the resize
+    is infeasible, only the status counts.
+    """
+    status = pod.status
+    infeasible = resize_infeasible(pod)
+    statuses = {s.name: s for s in (*status.container_statuses, *status.init_container_statuses)}
+    sums = _Sum(default_requests, statuses, infeasible, accounting.resize_by_pod_sums)
+    if not accounting.resize_by_pod_sums:
+        return sums.of(pod, _largest)
+    total = {} if infeasible else sums.of(pod, _spec)
+    if (
+        accounting.pod_level_resize_status
+        and status.allocated_resources
+        and status.resources is not None
+        and status.resources.requests
+    ):
+        _take_maximum(total, _reported_for_pod(pod, accounting))
+    else:
+        _take_maximum(total, sums.of(pod, _actuated_requests))
+        _take_maximum(total, sums.of(pod, _allocated_requests))
+    return total
+
+
+def _at_pod_level(pod: Pod, accounting: Accounting, *, use_status: bool) -> dict[str, int]:
+    """Return the requests that the pod sets in `spec.resources`, in thousandths.
+
+    They override the sum of the container requests. With `use_status`, larger amounts in the pod's
+    status may count instead.
+    """
+    wanted = pod.spec.resources.requests if pod.spec.resources is not None else {}
+    if not any(supported_at_pod_level(name) for name in wanted):
+        return {}
+    effective = thousandths(wanted)
+    allocated = accounting.allocated_counts_alone and pod.status.allocated_resources
+    reported = pod.status.resources is not None or allocated
+    names: Iterable[str] = wanted
+    if use_status and accounting.pod_level_resize_status and reported:
+        if resize_infeasible(pod):
+            effective = {}
+        _take_maximum(effective, _reported_for_pod(pod, accounting))
+        if accounting.resize_by_pod_sums:
+            names = effective
+    return {name: effective.get(name, 0) for name in names if supported_at_pod_level(name)}
+
+
+def pod_requests(
+    pod: Pod,
+    accounting: Accounting,
+    *,
+    use_status: bool,
+    default_requests: Amounts | None = None,
+    pod_level: bool | None = None,
+) -> dict[str, int]:
+    """Return the pod's effective requests, in thousandths. Upstream: PodRequests.
+
+    Set `use_status` for a pod on a node, to also count the amounts that the kubelet reports in its
+    status. `default_requests` gives the amounts, in thousandths, to assume for missing container
+    requests. `pod_level` overrides `accounting.pod_level`.
+    """
+    use_status = use_status and accounting.resize_status and _reports_resources(pod, accounting)
+    if use_status:
+        total = _with_statuses(pod, accounting, default_requests or {})
+    else:
+        total = _Sum(default_requests or {}).of(pod, _spec)
+    if accounting.pod_level if pod_level is None else pod_level:
+        total.update(_at_pod_level(pod, accounting, use_status=use_status))
+    if pod.spec.overhead:
+        _add(total, thousandths(pod.spec.overhead))
+    return total
+
+
+def pod_limits(pod: Pod, accounting: Accounting) -> dict[str, int]:
+    """Return the pod's limits in thousandths of a unit, such as millicores. Upstream: PodLimits."""
+    total = _Sum({}).of(pod, lambda seen: thousandths(seen.container.resources.limits))
+    whole_pod = pod.spec.resources
+    if accounting.pod_level and whole_pod is not None:
+        limits = thousandths(whole_pod.limits)
+        total |= {name: limits[name] for name in limits if supported_at_pod_level(name)}
+    for name, value in thousandths(pod.spec.overhead).items():
+        if total.get(name):
+            total[name] += value
+    return total
+
+
+SCORING_DEFAULTS: Final[Amounts] = {CPU: DEFAULT_MILLI_CPU, MEMORY: DEFAULT_MEMORY * 1000}
+"""The requests that scoring assumes for a container without any, in thousandths."""
+
+_MAX_CACHED_SHAPES: Final = 16384
+_requests_cache: Final[dict[tuple[object, ...], tuple[Amounts, PodSpec]]] = {}
+"""Cache of total requests, shared by pods whose containers have equal requests.
+
+The keys contain `id()` values of objects in a pod spec. Each entry holds a reference to that spec,
+so that these ids are not reused.
+"""
+
+
+def counted_requests(
+    pod: Pod, accounting: Accounting, *, use_status: bool, scoring_defaults: bool = False
+) -> Amounts:
+    """Return the pod's requests for the resources that the scheduler tracks.
+
+    The result is shared, so do not modify it. With `scoring_defaults`, missing requests get the
+    defaults that scoring uses.
+    """
+    if accounting.like_1_11:
+        return _count_requests_1_11(pod, with_init_containers=not use_status)
+    spec = pod.spec
+    if (
+        spec.overhead
+        or spec.resources is not None
+        or (use_status and _reports_resources(pod, accounting))
+    ):
+        return _count_requests(
+            pod, accounting, use_status=use_status, scoring_defaults=scoring_defaults
+        )
+    # Equal requests are one object (api.pod), and its id is a much faster key than its items.
+    parts: list[object] = [scoring_defaults]
+    for container in spec.containers:
+        parts.append(id(container.resources.requests or None))
+    for container in spec.init_containers:
+        parts += container.restart_policy, id(container.resources.requests or None)
+    shape = tuple(parts)
+    known = _requests_cache.get(shape)
+    if known is None:
+        if len(_requests_cache) >= _MAX_CACHED_SHAPES:
+            _requests_cache.clear()
+        total = _count_requests(
+            pod, accounting, use_status=False, scoring_defaults=scoring_defaults
+        )
+        known = _requests_cache[shape] = total, spec
+    return known[0]
+
+
+def _count_requests(
+    pod: Pod, accounting: Accounting, *, use_status: bool, scoring_defaults: bool
+) -> Amounts:
+    defaults = SCORING_DEFAULTS if scoring_defaults else {}
+    only_if_unrequested = (
+        scoring_defaults and accounting.pod_level and not accounting.scoring_defaults_always
+    )
+    if only_if_unrequested and _at_pod_level(pod, accounting, use_status=False):
+        requests = pod_requests(pod, accounting, use_status=use_status)
+        defaults = {name: value for name, value in defaults.items() if name not in requests}
+    total = pod_requests(pod, accounting, use_status=use_status, default_requests=defaults)
+    return in_units(total, lambda name: _quantities_in_spec(pod, name))
+
+
+def _count_requests_1_11(pod: Pod, *, with_init_containers: bool) -> Amounts:
+    """Return the sum of the pod's container requests, as Kubernetes 1.11 counts it.
+
+    With `with_init_containers`, an init container's request replaces the sum if it is larger.
+    Upstream: pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10), GetResourceRequest;
+    pkg/scheduler/cache/node_info.go, calculateResource.
+    """
+    total = _sum_rounded(tuple([tuple(c.resources.requests.items()) for c in pod.spec.containers]))
+    if with_init_containers and pod.spec.init_containers:
+        total = {**total}
+        for container in pod.spec.init_containers:
+            for name, quantity in container.resources.requests.items():
+                value = amount(name, quantity) if is_tracked(name) else 0
+                if value > total.get(name, 0):
+                    total[name] = value
+    return total
+
+
+@lru_cache(maxsize=16384)
+def _sum_rounded(shape: tuple[tuple[tuple[str, Quantity], ...], ...]) -> Amounts:
+    """Sum the requests of containers. Each request is first rounded up to the scheduler's units.
+
+    `shape` holds the (resource, quantity) pairs of each container.
+    """
+    total: dict[str, int] = {}
+    for container in shape:
+        _add(
+            total,
+            {name: amount(name, quantity) for name, quantity in container if is_tracked(name)},
+        )
+    return total
+
+
+def _quantities_in_spec(pod: Pod, resource: str) -> list[Quantity]:
+    """Return every request and overhead for this resource in the pod's spec."""
+    spec = pod.spec
+    lists = [
+        container.resources.requests for container in (*spec.containers, *spec.init_containers)
+    ]
+    lists.append(spec.overhead)
+    if spec.resources is not None:
+        lists.append(spec.resources.requests)
+    return [amounts[resource] for amounts in lists if resource in amounts]
+
+
+def nonzero_requests(pod: Pod, accounting: Accounting) -> tuple[int, int]:
+    """Return the (millicores, memory bytes) that scoring counts for a pod on a node.
+
+    Upstream: framework PodInfo.CalculateResource.
+    """
+    if accounting.like_1_11:
+        return _nonzero_of_containers(pod)
+    if not accounting.nonzero_counts_sidecars:
+        return _nonzero_until_1_31(pod)
+    total = counted_requests(pod, accounting, use_status=True, scoring_defaults=True)
+    return total.get(CPU, 0), total.get(MEMORY, 0)
+
+
+def _nonzero_of_containers(pod: Pod) -> tuple[int, int]:
+    cpu = memory = 0
+    for container in pod.spec.containers:
+        requests = container.resources.requests
+        cpu += milli(requests[CPU]) if CPU in requests else DEFAULT_MILLI_CPU
+        memory += whole(requests[MEMORY]) if MEMORY in requests else DEFAULT_MEMORY
+    return cpu, memory
+
+
+def _nonzero_until_1_31(pod: Pod) -> tuple[int, int]:
+    """Return the pod's (millicores, memory bytes) as scoring counts them before Kubernetes 1.32.
+
+    A sidecar's requests are added to each init container that starts after it. They are not added
+    to the requests of the regular containers.
+    """
+    cpu, memory = _nonzero_of_containers(pod)
+    sidecars: dict[str, int] = {}
+    for container in pod.spec.init_containers:
+        need = thousandths(container.resources.requests)
+        if container.restartable:
+            _add(sidecars, need)
+            need = sidecars
+        else:
+            _add(need, sidecars)
+        cpu = max(cpu, need.get(CPU, SCORING_DEFAULTS[CPU]))
+        memory = max(memory, -(-need.get(MEMORY, SCORING_DEFAULTS[MEMORY]) // 1000))
+    overhead = pod.spec.overhead
+    return (
+        cpu + (milli(overhead[CPU]) if CPU in overhead else 0),
+        memory + (whole(overhead[MEMORY]) if MEMORY in overhead else 0),
+    )

@@ -1,0 +1,262 @@
+"""PersistentVolumeClaims, their StorageClasses, and the volumes that they can bind to.
+
+Upstream: component-helpers storage/ephemeral/ephemeral.go, storage/volume/{helpers,pv_helpers}.go
+(v0.35.4), FindMatchingVolume.
+Differences: if volumes have the same size, kschedx takes the first by name, whereas upstream takes
+the first in its cache. VolumeAttributesClass names are ignored before 1.34, because those API
+servers dropped the field.
+"""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from typing import Final
+
+from kschedx.base.record import Record, replace
+from kschedx.model.api.meta import Object
+from kschedx.model.api.pod import Pod, PodSpec, Volume
+from kschedx.model.api.quantity import STORAGE, Quantity, nano, whole
+from kschedx.model.api.selectors import IN, NodeSelectorTerm, NodeTerm, SelectorError, parse
+from kschedx.model.api.storage import (
+    BETA_CLASS,
+    ObjectReference,
+    PersistentVolume,
+    PersistentVolumeClaim,
+)
+from kschedx.model.cluster.label_index import LabelIndex, RequiredLabel, narrowest
+from kschedx.model.snapshot.snapshot import Snapshot
+
+FILESYSTEM: Final = "Filesystem"
+AVAILABLE: Final = "Available"
+
+
+def named_claims(spec: PodSpec) -> list[str]:
+    """Return the names of the claims that a pod or a template mounts, without ephemeral ones."""
+    return [v.persistent_volume_claim.claim_name for v in spec.volumes if v.persistent_volume_claim]
+
+
+def claim_name(pod: Pod, volume: Volume) -> str | None:
+    """Return the name of the claim that a pod's volume uses, or None if it uses none."""
+    if volume.persistent_volume_claim is not None:
+        return volume.persistent_volume_claim.claim_name
+    if volume.ephemeral is not None:
+        return f"{pod.name}-{volume.name}"
+    return None
+
+
+def volume_of(claim: str, snapshot: Snapshot) -> PersistentVolume | None:
+    """Return the volume that a claim ("namespace/name") is bound to, or None if not found."""
+    item = snapshot.get(PersistentVolumeClaim, claim)
+    return snapshot.get(PersistentVolume, item.spec.volume_name) if item is not None else None
+
+
+def bound_volumes(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, PersistentVolume]]:
+    """Yield (claim as "namespace/name", PersistentVolume) for each bound claim of the pod."""
+    for volume in pod.spec.volumes:
+        if (name := claim_name(pod, volume)) is not None:
+            claim = f"{pod.namespace}/{name}"
+            if (bound := volume_of(claim, snapshot)) is not None:
+                yield claim, bound
+
+
+def made_for(claim: Object, pod: Pod) -> bool:
+    """Return whether the claim of an ephemeral volume, or of devices, was created for this pod."""
+    owner = claim.metadata.controller
+    return owner is not None and owner.uid == pod.metadata.uid
+
+
+def class_of(claim: PersistentVolumeClaim) -> str:
+    """Return the name of the claim's StorageClass, or "" if it has none."""
+    return claim.metadata.annotations.get(BETA_CLASS, claim.spec.storage_class_name or "")
+
+
+def volume_class(volume: PersistentVolume) -> str:
+    """Return the name of the volume's StorageClass, or "" if it has none."""
+    return volume.metadata.annotations.get(BETA_CLASS, volume.spec.storage_class_name)
+
+
+def storage_nano(amounts: Mapping[str, Quantity]) -> int:
+    """Return the "storage" amount in billionths of a byte, which keeps comparisons exact."""
+    return nano(amounts.get(STORAGE, 0))
+
+
+def storage_bytes(amounts: Mapping[str, Quantity]) -> int:
+    """Return the "storage" amount in bytes, or 0 if it is not set."""
+    return whole(amounts.get(STORAGE, 0))
+
+
+def parse_terms(terms: tuple[NodeSelectorTerm, ...] | None) -> tuple[NodeTerm, ...] | None:
+    """Parse the node affinity terms of a PersistentVolume. A node must match at least one."""
+    return None if terms is None else tuple(NodeTerm(term) for term in terms)
+
+
+def affinity_of(volume: PersistentVolume) -> tuple[NodeTerm, ...] | None:
+    """Return the volume's required node affinity, or None if any node can use the volume."""
+    affinity = volume.spec.node_affinity
+    required = affinity.required if affinity is not None else None
+    return parse_terms(None if required is None else required.node_selector_terms)
+
+
+def reaches(terms: tuple[NodeTerm, ...] | None, labels: Mapping[str, str]) -> bool:
+    """Return whether a node with these labels satisfies a volume's node affinity.
+
+    `matchFields` requirements always pass. Kubernetes runs this check without knowing the node's
+    name.
+    """
+    return terms is None or any(
+        term.valid and all(requirement.matches(labels) for requirement in term.labels)
+        for term in terms
+    )
+
+
+class StaticVolume(Record):
+    """A volume that could be bound to a claim."""
+
+    name: str
+    storage_class: str
+    capacity_bytes: int
+    terms: tuple[NodeTerm, ...] | None
+
+
+def _required_label(terms: tuple[NodeTerm, ...] | None) -> RequiredLabel | None:
+    if terms is None or len(terms) != 1 or not terms[0].valid:
+        return None
+    return narrowest((r.key, r.values) for r in terms[0].labels if r.operator == IN)
+
+
+class Matches(Record):
+    """The volumes that a claim could bind to, before node affinity is considered."""
+
+    reserved: tuple[StaticVolume, ...]
+    """Volumes whose claimRef already points to the claim, sorted by name."""
+    free: LabelIndex[StaticVolume]
+    """Available volumes that match the claim, smallest first."""
+    of_class: int
+    """Total number of volumes in the claim's StorageClass."""
+
+    def volume_for_node(
+        self, labels: Mapping[str, str], taken: Collection[str]
+    ) -> StaticVolume | None:
+        """Return the volume that the claim would bind to on a node with these labels, or None.
+
+        Volumes named in `taken` are skipped. If a volume is reserved for the claim, no other volume
+        is considered, even if the node cannot use the reserved one.
+        """
+        for volume in self.reserved:
+            if volume.name not in taken:
+                return volume if reaches(volume.terms, labels) else None
+        free = (volume for volume in self.free.candidates(labels) if volume.name not in taken)
+        return next((volume for volume in free if reaches(volume.terms, labels)), None)
+
+    def volume_for_any_node(self, taken: Collection[str]) -> StaticVolume | None:
+        """Return the volume that the claim would bind to if node affinity is ignored, or None."""
+        volumes = (*self.reserved, *self.free)
+        return next((volume for volume in volumes if volume.name not in taken), None)
+
+
+def _bound_to(volume: PersistentVolume, claim: PersistentVolumeClaim) -> bool:
+    """Return whether the volume's claimRef points to the claim. Upstream: IsVolumeBoundToClaim."""
+    ref = volume.spec.claim_ref
+    return (
+        ref is not None
+        and (ref.namespace, ref.name) == (claim.namespace, claim.name)
+        and ref.uid in ("", claim.metadata.uid)
+    )
+
+
+class MatchFinder:
+    """Finds the PersistentVolumes that a pod's claims could bind to, by StorageClass."""
+
+    def __init__(self, volumes: Iterable[PersistentVolume], minor: int) -> None:
+        self._minor = minor
+        self._attributes_class = minor >= 34
+        self._by_class: dict[str, list[PersistentVolume]] = defaultdict(list)
+        for volume in volumes:
+            self._by_class[volume_class(volume)].append(volume)
+
+    def matches(self, claim: PersistentVolumeClaim) -> Matches:
+        """Return the volumes that the claim could bind to.
+
+        Raises SelectorError for a claim whose selector cannot be parsed.
+        """
+        wanted_class = class_of(claim)
+        of_class = self._by_class.get(wanted_class, [])
+        try:
+            selector = parse(claim.spec.selector) if claim.spec.selector is not None else None
+        except SelectorError as error:
+            key = f"{claim.namespace}/{claim.name}"
+            complaint = error.message(self._minor)
+            text = f"error creating internal label selector for claim: {key}: {complaint}"
+            raise SelectorError(text) from error
+        reserved: list[PersistentVolume] = []
+        free: list[PersistentVolume] = []
+        for volume in of_class:
+            if not self._suits(claim, volume):
+                continue
+            if volume.spec.claim_ref is not None:
+                reserved.append(volume)
+            elif (
+                volume.status.phase == AVAILABLE
+                and (selector is None or selector.matches(volume.labels))
+                and set(claim.spec.access_modes) <= set(volume.spec.access_modes)
+            ):
+                free.append(volume)
+        reserved.sort(key=lambda volume: volume.name)
+        free.sort(key=lambda volume: (storage_nano(volume.spec.capacity), volume.name))
+        return Matches(
+            tuple(_static(volume) for volume in reserved),
+            LabelIndex((volume, _required_label(volume.terms)) for volume in map(_static, free)),
+            len(of_class),
+        )
+
+    def _suits(self, claim: PersistentVolumeClaim, volume: PersistentVolume) -> bool:
+        """Return whether the volume meets the basic requirements of the claim.
+
+        It must be large enough, and have the same volume mode and VolumeAttributesClass. It must
+        not be terminating or reserved for another claim. These checks also apply to a volume that
+        is reserved for this claim.
+        """
+        want, have = claim.spec, volume.spec
+        return (
+            (have.claim_ref is None or _bound_to(volume, claim))
+            and storage_nano(have.capacity) >= storage_nano(want.resources.requests)
+            and (want.volume_mode or FILESYSTEM) == (have.volume_mode or FILESYSTEM)
+            and volume.metadata.deletion_timestamp is None
+            and (
+                not self._attributes_class
+                or (want.volume_attributes_class_name or "")
+                == (have.volume_attributes_class_name or "")
+            )
+        )
+
+
+def _static(volume: PersistentVolume) -> StaticVolume:
+    return StaticVolume(
+        volume.name,
+        volume.spec.storage_class_name,
+        storage_bytes(volume.spec.capacity),
+        affinity_of(volume),
+    )
+
+
+def bound_to_each_other(
+    claim: PersistentVolumeClaim, volume: PersistentVolume
+) -> tuple[Object, Object]:
+    """Return the volume and the claim, bound to each other."""
+    reference = ObjectReference(
+        "PersistentVolumeClaim", claim.namespace, claim.name, claim.metadata.uid
+    )
+    annotations = {**claim.metadata.annotations, "pv.kubernetes.io/bind-completed": "yes"}
+    return (
+        replace(volume, spec=replace(volume.spec, claim_ref=reference)),
+        replace(
+            claim,
+            metadata=replace(claim.metadata, annotations=annotations),
+            spec=replace(claim.spec, volume_name=volume.name),
+            status=replace(claim.status, phase="Bound"),
+        ),
+    )
+
+
+def is_own_claim(claim: str, pod: Pod) -> bool:
+    """Return whether a claim is named after the pod, as "shop/data-web-0" is for pod web-0."""
+    return any(claim == f"{pod.namespace}/{volume.name}-{pod.name}" for volume in pod.spec.volumes)

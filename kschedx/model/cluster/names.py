@@ -1,0 +1,122 @@
+"""Short names for pods, workloads and topology keys, for use in messages."""
+
+from collections import Counter
+from collections.abc import Collection
+from typing import Final
+
+from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
+from kschedx.model.api.other_object import OtherObject
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.ownership import (
+    Owner,
+    owner_of,
+    pod_owner_kind,
+    template_owner,
+    top_controller_of,
+    workload_kind,
+)
+from kschedx.model.cluster.placement import is_zone_label
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.ecosystem.pod_replacement import PARTS
+from kschedx.model.ecosystem.top_owners import TOPS_BY_LABEL
+from kschedx.model.snapshot.snapshot import Snapshot
+
+BARE_POD: Final = "pod"
+"""What stands for the kind of workload of a pod that has none."""
+
+_KINDS: Final = {"Job.batch.volcano.sh": "Volcano Job"}
+_DOMAINS: Final = {
+    "kubernetes.io/hostname": "node",
+    "topology.kubernetes.io/zone": "zone",
+    "failure-domain.beta.kubernetes.io/zone": "zone",
+    "topology.kubernetes.io/region": "region",
+    "failure-domain.beta.kubernetes.io/region": "region",
+}
+_POOLS: Final = tuple(rule for rule in TOPS_BY_LABEL if (rule.group, rule.kind) in PARTS)
+"""The rules that name a pod's node pool, which users know better than its direct owner."""
+
+
+def domain_word(topology_key: str) -> str:
+    """Return the usual word for a topology key, such as "zone". Any other key stays as it is."""
+    return _DOMAINS.get(topology_key, "zone" if is_zone_label(topology_key) else topology_key)
+
+
+def short_node_names(names: Collection[str]) -> dict[str, str]:
+    """Return the host name of each node whose DNS suffix other nodes share, by its full name."""
+    parts = {name: name.partition(".") for name in names}
+    hosts = Counter(host for host, _, _ in parts.values())
+    suffixes = Counter(suffix for _, _, suffix in parts.values() if suffix)
+    return {
+        name: host
+        for name, (host, _, suffix) in parts.items()
+        if suffixes[suffix] > 1 and hosts[host] == 1 and not host.isdecimal()
+    }
+
+
+def relative_name(key: str, namespace: str) -> str:
+    """Shorten "namespace/name" to "name" if the object is in `namespace`."""
+    return key.removeprefix(f"{namespace}/")
+
+
+def name_owner(owner: Owner, namespace: str) -> str:
+    """Return words such as "Deployment prod/web", or "Deployment web" if it is in `namespace`."""
+    return f"{owner.kind} {owner.name}" if owner.namespace == namespace else str(owner)
+
+
+def workload_name(pod: Pod, snapshot: Snapshot, namespace: str = "") -> str:
+    """Return the kind and name of the pod's workload, such as "Deployment prod/web".
+
+    A pod without a workload gives "pod prod/report". The namespace is omitted if it equals
+    `namespace`.
+    """
+    kind, name = workload_kind_and_name(pod, snapshot)
+    return f"{_KINDS.get(kind, kind)} {relative_name(f'{pod.namespace}/{name}', namespace)}"
+
+
+def workload_kind_and_name(pod: Pod, snapshot: Snapshot) -> tuple[str, str]:
+    """Return the kind and name of the pod's workload; BARE_POD and its own name if it has none."""
+    workload, owner = template_owner(pod, snapshot), owner_of(pod.metadata)
+    kind, name = BARE_POD, pod.name
+    if workload is not None and not (workload.holds_one_revision and workload.metadata.controller):
+        kind, name = workload.kind, workload.name
+    elif owner is not None and workload_kind(owner.kind).holds_one_revision:
+        top = top_controller_of(pod, snapshot) or owner  # its name has no hash
+        kind, name = top.kind, top.name
+    elif owner is not None and owner.kind != "Node":
+        kind, name = owner.kind, owner.name
+        for rule in _POOLS:
+            if owner.kind in rule.below and rule.label in pod.labels:
+                kind, name = rule.kind, pod.labels[rule.label]
+    return kind, name
+
+
+def top_workload(pod: Pod, snapshot: Snapshot) -> ObjectName:
+    """Like `workload_kind_and_name`, but the pod of a CronJob's Job gives the CronJob."""
+    top = top_controller_of(pod, snapshot)
+    if top is not None and pod_owner_kind(top.kind).runs_on_schedule:
+        return ObjectName(top.kind, pod.namespace, top.name)
+    kind, name = workload_kind_and_name(pod, snapshot)
+    return ObjectName(kind, pod.namespace, name)
+
+
+def top_workload_name(pod: Pod, snapshot: Snapshot, namespace: str = "") -> str:
+    """Return `top_workload` in words, as `workload_name` does."""
+    top = top_workload(pod, snapshot)
+    name = relative_name(f"{top.namespace}/{top.name}", namespace)
+    return f"{_KINDS.get(top.kind, top.kind)} {name}"
+
+
+def object_name(item: Object, namespace: str = "") -> str:
+    """Return the kind and name of an object, such as "Ledger shop/books", without `namespace`."""
+    kind = item.identity[1] if isinstance(item, OtherObject) else item.kind_name
+    if isinstance(item, Pod | Node):
+        kind = kind.lower()
+    return f"{kind} {object_key(item, namespace)}"
+
+
+def object_key(item: Object, namespace: str = "") -> str:
+    """Return the name of an object as people know it, such as "shop/books", without `namespace`."""
+    name = item.identity[2] if isinstance(item, OtherObject) else item.name
+    hidden = (namespace, "", "default" if isinstance(item, OtherObject) else "")
+    return name if item.namespace in hidden else f"{item.namespace}/{name}"

@@ -1,0 +1,60 @@
+"""Whether the pods of a written template can start: its own settings, and what it refers to."""
+
+from collections.abc import Iterator
+
+from kschedx.base.record import Record, cached_property
+from kschedx.model.api.meta import Object
+from kschedx.model.api.pod import Pod, PodSpec
+from kschedx.model.api.workloads.workload import runs_on_schedule, runs_to_completion
+from kschedx.model.cluster.ownership import template_of
+from kschedx.model.cluster.required_objects import RequiredObjects, has_only_ready_pods
+from kschedx.model.cluster.start_obstacles import PodToStart, StartObstacle, obstacles_in
+from kschedx.model.snapshot.admission.start_settings import StartSettings, start_settings_of
+from kschedx.model.snapshot.snapshot import Snapshot
+
+
+class PodStart(Record, dict=True):
+    """The pods of one template, in a cluster as a change has left it."""
+
+    source: Object
+    """The workload or pod whose annotations or original have the fields that `spec` lacks."""
+    spec: PodSpec
+    stored: Object | None
+    """The workload before the change; None if it is new."""
+    cluster: Snapshot
+    systems: frozenset[str] = frozenset()
+
+    @cached_property
+    def settings(self) -> StartSettings | None:
+        return start_settings_of(self.source, self.cluster)
+
+    def obstacles(self) -> list[StartObstacle]:
+        """Return all, the certain ones first."""
+        found = *self._own_obstacles(), *self.lacks()
+        return sorted(found, key=lambda each: not each.is_certain)
+
+    def lacks(self) -> Iterator[StartObstacle]:
+        """Yield the ConfigMaps, Secrets and keys that are missing, or may be."""
+        return RequiredObjects(self.source, self.stored, self.cluster).lacks()
+
+    def _own_obstacles(self) -> Iterator[StartObstacle]:
+        found = obstacles_in(PodToStart(self.spec, self.settings or StartSettings(), self.systems))
+        item = self.stored or self.source
+        ends = not isinstance(item, Pod) and (runs_to_completion(item) or runs_on_schedule(item))
+        for each in found:
+            if not (ends and each.only_unready) and not self._is_disproved(each):
+                yield each
+
+    def _is_disproved(self, obstacle: StartObstacle) -> bool:
+        """Return whether a pod is Ready in spite of it. Webhooks and kubelets' settings vary."""
+        first, stored = self.cluster.as_read or self.cluster, self.stored
+        if obstacle.path[0] == "readinessGates":
+            ready = (pod for pod in first.all(Pod).values() if pod.ready)
+            if any(pod.condition(obstacle.path[1]) for pod in ready):
+                return True
+        if stored is None or not has_only_ready_pods(stored, first):
+            return False
+        settings = start_settings_of(stored, first) or StartSettings()
+        return obstacle in obstacles_in(
+            PodToStart(template_of(stored).spec, settings, self.systems)
+        )

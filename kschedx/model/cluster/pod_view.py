@@ -1,0 +1,126 @@
+"""An immutable view of a pod, with the derived values that scheduling rules read."""
+
+from collections.abc import Callable, Hashable, Mapping
+from typing import Final, Self
+
+from kschedx.base.caching import cached_by_identity
+from kschedx.base.record import Record, cached_property
+from kschedx.model.api.pod import Pod, PodSpec
+from kschedx.model.api.selectors import EVERYTHING, Selector, SelectorError, from_labels, parse
+from kschedx.model.cluster.accounting import (
+    Accounting,
+    Amounts,
+    counted_requests,
+    in_units,
+    nonzero_requests,
+    pod_limits,
+)
+from kschedx.model.cluster.affinity import NO_TERMS, AffinityTerms, affinity_terms
+from kschedx.model.cluster.host_ports import HostPort, host_ports_of
+
+
+class PodView(Record, dict=True, eq=False):
+    """A pod with cached derived values, such as its requests. Upstream: framework PodInfo."""
+
+    pod: Pod
+    accounting: Accounting
+    namespace: str
+    name: str
+    key: str
+    labels: Mapping[str, str]
+    priority: int
+    terminating: bool
+    has_affinity: bool
+    requests: Amounts
+    """Resources that the pod uses on its node: cpu in millicores, others in whole units."""
+
+    @classmethod
+    def of(cls, pod: Pod, accounting: Accounting, key: str = "") -> Self:
+        meta, affinity = pod.metadata, pod.spec.affinity
+        return cls(
+            pod,
+            accounting,
+            meta.namespace,
+            meta.name,
+            key or pod.key,
+            meta.labels,
+            pod.spec.priority or 0,
+            meta.deletion_timestamp is not None,
+            affinity is not None and bool(affinity.pod_affinity or affinity.pod_anti_affinity),
+            counted_requests(pod, accounting, use_status=True),
+        )
+
+    def __repr__(self) -> str:
+        return f"PodView({self.key})"
+
+    @cached_property
+    def spec_requests(self) -> Amounts:
+        """The requests in the pod's spec, which count when the pod is scheduled.
+
+        Amounts that the pod's status reports during a resize are ignored.
+        """
+        return counted_requests(self.pod, self.accounting, use_status=False)
+
+    @cached_property
+    def limits(self) -> Amounts:
+        return in_units(pod_limits(self.pod, self.accounting))
+
+    @cached_property
+    def nonzero(self) -> tuple[int, int]:
+        """The pod's (millicores, memory bytes) for scoring, with defaults for missing requests."""
+        return nonzero_requests(self.pod, self.accounting)
+
+    @cached_property
+    def host_ports(self) -> tuple[HostPort, ...]:
+        """Host ports of containers and sidecars. Upstream: schedutil.GetHostPorts (1.33 on)."""
+        spec = self.pod.spec
+        if not self.accounting.ports_of_sidecars:
+            return host_ports_of(spec.containers)
+        sidecars = [container for container in spec.init_containers if container.restartable]
+        return host_ports_of([*spec.containers, *sidecars])
+
+    @cached_property
+    def affinity(self) -> AffinityTerms:
+        """The pod's parsed inter-pod affinity.
+
+        Pods with the same namespace and equal terms share one AffinityTerms object.
+        """
+        affinity = self.pod.spec.affinity
+        if affinity is None or not (affinity.pod_affinity or affinity.pod_anti_affinity):
+            return NO_TERMS
+        return affinity_terms(affinity, self.namespace)
+
+    @cached_property
+    def spread_selectors(self) -> tuple[Selector, ...]:
+        """A selector for the pods that each required spread constraint may count."""
+        selectors = []
+        for constraint in self.pod.spec.topology_spread_constraints:
+            if constraint.when_unsatisfiable != "DoNotSchedule":
+                continue
+            try:
+                selector = parse(constraint.label_selector)
+            except SelectorError:
+                return (EVERYTHING,)
+            keys = (key for key in constraint.match_label_keys if key in self.labels)
+            selectors.append(from_labels({key: self.labels[key] for key in keys}).combine(selector))
+        return tuple(selectors)
+
+    @property
+    def is_nominated(self) -> bool:
+        return bool(self.pod.status.nominated_node_name) and not self.pod.spec.node_name
+
+    @property
+    def has_required_anti_affinity(self) -> bool:
+        affinity = self.pod.spec.affinity
+        apart = affinity.pod_anti_affinity if affinity is not None else None
+        return apart is not None and bool(apart.required)
+
+
+spec_text: Final[Callable[[PodSpec], str]] = cached_by_identity(repr, 4096)
+"""Returns a pod's spec as a key. The new pods of a workload share one spec."""
+
+
+def replica_key(pod: Pod) -> Hashable:
+    """Return a key that is equal for pods with the same needs, rules and labels."""
+    name = pod.name if pod.spec.volumes else ""  # a claim may have the pod's name
+    return pod.namespace, spec_text(pod.spec), frozenset(pod.labels.items()), name

@@ -1,0 +1,212 @@
+"""Builders of the commands that users paste. Names and values are quoted for the shell."""
+
+import json
+import re
+import shlex
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import pairwise
+from typing import Any, Final
+
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
+from kschedx.model.api.json_patch import Operation, as_merge_patch
+from kschedx.model.api.meta import Object
+from kschedx.model.api.other_object import OtherObject
+from kschedx.model.api.pod import ContainerState, Pod
+
+IF_FOUND: Final = ("--wait=false", "--ignore-not-found")
+"""Options for a pod that may be gone. kubectl would else wait for the end of its successor."""
+_WITH_VALUE: Final = frozenset(("-c", "-f", "-l", "-L", "-n", "-o", "-p"))
+_SOURCES: Final = ("-f", "--filename", "--context", "--kubeconfig")
+_REPLACE: Final = ("replace", "--force")
+_OPTION: Final = lazy_compile(
+    r"--(all-containers|all-namespaces|cascade=(foreground|orphan)|to-revision=\d+"
+    r"|delete-emptydir-data|disable-eviction|force|grace-period=\d+"
+    r"|skip-wait-for-delete-timeout=\d+|field-selector=.*|ignore-(daemonsets|not-found)"
+    r"|list|local|overwrite|previous|show-labels|type=(json|merge)|wait=false|(for|from(-file)?|limits|pod-selector|raw|replicas"
+    r"|max-unavailable|selector"
+    r"|requests|resource|(cluster)?role|serviceaccount|timeout|user|value|verb)=.*)",
+    re.DOTALL,
+)
+"""Pattern of the long kubectl options that these commands may contain."""
+
+
+def kubectl(*arguments: str, program: str = "kubectl") -> str:
+    """Return a kubectl command with its arguments quoted for the shell.
+
+    The arguments may hold any text from a cluster or a file. The result is empty if kubectl would
+    read a name as an option. For example, a file can contain a pod named "--all", and "kubectl
+    delete pod --all" would delete every pod in the namespace.
+    """
+    before = ""
+    for argument in arguments:
+        is_expected = before in _WITH_VALUE or argument in _WITH_VALUE
+        if argument.startswith("-") and not (is_expected or _OPTION.fullmatch(argument)):
+            return ""
+        before = "" if before in _WITH_VALUE else argument
+    return shlex.join((program, *arguments))
+
+
+def kschedx(command: str, *arguments: str, options: Sequence[str] = ()) -> str:
+    """Return a kschedx command line, quoted for the shell.
+
+    If an argument begins with "-", "--" is inserted so that it is not read as an option.
+    """
+    end = ("--",) if any(argument.startswith("-") for argument in arguments) else ()
+    words = (*options, *end, *arguments) if end else (*arguments, *options)
+    return shlex.join(("kschedx", command, *words))
+
+
+def source_options(arguments: Sequence[str]) -> Iterator[str]:
+    """Yield the command-line arguments that say which cluster or snapshot to read."""
+    for previous, word in pairwise(("", *arguments)):
+        if previous in _SOURCES or word.partition("=")[0] in _SOURCES:
+            yield word
+
+
+def with_source(command: str, arguments: Sequence[str]) -> str:
+    """Make a kschedx command, and no other, read the source that the user's `arguments` name."""
+    if not command.startswith("kschedx "):
+        return command
+    words = shlex.split(command)
+    if any(word.startswith(("--context=", "--kubeconfig=")) for word in words):
+        return command
+    end = words.index("--") if "--" in words else len(words)
+    return shlex.join((*words[:end], *source_options(arguments), *words[end:]))
+
+
+def check_output_of(arguments: Sequence[str], options: Sequence[str] = ()) -> str:
+    """Return a command line that pipes the output of a command into `kschedx check`."""
+    return f"{shlex.join(arguments)} | {shlex.join(('kschedx', 'check', '-', *options))}"
+
+
+def join_commands(commands: Iterable[str], separator: str = " && ") -> str:
+    """Join commands into one line, by default with &&. Return an empty string if any is empty."""
+    parts = tuple(commands)
+    return separator.join(parts) if all(parts) else ""
+
+
+def patch_command(kind: str, namespace: str, name: str, patch: object) -> str:
+    """Return the kubectl command that patches an object.
+
+    A merge patch is preferred, because it reads like the manifest.
+    """
+    if isinstance(patch, list | tuple):
+        patch = as_merge_patch(patch) or patch
+    return kubectl(
+        "patch",
+        f"{kind.lower()}/{name}",
+        "-n",
+        namespace,
+        _patch_type(patch),
+        "-p",
+        compact_json(patch),
+    )
+
+
+def merge_patch(item: str, name: str, namespace: str, spec: Mapping[str, Any]) -> str:
+    """Return the command that patches a custom resource's spec. `item` is its kind and group."""
+    place = ("-n", namespace) if namespace else ()
+    return kubectl("patch", item, name, *place, "--type=merge", "-p", compact_json({"spec": spec}))
+
+
+def _patch_type(patch: object) -> str:
+    """Return the option for a JSON patch, or for a merge patch, which is a dict."""
+    return "--type=merge" if isinstance(patch, dict) else "--type=json"
+
+
+def await_revision_command(namespace: str, name: str, old: str) -> str:
+    """Return a command that waits until a StatefulSet has another revision than `old`."""
+    path = "jsonpath={.status.updateRevision}"
+    get = kubectl("get", f"statefulset/{name}", "-n", namespace, "-o", path)
+    return get and old and f"while {get} | grep -qxFe {shlex.quote(old)}; do sleep 5; done"
+
+
+class ResourcePatch(Record):
+    """A change of an operator's custom resource."""
+
+    group: str
+    kind: str
+    namespace: str
+    name: str
+    change: Mapping[str, Any] | tuple[Operation, ...]
+    """A merge patch, or a JSON patch if items of a list change."""
+
+    @property
+    def command(self) -> str:
+        return patch_command(f"{self.kind}.{self.group}", self.namespace, self.name, self.change)
+
+
+def replace_command(item: Sequence[str], *patches: object, then: Sequence[str] = _REPLACE) -> str:
+    """Return a command line that recreates an object, in order to change immutable fields.
+
+    `item` holds the kubectl arguments that name the object, such as ("pod", "web-0", "-n",
+    "default"). Each patch is a JSON patch, or a merge patch if it is a dict.
+    """
+    changes = ((_patch_type(patch), "-p", compact_json(patch)) for patch in patches if patch)
+    commands = (
+        kubectl("get", *item, "-o", "json"),
+        *(kubectl("patch", "--local", "-f", "-", *change, "-o", "json") for change in changes),
+        kubectl(*then, "-f", "-"),
+    )
+    return join_commands(commands, " | ")
+
+
+def create_command(manifest: Mapping[str, Any]) -> str:
+    """Return the command line that creates an object."""
+    return f"printf %s {shlex.quote(compact_json(manifest))} | {kubectl('create', '-f', '-')}"
+
+
+def helm(*arguments: str) -> str:
+    """Return a helm command, as `kubectl` does for kubectl."""
+    return kubectl(*arguments, program="helm")
+
+
+def delete_command(pods: Iterable[str], *options: str) -> str:
+    """Return the command line that deletes these pods, given as "namespace/name"."""
+    by_namespace: dict[str, list[str]] = {}
+    for namespace, _, name in (key.partition("/") for key in pods):
+        by_namespace.setdefault(namespace, []).append(name)
+    return join_commands(
+        kubectl("delete", "pod", "-n", namespace, *names, *options)
+        for namespace, names in by_namespace.items()
+    )
+
+
+def log_command(pod: Pod, container: str = "") -> str:
+    """Return the command that shows the log of a container: its last run, if it has crashed.
+
+    By default, that is the only container, or else all of them.
+    """
+    name = container or "".join(
+        only.name for only in pod.spec.containers if not pod.spec.containers[1:]
+    )
+    statuses = (*pod.status.init_container_statuses, *pod.status.container_statuses)
+    crashed = any(
+        (
+            status.restart_count
+            and not status.ready
+            and (container or status.state != ContainerState())
+        )
+        or (status.state.waiting and status.state.waiting.reason == "CrashLoopBackOff")
+        for status in statuses
+        if status.name == name
+    )
+    which = ("-c", name) if name else ("--all-containers",)
+    previous = ("--previous",) if crashed and not pod.terminal else ()
+    return kubectl("logs", pod.name, "-n", pod.namespace, *which, *previous)
+
+
+def describe_command(item: Object) -> str:
+    """Return the command that shows an object with its events."""
+    kind, name = item.kind_name, item.name
+    if isinstance(item, OtherObject):
+        group, kind, name = item.identity
+        kind = f"{kind}.{group}"
+    namespace = ("-n", item.namespace) if item.namespace else ()
+    return kubectl("describe", kind.lower(), name, *namespace)
+
+
+def compact_json(value: object) -> str:
+    """Return a value as JSON without spaces."""
+    return json.dumps(value, separators=(",", ":"))

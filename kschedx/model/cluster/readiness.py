@@ -1,0 +1,66 @@
+"""Whether nodes and pods are Ready, and how many pods of a workload are during a disruption."""
+
+from kschedx.base.published import Hidden
+from kschedx.base.record import Record
+from kschedx.model.api.node import NO_NETWORK_PLUGIN, Node
+from kschedx.model.api.pod import Pod
+
+
+class WorkloadReadiness(Record):
+    """The number of a workload's Ready pods over time. Terminating pods do not count."""
+
+    workload: str
+    """The workload's kind and name, such as "Deployment prod/web".
+
+    A pod without a controller is its own workload, such as "Pod prod/report".
+    """
+    before: int
+    lowest: int
+    """The lowest number of Ready pods at any time."""
+    after: int
+    pending: tuple[str, ...] = ()
+    """The workload's pods that have no node when the simulation ends.
+
+    Pods that were already pending at the start are left out.
+    """
+    reason: str = ""
+    """The reason why pods are pending, or why the workload has fewer Ready pods."""
+    recreated: bool = True
+    """Whether the simulation replaces this workload's lost pods.
+
+    It does so only if kschedx models the workload's controller. If false, `after` counts only the
+    pods that existed at the start.
+    """
+    is_refused: Hidden[bool] = False
+    """Whether the API server refuses its new pods."""
+    kind: Hidden[str] = ""
+    """The workload's kind; "Pod" for a pod without a controller."""
+    key: Hidden[str] = ""
+    """The workload's namespace and name, such as "prod/web"."""
+
+
+def why_not_ready(node: Node) -> str | None:
+    """Return the known phrase of a node that reports Ready=False; None for any other node."""
+    ready = (condition for condition in node.status.conditions if condition.type == "Ready")
+    return next((condition.message for condition in ready if condition.status == "False"), None)
+
+
+def is_dead(node: Node) -> bool:
+    """Return whether the kubelet starts and stops no pod. Only a living one reports Ready=False."""
+    return (
+        any(t.key == "node.kubernetes.io/unreachable" for t in node.spec.taints)
+        or node.readiness == "Unknown"
+        or why_not_ready(node) not in (None, "", NO_NETWORK_PLUGIN)
+    )
+
+
+def ready_since(pod: Pod) -> str | None:
+    """Return when a pod became Ready; "" if that is unknown, and None if it is not Ready.
+
+    A running pod without any condition, as in a hand-written file, counts as Ready.
+    """
+    if not pod.spec.node_name or pod.terminal:
+        return None
+    if (ready := pod.condition("Ready")) is not None:
+        return (ready.last_transition_time or "") if ready.status == "True" else None
+    return "" if not pod.status.conditions and pod.status.phase in ("", "Running") else None

@@ -1,0 +1,143 @@
+"""Whether the ConfigMaps, Secrets and keys that a pod requires are known, missing or in doubt.
+
+One is known if the change writes it, if it was read, or if a Ready pod requires it. It is missing
+only if the change takes it away, or if its kind was really read.
+"""
+
+from collections.abc import Container, Iterator
+from typing import Final
+
+from kschedx.base.record import Record, cached_property
+from kschedx.model.api.core import ServiceAccount
+from kschedx.model.api.meta import Object
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.needs import NeedKind
+from kschedx.model.cluster.ownership import pods_of
+from kschedx.model.cluster.start_obstacles import StartObstacle
+from kschedx.model.snapshot.admission.requirements import Requirement, keys_in, requirements_of
+from kschedx.model.snapshot.admission.unread_fields import account_of
+from kschedx.model.snapshot.kinds import APPLIED
+from kschedx.model.snapshot.snapshot import Snapshot
+
+_DELETED: Final = "it needs {}, which the change deletes"
+_ABSENT: Final = "it needs {}, which does not exist"
+_MAY_BE_REMOVED: Final = "it needs {}, which the change may remove"
+_NOT_KNOWN: Final = "it needs {}, and it is not known whether that exists"
+_NOT_MADE_YET: Final = "it needs {}, which exists only if a Job or a controller makes it"
+
+
+class RequiredObjects(Record, dict=True):
+    """What the pods of one template require."""
+
+    source: Object
+    stored: Object | None
+    """The workload before the change. What that requires is no news."""
+    cluster: Snapshot
+
+    def lacks(self) -> Iterator[StartObstacle]:
+        if self.source is self.stored and not self.cluster.rewritten:
+            return
+        for wanted in dict.fromkeys(self._required()):
+            if found := self._lack(wanted):
+                lacking, words = found
+                is_certain = words in (_DELETED, _ABSENT) and not wanted.may_be_needless
+                yield StartObstacle(
+                    words.format(lacking),
+                    NeedKind.OBJECT,
+                    is_certain,
+                    requirement=lacking,
+                    is_unread=words == _NOT_KNOWN,
+                )
+
+    def _required(self) -> Iterator[Requirement]:
+        own = requirements_of(self.source, self.cluster) or ()
+        yield from own
+        # Admission gives a pod without pull secrets those of its ServiceAccount.
+        if self.cluster.rewritten and not any(each.is_for_images for each in own):
+            key = f"{self.source.namespace}/{account_of(self.source, self.cluster)}"
+            if account := self.cluster.get(ServiceAccount, key):
+                yield from requirements_of(account, self.cluster) or ()
+
+    def _lack(self, wanted: Requirement) -> tuple[Requirement, str] | None:
+        """Return the object or the key that is missing or in doubt, and the words for that."""
+        written = self.cluster.contents_of(wanted.kind, self.source.namespace, wanted.name)
+        if written is not None and not written.exists:
+            return wanted.whole, _DELETED
+        has_key = written and written.keys.get(wanted.key, written.others)
+        if written and (not wanted.key or written.keys.get(wanted.key) or written.is_assumed):
+            return None
+        if written and not has_key:
+            was_there = self._is_in_use(wanted)
+            if has_key is False:
+                return wanted, _DELETED if was_there else _ABSENT
+            unsure = _NOT_KNOWN if written.keys else _NOT_MADE_YET
+            return wanted, _MAY_BE_REMOVED if was_there else unsure
+        if wanted.may_be_needless or self.cluster.assumed_nodes or self._is_in_use(wanted):
+            return None
+        return self._lack_in_input(wanted)
+
+    def _lack_in_input(self, wanted: Requirement) -> tuple[Requirement, str] | None:
+        cluster, namespace = self.cluster, self.source.namespace
+        address = wanted.kind, namespace, wanted.name
+        document = cluster.unread_object(*address)
+        keys = cluster.read_keys.get(address) if document is None else keys_in(document)
+        if keys is not None and (not wanted.key or wanted.key in keys):
+            return None
+        is_read = address in cluster.read_keys or cluster.has_listed(wanted.kind, namespace)
+        if keys is None and not is_read:
+            return wanted, _NOT_KNOWN
+        lacking = wanted.whole if keys is None else wanted
+        return lacking, _NOT_MADE_YET if namespace in cluster.may_gain_objects else _ABSENT
+
+    def _is_in_use(self, wanted: Requirement) -> bool:
+        return wanted in self._own_before or wanted in self._of_ready_pods
+
+    @cached_property
+    def _own_before(self) -> set[Requirement]:
+        return _with_objects(self.stored, self.cluster.as_read or self.cluster)
+
+    @cached_property
+    def _of_ready_pods(self) -> set[Requirement]:
+        return required_by_ready_pods(self.cluster.as_read or self.cluster, self.source.namespace)
+
+
+def worst_lack(item: Object, cluster: Snapshot) -> StartObstacle | None:
+    """Return what a change has taken away from the pods of an object that it leaves as it is."""
+    lacks = RequiredObjects(item, item, cluster).lacks()
+    return max(lacks, key=lambda each: each.is_certain, default=None)
+
+
+def required_by_ready_pods(cluster: Snapshot, namespace: str) -> set[Requirement]:
+    """Return the objects and keys that must have existed when the running pods started."""
+    items = (each for kind in APPLIED for each in cluster.in_namespace(kind, namespace).values())
+    running = (item for item in items if has_only_ready_pods(item, cluster))
+    return {each for item in running for each in _with_objects(item, cluster)}
+
+
+def _with_objects(item: Object | None, cluster: Snapshot) -> set[Requirement]:
+    """Return an object's requirements, and for each key the object that has it."""
+    found = (item and requirements_of(item, cluster)) or ()
+    return {part for each in found if not each.is_for_images for part in (each, each.whole)}
+
+
+def has_only_ready_pods(item: Object, cluster: Snapshot) -> bool:
+    """Return whether an object's current template is shown to work."""
+    if isinstance(item, Pod):
+        return item.ready
+    pods = pods_of(cluster, item) if isinstance(item, Workload) else ()
+    return bool(pods) and all(pod.ready for pod in pods)
+
+
+def lost_account(
+    source: Object, before: Snapshot, cluster: Snapshot, created: Container[str]
+) -> Iterator[StartObstacle]:
+    """Yield a deleted ServiceAccount. A pod that was admitted just before gets no token.
+
+    `created` has the keys of the accounts that the change has created since `before`.
+    """
+    name = account_of(source, cluster)
+    key = f"{source.namespace}/{name}"
+    was_there = name != "default" and (key in created or before.get(ServiceAccount, key))
+    if was_there and not cluster.get(ServiceAccount, key):
+        yield StartObstacle(_DELETED.format(f"ServiceAccount {name}"), NeedKind.OBJECT)

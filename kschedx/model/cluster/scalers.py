@@ -1,0 +1,15 @@
+"""The HorizontalPodAutoscaler that sets the replicas of a workload."""
+
+from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
+from kschedx.model.cluster.references import ObjectIdentity
+from kschedx.model.snapshot.snapshot import Snapshot
+
+
+def scaler_of(target: ObjectIdentity, snapshot: Snapshot) -> HorizontalPodAutoscaler | None:
+    """Return the autoscaler that would undo a change of the target's replicas."""
+    wanted = target.namespace, target.kind.partition(".")[0], target.name
+    for _, scaler in sorted(snapshot.all(HorizontalPodAutoscaler).items()):
+        reference = scaler.spec.scale_target_ref
+        if (scaler.namespace, reference.kind, reference.name) == wanted:
+            return scaler
+    return None

@@ -1,0 +1,223 @@
+"""How far a pod has started on its node."""
+
+import re
+from collections.abc import Sequence
+from typing import NamedTuple, Self
+
+from kschedx.base.record import Record, replace
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Container, ContainerStatus, Pod, Waiting
+from kschedx.model.api.storage import (
+    SELECTED_NODE,
+    PersistentVolumeClaim,
+)
+from kschedx.model.cluster.claims import claim_name
+from kschedx.model.cluster.clock import Calendar
+from kschedx.model.cluster.events import Reported, events_of, is_echo, is_refuted
+from kschedx.model.cluster.health import container_origin
+from kschedx.model.cluster.needs import KUBELET_SECONDS, RETRY_SECONDS
+from kschedx.model.cluster.workload_progress import waits_for_first_pod
+from kschedx.model.ecosystem.event_phrases import Meaning
+from kschedx.model.ecosystem.kubelet import (
+    IMAGE_ERRORS,
+    IN_PROGRESS,
+    SANDBOX_EVENTS,
+    VOLUME_EVENTS,
+)
+from kschedx.model.snapshot.snapshot import Snapshot
+
+
+class RepeatedClaim(NamedTuple):
+    """A claim that a pod lists under several volume names.
+
+    The kubelet keeps one name for each mounted volume, and so waits for the others for ever.
+    """
+
+    claim: str
+    volumes: tuple[str, ...]
+
+
+class StartProgress(Record):
+    """How far a Pending pod has started on its node, according to its status, events and node."""
+
+    seconds: int | None
+    """Seconds since the pod got its node; None if unknown."""
+    exact: bool
+    """Whether the time of the snapshot is known. If not, `seconds` is a lower bound."""
+    node_ready: str
+    """The status of the node's Ready condition, "Gone" for a deleted node, or "" if unknown."""
+    silent: bool
+    """Whether the pod's status has no container statuses at all."""
+    container: Container | None
+    """The container that fails, or else the init container that runs; None if there is neither."""
+    restarts: int
+    error: Reported | None
+    """The reason why the kubelet cannot start `container`."""
+    setback: Reported | None
+    """The event that says why the pod's volumes or its sandbox are still not ready."""
+    pulling: bool
+    """Whether the kubelet last reported that it pulls an image."""
+    awaits_scheduler: bool
+    """Whether a WaitForFirstConsumer claim is never bound, as the pod bypassed the scheduler."""
+    repeated: RepeatedClaim | None
+    """The repeated claim that explains why the kubelet waits for the pod's volumes."""
+
+    @classmethod
+    def of(cls, pod: Pod, snapshot: Snapshot, calendar: Calendar) -> Self:
+        """Read the progress of a Pending pod that has a node."""
+        status = pod.status
+        statuses = (*status.init_container_statuses, *status.container_statuses)
+        failing = next(
+            (container_status for container_status in statuses if _fails(container_status)), None
+        )
+        current = failing or _running_init_container(pod)
+        events = [each for each in events_of(snapshot, pod) if not is_refuted(each, pod, snapshot)]
+        sandbox = pod.condition("PodReadyToStartContainers")
+        prepared = current is not None or (sandbox is not None and sandbox.status == "True")
+        setback = None if prepared or pod.runs_its_containers else _setback(events)
+        claims = (f"{pod.namespace}/{claim_name(pod, volume)}" for volume in pod.spec.volumes)
+        pulls = [event.reason for event in events if event.reason in ("Pulling", "Pulled")]
+        return cls(
+            seconds=_age(pod, snapshot, calendar),
+            exact=calendar.known and bool(status.start_time or not snapshot.unknown_of(pod)),
+            node_ready=node_readiness(pod.spec.node_name, snapshot),
+            silent=not statuses,
+            container=_container(pod, current.name) if current is not None else None,
+            restarts=current.restart_count if current is not None else 0,
+            error=_error(pod, failing, events) if failing else None,
+            setback=setback,
+            pulling=pulls[:1] == ["Pulling"],
+            awaits_scheduler=any(_awaits_scheduler(key, snapshot) for key in claims),
+            repeated=None if prepared or pulls else _repeated_claim(pod, setback),
+        )
+
+    @property
+    def symptom(self) -> Reported | None:
+        return self.error or self.setback
+
+    @property
+    def node_down(self) -> bool:
+        """Whether the node is gone, or its kubelet has stopped reporting."""
+        return self.node_ready in ("Gone", "Unknown")
+
+    @property
+    def normal(self) -> bool:
+        """Whether the pod got its node only recently, and nothing shows a problem."""
+        faulty = self.error is not None or self.restarts or self.node_down or self.awaits_scheduler
+        lacks_key = self.setback is not None and self.setback.meaning is Meaning.MISSING_KEY
+        if faulty or lacks_key or self.seconds is None:
+            return False
+        if self.silent or self.setback is not None or self.node_ready == "False":
+            return self.exact and self.seconds < KUBELET_SECONDS
+        return self.seconds < RETRY_SECONDS
+
+
+def unmounted_volumes(event: Reported) -> list[str]:
+    """Return the volumes for which the kubelet has timed out waiting, if its event lists them."""
+    return " ".join(re.findall(r"unmounted volumes=\[([^\]]*)\]", event.text)[:1]).split()
+
+
+def _repeated_claim(pod: Pod, setback: Reported | None) -> RepeatedClaim | None:
+    if setback is None:  # newer kubelets wait without an event
+        waits = pod.condition("PodReadyToStartContainers") and not pod.has_started_container
+    else:
+        waits = setback.reason == "FailedMount" and setback.meaning is Meaning.TIMED_OUT
+    names: dict[str, list[str]] = {}
+    for volume in pod.spec.volumes if waits else ():
+        if claim := claim_name(pod, volume):
+            names.setdefault(claim, []).append(volume.name)
+    unmounted = set(unmounted_volumes(setback)) if setback else set()
+    for claim, volumes in names.items():
+        # If none of the names is mounted, the volume itself is at fault.
+        if len(volumes) > 1 and unmounted < set(volumes):
+            return RepeatedClaim(claim, tuple(volumes))
+    return None
+
+
+def _fails(status: ContainerStatus) -> bool:
+    return status.state.waiting is not None and status.state.waiting.reason not in IN_PROGRESS
+
+
+def _error(pod: Pod, status: ContainerStatus, events: Sequence[Reported]) -> Reported:
+    """Return why a container waits. If its status does not say, the kubelet's last event may."""
+    waiting = status.state.waiting or Waiting()
+    stated = Reported.of(waiting.reason, waiting.message, container_origin(pod, status))
+    is_pull = waiting.reason in IMAGE_ERRORS
+    failures = [each for each in events if each.reason == "Failed" and not is_echo(each)]
+    if (stated.meaning if is_pull else stated.text) or waiting.reason == "CrashLoopBackOff":
+        # The event with the same error has its count and its age.
+        failures = [each for each in failures if stated.quote and stated.quote in each.quote]
+    elif not is_echo(stated):
+        failures = [each for each in failures if each.meaning or not is_pull]
+    return next(
+        (replace(each, reason=stated.reason, event_reason=each.reason) for each in failures), stated
+    )
+
+
+def _running_init_container(pod: Pod) -> ContainerStatus | None:
+    """Return the last init container that has started and is not ready. A finished one is ready."""
+    initialized = pod.condition("Initialized")
+    if pod.runs_its_containers or (initialized is not None and initialized.status == "True"):
+        return None
+    started = [
+        status for status in pod.status.init_container_statuses if status.state.waiting is None
+    ]
+    return started[-1] if started and not started[-1].ready else None
+
+
+def _container(pod: Pod, name: str) -> Container:
+    containers = (*pod.spec.init_containers, *pod.spec.containers)
+    return next((container for container in containers if container.name == name), Container(name))
+
+
+def _age(pod: Pod, snapshot: Snapshot, calendar: Calendar) -> int | None:
+    scheduled = pod.condition("PodScheduled")
+    since = scheduled.last_transition_time if scheduled is not None else None
+    at = calendar.seconds(since or pod.status.start_time or pod.metadata.creation_timestamp)
+    node = snapshot.get(Node, pod.spec.node_name)
+    beats = node is not None and any(
+        condition.last_heartbeat_time for condition in node.status.conditions
+    )
+    if at is None or not (calendar.known or beats or at):  # its own timestamp is no clock
+        return None
+    return max(0, -at)
+
+
+def node_readiness(name: str, snapshot: Snapshot) -> str:
+    """Return the status of a node's Ready condition, "Gone" if it is deleted, or "" if unknown."""
+    node = snapshot.get(Node, name)
+    if node is None:
+        return "Gone" if snapshot.complete and snapshot.read(Node) else ""
+    return node.readiness
+
+
+def _setback(events: Sequence[Reported]) -> Reported | None:
+    """Return the event that best explains why the pod's volumes or sandbox are not ready, if any.
+
+    `events` are newest first. The kubelet mounts the volumes, creates the sandbox, and then pulls
+    images. So an event of a later step shows that the failures of earlier steps are over.
+    """
+    failures: list[Reported] = []
+    attached = False
+    for event in events:
+        if event.reason in ("Pulling", "Pulled"):
+            break
+        attached = attached or event.reason == "SuccessfulAttachVolume"
+        over = attached and event.reason == "FailedAttachVolume"
+        if event.reason in (*SANDBOX_EVENTS, *VOLUME_EVENTS) and not over:
+            failures.append(event)
+    step = SANDBOX_EVENTS if failures and failures[0].reason in SANDBOX_EVENTS else VOLUME_EVENTS
+    # While one volume fails, the kubelet also reports that it has timed out waiting for all.
+    return min(
+        (failure for failure in failures if failure.reason in step),
+        key=lambda failure: failure.meaning is Meaning.TIMED_OUT,
+        default=None,
+    )
+
+
+def _awaits_scheduler(key: str, snapshot: Snapshot) -> bool:
+    """Return whether the claim is not bound until the scheduler chooses a node."""
+    claim = snapshot.get(PersistentVolumeClaim, key)
+    if claim is None or SELECTED_NODE in claim.metadata.annotations:
+        return False
+    return waits_for_first_pod(claim, snapshot)

@@ -1,0 +1,294 @@
+"""How operators replace their named pods: one row for each kind of custom resource.
+
+All of them delete a pod first, and then create one with the same name and claims. The rows were
+read from the sources of CloudNativePG 1.30, Strimzi 1.2, ECK 3.5, Zalando's operator 1.14, the
+Prometheus operator 0.93 and RabbitMQ's operator 2.22. `RESTART_GROUPS` has those of `operators.py`.
+"""
+
+from collections.abc import Mapping
+from enum import Enum, StrEnum, auto
+from typing import Final
+
+from kschedx.base.record import Record
+from kschedx.model.api.workloads.leaderworkerset import (
+    GROUP_INDEX_LABEL,
+    NAME_LABEL,
+    WORKER_INDEX_LABEL,
+)
+from kschedx.model.ecosystem.operators import OWNER_KINDS
+
+
+class Role(Record):
+    """The pods of an operator that are replaced in one stage, such as a database's replicas."""
+
+    name: str
+    labels: tuple[tuple[str, str], ...] = ()
+    """The labels that mark the role; one is enough. A role without any takes the other pods."""
+    open_order: bool = False
+    """Whether lag or leadership decides the order within the role, which no snapshot shows."""
+    one_at_a_time: bool = False
+    """Whether only one pod of the role may be down, and its last pod waits for all other roles."""
+
+
+class StuckPod(Enum):
+    """Which outdated pods an operator replaces although they are not Ready."""
+
+    NONE = auto()
+    UNSCHEDULABLE = auto()
+    ANY = auto()
+
+
+class Guard(StrEnum):
+    """A safety check that a resource can switch off.
+
+    The values are the names of ECK's predicates.
+    """
+
+    BUDGET = "do_not_restart_healthy_node_if_MaxUnavailable_reached"
+    LAST_OF_ROLE = "do_not_delete_last_master_if_all_master_ineligible_nodes_are_not_upgraded"
+    LAST_OF_TIER = "do_not_delete_all_members_of_a_tier"
+    ONE_AT_A_TIME = "one_master_at_a_time"
+    TIER_ORDER = "data_tier_with_higher_priority_must_be_upgraded_first"
+    UNHEALTHY = "only_restart_healthy_node_if_green_or_yellow"
+    DEGRADED = "if_yellow_only_restart_upgrading_nodes_with_unassigned_replicas"
+    """The check that lets a Ready pod go only for a new version, or if it is the only pod."""
+
+
+class HoldSetting(Record):
+    """A field of a custom resource whose value makes the operator stop before the last role."""
+
+    path: str
+    value: str
+
+
+class Replacement(Record, kw_only=True):
+    """The way in which one operator replaces its pods."""
+
+    operator: str
+    """The operator's name in sentences, such as "Strimzi"."""
+    deletes_pods: bool = True
+    """Whether it deletes old pods itself. If not, the controller of its StatefulSets does."""
+    roles: tuple[Role, ...] = (Role("pod"),)
+    """The roles, in the order in which their pods are replaced."""
+    highest_first: bool = False
+    """Whether pods whose names differ only in their number are taken from the highest down."""
+    unready_first: bool = False
+    """Whether the pods of a role that are not Ready go before the others, in reverse order."""
+    max_unavailable: int = 1
+    max_unavailable_path: str = ""
+    """The field below the resource's `spec` that sets `max_unavailable`.
+
+    Negative means no limit.
+    """
+    max_surge_path: str = ""
+    """The field that limits the pods beyond the wanted number while StatefulSets are resized."""
+    hold: HoldSetting | None = None
+    tiers: tuple[tuple[str, str], ...] = ()
+    """Labels of which one pod is kept Ready, if several pods have them."""
+    counts_later_pods: bool = True
+    """Whether a pod that is down also holds up the pods that come before it in the order."""
+    stuck: StuckPod = StuckPod.NONE
+    risk_when_stuck: str = ""
+    """A sentence on harm that the operator may do later, while a replacement is Pending."""
+    delay: str = ""
+    """A note on how long it takes to act on a change, while a replacement is Pending."""
+    is_compared: bool = False
+    """Whether tests/judges/databases runs the real operator."""
+    ignores_priority: bool = False
+    """Whether a pod is not replaced if only its priority class changes."""
+    init_containers_follow: bool = False
+    """Whether the operator gives init containers the resources of the main container."""
+    stops_for_major_version: bool = False
+    """Whether another major version in the image's tag is no rolling update."""
+    refuses_downgrade: bool = False
+    upgrades_from: tuple[tuple[int, int], ...] = ()
+    """The lowest versions from which the next major version can be reached, as (major, minor)."""
+    validates_pods: bool = False
+    """Whether it changes nothing while the API server finds the new pods invalid."""
+    in_place_annotation: str = ""
+    """The annotation of the resource that lets resources change in place if the node has room."""
+    tier_order: tuple[tuple[tuple[str, str], ...], ...] = ()
+    """The labels of those `tiers` that get a higher version of the main image in turn."""
+    quorum: int = 0
+    """The pods of the last role that a new version needs; with fewer, no deletion waits."""
+    passes_waiting_pods: bool = True
+    """Whether it reaches a stuck pod behind a Ready, outdated one that has to wait."""
+    bad_health: tuple[tuple[str, Guard], ...] = ()
+    """The values of the resource's `status.health` that keep Ready pods, each with its guard."""
+    good_health: str = ""
+    """The value of `status.health` that keeps no pod."""
+    guards_annotation: str = ""
+    """The annotation of the resource that lists the guards to switch off; "*" means all."""
+    guards_off: frozenset[Guard] = frozenset()
+    assumption: str = "the application stays healthy"
+    """A clause on what the operator checks before a restart, and no snapshot shows."""
+
+    def guards_off_by(self, annotations: Mapping[str, str]) -> frozenset[Guard]:
+        listed = annotations.get(self.guards_annotation, "") if self.guards_annotation else ""
+        names = {name.strip() for name in listed.split(",")}
+        return frozenset(guard for guard in Guard if names & {guard, "*"})
+
+    def rank_of(self, labels: Mapping[str, str]) -> int:
+        """Return the position in `roles` of a pod with these labels. The last match applies."""
+        ranks = range(len(self.roles))
+        marked = [n for n in ranks if not labels.items().isdisjoint(self.roles[n].labels)]
+        return max(marked or [n for n in ranks if not self.roles[n].labels] or [0])
+
+
+UNLISTED: Final = Replacement(operator="its operator", highest_first=True)
+"""What is assumed of an operator that has no row: one pod at a time, while all others are Ready."""
+
+ADVANCED_STATEFUL_SET: Final = Replacement(
+    operator="OpenKruise", highest_first=True, stuck=StuckPod.ANY, passes_waiting_pods=False
+)
+"""The row of OpenKruise's StatefulSet, which has a pod template and so is a workload kind."""
+
+_ECK: Final = "elasticsearch.k8s.elastic.co"
+GUARDS_ANNOTATION: Final = "eck.k8s.elastic.co/disable-upgrade-predicates"
+
+
+def _eck_roles(*roles: str) -> tuple[tuple[str, str], ...]:
+    return tuple((f"{_ECK}/node-{role}", "true") for role in roles)
+
+
+_COLDEST_FIRST: Final = ("frozen", "cold", "warm", "hot")
+_PROMETHEUS: Final = Replacement(operator="the Prometheus operator", deletes_pods=False)
+
+REPLACEMENTS: Final[Mapping[tuple[str, str], Replacement]] = {
+    ("postgresql.cnpg.io", "Cluster"): Replacement(
+        operator="CloudNativePG",
+        roles=(
+            Role("replica", open_order=True),
+            Role("primary", (("cnpg.io/instanceRole", "primary"), ("role", "primary"))),
+        ),
+        highest_first=True,
+        hold=HoldSetting("primaryUpdateStrategy", "supervised"),
+        stuck=StuckPod.UNSCHEDULABLE,
+        is_compared=True,
+        ignores_priority=True,
+        init_containers_follow=True,
+        stops_for_major_version=True,
+    ),
+    ("kafka.strimzi.io", "Kafka"): Replacement(
+        operator="Strimzi",
+        roles=(
+            Role("controller", (("strimzi.io/controller-role", "true"),), open_order=True),
+            Role("broker"),
+        ),
+        unready_first=True,
+        counts_later_pods=False,
+        stuck=StuckPod.ANY,
+        in_place_annotation="strimzi.io/in-place-resizing",
+    ),
+    (_ECK, "Elasticsearch"): Replacement(
+        operator="ECK",
+        roles=(Role("other node"), Role("master", _eck_roles("master"), one_at_a_time=True)),
+        highest_first=True,
+        max_unavailable_path="updateStrategy.changeBudget.maxUnavailable",
+        max_surge_path="updateStrategy.changeBudget.maxSurge",
+        tiers=_eck_roles(
+            *("data", "data_cold", "data_content", "data_frozen", "data_hot", "data_warm"),
+            *("ingest", "ml", "remote_cluster_client", "transform"),
+        ),
+        stuck=StuckPod.ANY,
+        is_compared=True,
+        init_containers_follow=True,
+        refuses_downgrade=True,
+        upgrades_from=((7, 17), (8, 18)),
+        validates_pods=True,
+        tier_order=tuple(_eck_roles("data", f"data_{tier}") for tier in _COLDEST_FIRST),
+        quorum=3,
+        bad_health=(
+            ("red", Guard.UNHEALTHY),
+            ("unknown", Guard.UNHEALTHY),
+            ("yellow", Guard.DEGRADED),
+        ),
+        good_health="green",
+        guards_annotation=GUARDS_ANNOTATION,
+        assumption="health and shards allow each restart",
+    ),
+    ("acid.zalan.do", "postgresql"): Replacement(
+        operator="Zalando's operator",
+        roles=(
+            Role("replica"),
+            Role("primary", (("spilo-role", "master"), ("spilo-role", "primary"))),
+        ),
+        is_compared=True,
+        risk_when_stuck=(
+            "from 2.0, Zalando's operator may replace an old replica at each sync, stuck or not"
+        ),
+        delay="its operator may need 10 minutes to notice, and 30 more to replace the other pods",
+    ),
+    ("monitoring.coreos.com", "Alertmanager"): _PROMETHEUS,
+    ("monitoring.coreos.com", "Prometheus"): _PROMETHEUS,
+    ("monitoring.coreos.com", "PrometheusAgent"): _PROMETHEUS,
+    ("monitoring.coreos.com", "ThanosRuler"): _PROMETHEUS,
+    ("rabbitmq.com", "RabbitmqCluster"): Replacement(
+        operator="RabbitMQ's operator", deletes_pods=False
+    ),
+}
+"""How the pods of a custom resource are replaced, by its (API group, kind)."""
+
+PARTS: Final[Mapping[tuple[str, str], tuple[str, str]]] = {
+    ("kafka.strimzi.io", "KafkaNodePool"): ("Kafka", "strimzi.io/cluster"),
+}
+"""Custom resources whose pods are replaced as a part of another one of the same API group.
+
+Each value is the kind of the whole, and the pod label that has its name.
+"""
+
+ROLE_LABELS: Final = frozenset(
+    label
+    for row in REPLACEMENTS.values()
+    for role in (*row.roles, Role("", row.tiers))
+    for label in role.labels
+)
+"""The labels, as (key, value), that show a pod's role. Redaction keeps them."""
+
+GUARD_WORDS: Final = frozenset(
+    {
+        *map(str, Guard),
+        *(word for row in REPLACEMENTS.values() for word, _ in row.bad_health),
+        *(row.good_health for row in REPLACEMENTS.values() if row.good_health),
+    }
+)
+"""The names of the guards, and the health that they react to. Redaction keeps them."""
+
+_WITHOUT_NAMED_PODS: Final = frozenset(
+    {
+        "actions.summerwind.dev",
+        "batch.volcano.sh",
+        "kubeflow.org",
+        *({group for group, _ in OWNER_KINDS} - {group for group, _ in REPLACEMENTS}),
+    }
+)
+"""API groups whose pods are runs, or are replaced in another way than by a row of this table."""
+
+
+def replacement_of(group: str, kind: str) -> Replacement | None:
+    """Return how a custom resource's pods are replaced; None if they are not named pods."""
+    row = REPLACEMENTS.get((group, kind))
+    return row or (None if group in _WITHOUT_NAMED_PODS else UNLISTED)
+
+
+class RestartGroup(Record):
+    """One product's group of pods in a namespace."""
+
+    labels: tuple[str, ...]
+    """The keys of the labels whose values the pods of a group share."""
+    leader: tuple[str, str] | None = None
+    """The label of the only pod whose loss restarts the group; None if that of any pod does."""
+    certain: bool = True
+    """Whether the group always restarts. If not, it depends on settings that are not read."""
+
+
+LEADER_AND_WORKERS: Final = RestartGroup((NAME_LABEL, GROUP_INDEX_LABEL), (WORKER_INDEX_LABEL, "0"))
+"""The group of a LeaderWorkerSet, whose restartPolicy says what the loss of a worker does."""
+RESTART_GROUPS: Final = (
+    LEADER_AND_WORKERS,
+    RestartGroup(("ray.io/cluster",), ("ray.io/node-type", "head"), certain=False),
+    RestartGroup(("ray.io/cluster", "ray.io/worker-group-replica-name")),
+    RestartGroup(("sparkoperator.k8s.io/app-name",), ("spark-role", "driver")),
+    # A deleted pod counts as a failure of its Job, and a failed Job restarts or ends the JobSet.
+    RestartGroup(("jobset.sigs.k8s.io/jobset-name",), certain=False),
+)

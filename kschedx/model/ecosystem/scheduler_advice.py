@@ -1,0 +1,206 @@
+"""What usually helps against each reason in a scheduler's message, and which matters most."""
+
+import re
+from typing import Final, NamedTuple
+
+from kschedx.model.ecosystem.taints import CONTROL_PLANE, TROUBLES
+
+SELECTOR_REASON: Final = r"didn't match (?:Pod's )?node (?:selector|affinity)|MatchNodeSelector"
+PINNED_REASON: Final = r"didn't satisfy plugin|filtered out by the prefilter"
+"""The reason for all other nodes, if a pod's affinity names its nodes or its volume has one."""
+WAITS_FOR_CLAIM: Final = r"has unbound |find available persistent volumes|VolumeBinding"
+CACHE_REASON: Final = r"state wasn't initial but get assumed|is in the cache, so can't be assumed"
+"""The errors of AssumePod in pkg/scheduler, in old and in current releases."""
+CORDON_REASON: Final = r"were unschedulable|node\.kubernetes\.io/unschedulable"
+CONTROL_PLANE_REASON: Final = rf"taint \{{({'|'.join(CONTROL_PLANE)}):"
+_VOLUME_REASON: Final = r"volume node affinity|PersistentVolume's node affinity|volume zone"
+TROUBLE_REASON: Final = "|".join((*map(re.escape, TROUBLES), "were not ready|pressure|out of disk"))
+
+OWN_NODES, UNAVAILABLE, EXCLUDED, NOT_MEANT = range(4)
+"""The ranks of reasons. The lower it is, the likelier the pod is meant for these nodes."""
+_RANKS: Final = (
+    (f"{PINNED_REASON}|{CONTROL_PLANE_REASON}", NOT_MEANT),
+    (f"{CORDON_REASON}|{TROUBLE_REASON}", UNAVAILABLE),
+    (rf"{SELECTOR_REASON}|\btaints?\b|NodeTaints", EXCLUDED),
+)
+
+
+def rank_of(reason: str, nodes: int, total: int) -> int:
+    """Return the rank of a reason that rules out `nodes` of a cluster's `total` nodes."""
+    rank = next((rank for pattern, rank in _RANKS if re.search(pattern, reason)), OWN_NODES)
+    return OWN_NODES if rank == UNAVAILABLE and 2 * nodes > total else rank
+
+
+def against_taint(key: str, node: str) -> str:
+    """Return what helps if a node that the pod is meant for has this taint."""
+    if key in TROUBLES:
+        return TROUBLES[key].remedy.format(nodes=node)
+    if re.search(CORDON_REASON, key):
+        return f"Find out why {node} is cordoned, and uncordon it"
+    return f"Add a toleration for {key}, if the pod may run on {node}"
+
+
+class Usual(NamedTuple):
+    """What usually helps against one reason."""
+
+    pattern: str
+    action: str
+    shows: str
+    """The arguments of kubectl that show more."""
+    look_for: str
+    """What to look for in the output."""
+    if_pinned: str = ""
+    """The action for a pod that may use only one node, if it is another."""
+    only_reads: bool = False
+
+
+_NODES: Final = "describe nodes"
+_LABELS: Final = "get nodes --show-labels"
+TOO_LARGE: Final = "Lower the pod's request for {}, or add a larger node"
+TOO_LARGE_IF_PINNED: Final = "Lower the pod's request for {}"
+AGAINST_ANTI_AFFINITY: Final = "Add a node, run fewer replicas, or make the anti-affinity preferred"
+INSTALL_NETWORK: Final = (
+    "Install a network plugin, such as Calico, Cilium or Flannel, if there is none"
+)
+_PODS: Final = "get pods -o wide"
+_ROOM: Final = "the room under Allocated resources"
+_REPLICAS: Final = "the nodes of the replicas"
+USUAL: Final = (
+    Usual(
+        r'claim "(\S+)" not found',
+        r"Create the claim \1, or correct its name",
+        "get pvc",
+        "a similar name",
+    ),
+    Usual(
+        r"unbound|find available persistent volumes",
+        "Check that the claim's StorageClass exists, or that a PersistentVolume matches it",
+        "describe pvc",
+        "the events that say why the claim has no volume",
+        only_reads=True,
+    ),
+    Usual(
+        _VOLUME_REASON,
+        "Look up the zone or node of the pod's volume, and make a node there available to the pod",
+        "describe pv",
+        "Node Affinity",
+    ),
+    Usual(
+        r"pod group is not ready",
+        "Make room for all pods of the group, or lower its minAvailable",
+        "describe podgroups",
+        "Min Member, and the events",
+    ),
+    Usual(
+        r"pod affinity rules",
+        "Check that the pods which it must run next to are running",
+        "get pods --show-labels",
+        "the labels that its affinity selects",
+    ),
+    Usual(
+        r"anti-affinity|MatchInterPodAffinity",
+        AGAINST_ANTI_AFFINITY,
+        _PODS,
+        _REPLICAS,
+    ),
+    Usual(r"missing required label", "Check the topologyKey", _LABELS, "that key", only_reads=True),
+    Usual(
+        r"topology spread",
+        "Add a node where the fewest replicas run, or raise maxSkew",
+        _PODS,
+        _REPLICAS,
+    ),
+    Usual(
+        r"Insufficient (\S+/[\w.-]*\w)",
+        r"Check that a node has free \1, and that its device plugin runs",
+        _NODES,
+        "that resource under Allocatable",
+        only_reads=True,
+    ),
+    Usual(
+        r"Too many pods|Insufficient pods",
+        "Add a node, or remove pods that are not needed",
+        _NODES,
+        "Non-terminated Pods",
+        "Free a pod slot on the pod's own node, or give the pod a higher priority",
+    ),
+    Usual(
+        r"Insufficient (\S+)",
+        r"Lower the pod's request for \1, free some, or add a node",
+        _NODES,
+        _ROOM,
+        r"Free \1 on the pod's own node, lower its request, or give it a higher priority",
+    ),
+    Usual(
+        r"free ports",
+        "Remove the pod's hostPort, change it, or run fewer replicas",
+        "get pods --all-namespaces -o custom-columns=NAME:.metadata.name,PORTS:..hostPort",
+        "the pods with the same port",
+        "Stop the pod that holds the host port on that node, or change the port",
+    ),
+    Usual(
+        r"max volume count",
+        "Add a node, or move pods that have volumes",
+        "describe csinodes",
+        "the Count of each driver",
+    ),
+    *(
+        Usual(re.escape(key), trouble.remedy.format(nodes="such a node"), _NODES, "Conditions")
+        for key, trouble in TROUBLES.items()
+    ),
+    Usual(
+        TROUBLE_REASON, "Read the conditions of the nodes", _NODES, "Conditions", only_reads=True
+    ),
+    Usual(
+        SELECTOR_REASON,
+        "Correct the pod's nodeSelector or node affinity, or label a node",
+        _LABELS,
+        "the labels that the pod selects",
+    ),
+    Usual(
+        CORDON_REASON,
+        "Find out why the node is cordoned, and uncordon it",
+        "get nodes",
+        "SchedulingDisabled",
+    ),
+    Usual(
+        CONTROL_PLANE_REASON,
+        r"Add a worker node, or remove or tolerate the taint \1 if the control plane may run pods",
+        "get nodes",
+        "a worker that is missing or not Ready",
+    ),
+    Usual(
+        r"taint \{([\w./-]*uninitialized):",
+        r"Check that the cloud controller manager runs, which removes the taint \1 from a new node",
+        "get pods --all-namespaces",
+        "its pods, and whether they are Ready",
+    ),
+    Usual(
+        r"taint \{(?!node\.kubernetes\.io/)(?P<taint>[^\s:]+):",
+        r"Add a toleration for \1, if the pod may run on such a node",
+        _NODES,
+        "the value and the effect under Taints",
+    ),
+    Usual(
+        r"taint\(s\)|had taints|PodToleratesNodeTaints",
+        "Compare the nodes' taints with the pod's tolerations",
+        _NODES,
+        "Taints",
+        only_reads=True,
+    ),
+    Usual(
+        CACHE_REASON,
+        "Recreate the pod or restart the scheduler, if this lasts",
+        _PODS,
+        "whether it has a node by now",
+    ),
+    Usual(
+        r"no nodes available",
+        "Add a node, or find out why none has joined",
+        "get nodes",
+        "a node that has joined since",
+    ),
+)
+"""The first row whose pattern a reason has applies."""
+FIRST_REASONS: Final = f"{_VOLUME_REASON}|find available persistent volumes"
+"""A volume confines the pod to a few nodes, and a node that lacks only a volume has room."""

@@ -1,0 +1,24 @@
+"""The pods that k3s generates for a Service of type LoadBalancer (ServiceLB)."""
+
+from typing import Final
+
+from kschedx.model.api.pod import Pod
+
+SERVICE_LABELS: Final = (
+    "svccontroller.k3s.cattle.io/svcnamespace",
+    "svccontroller.k3s.cattle.io/svcname",
+)
+"""The labels with the namespace and the name of the Service. Its ports are the pod's host ports."""
+K3S_SETTINGS: Final = "/etc/rancher/k3s/config.yaml"
+BUNDLED_SERVICES: Final = {
+    "kube-system/traefik": (
+        "Start every k3s server with --disable=traefik, if you do not need its bundled Traefik"
+    ),
+}
+"""For each Service that comes with the distribution, the advice on how to turn it off."""
+
+
+def service_of(pod: Pod) -> str:
+    """Return the "namespace/name" of the Service that a pod was generated for; empty if none."""
+    namespace, name = map(pod.labels.get, SERVICE_LABELS)
+    return f"{namespace or pod.namespace}/{name}" if name else ""

@@ -1,0 +1,98 @@
+"""Top-level owners of pods that owner references do not show, and the names of all known owners."""
+
+from typing import Final
+
+from kschedx.base.record import Record
+from kschedx.model.ecosystem.operators import OWNER_KINDS
+
+
+class TopByLabel(Record):
+    """A rule that uses a pod label to find the custom resource that the pod belongs to.
+
+    It is needed where owner references do not lead to that resource. For example, the label
+    strimzi.io/pool-name names the pod's KafkaNodePool.
+    """
+
+    below: tuple[str, ...]
+    """The rule applies if the pod's chain of owner references ends at one of these kinds."""
+    label: str
+    """The pod label whose value is the name of the top-level owner."""
+    group: str
+    kind: str
+    witness: tuple[str, str] | None = None
+    """A further label, as (key, value), that the pod must have for the rule to apply."""
+    same_name: bool = False
+    """Whether the top-level owner's name comes from the last owner reference, not from the label.
+
+    For example, a KubeVirt VirtualMachine has the same name as its VirtualMachineInstance.
+    """
+
+
+TOPS_BY_LABEL: Final = (
+    TopByLabel(("StrimziPodSet",), "strimzi.io/pool-name", "kafka.strimzi.io", "KafkaNodePool"),
+    *(
+        TopByLabel(
+            ("StrimziPodSet",),
+            "strimzi.io/cluster",
+            "kafka.strimzi.io",
+            kind,
+            ("strimzi.io/kind", kind),
+        )
+        for kind in ("Kafka", "KafkaConnect", "KafkaMirrorMaker2")
+    ),
+    TopByLabel(
+        ("StatefulSet",), "cluster-name", "acid.zalan.do", "postgresql", ("application", "spilo")
+    ),
+    TopByLabel(
+        ("StatefulSet",),
+        "elasticsearch.k8s.elastic.co/cluster-name",
+        "elasticsearch.k8s.elastic.co",
+        "Elasticsearch",
+    ),
+    TopByLabel(
+        ("Revision",), "serving.kserve.io/inferenceservice", "serving.kserve.io", "InferenceService"
+    ),
+    TopByLabel(("Revision",), "serving.knative.dev/service", "serving.knative.dev", "Service"),
+    TopByLabel(
+        ("Pod",), "sparkoperator.k8s.io/app-name", "sparkoperator.k8s.io", "SparkApplication"
+    ),
+    TopByLabel(
+        ("Pod", "StatefulSet"),
+        "leaderworkerset.sigs.k8s.io/name",
+        "leaderworkerset.x-k8s.io",
+        "LeaderWorkerSet",
+    ),
+    TopByLabel(
+        ("EphemeralRunner",),
+        "actions.github.com/scale-set-name",
+        "actions.github.com",
+        "AutoscalingRunnerSet",
+    ),
+    TopByLabel(
+        ("VirtualMachineInstance",),
+        "vm.kubevirt.io/name",
+        "kubevirt.io",
+        "VirtualMachine",
+        same_name=True,
+    ),
+)
+"""The rules that find a pod's top-level owner from its labels. The first match applies."""
+
+OTHER_OWNERS: Final = {
+    "actions.github.com": ("EphemeralRunnerSet",),
+    "apps.openshift.io": ("DeploymentConfig",),
+    "cassandra.datastax.com": ("CassandraDatacenter",),
+    "core.strimzi.io": (),
+    "monitoring.coreos.com": ("PrometheusAgent", "ThanosRuler"),
+    "serving.knative.dev": ("Configuration",),
+    "tekton.dev": ("PipelineRun",),
+}
+"""Further kinds of public products that own pods, by API group. Their fields are not known."""
+PUBLIC_OWNERS: Final = frozenset(
+    {
+        *(word for key in OWNER_KINDS for word in key),
+        *(word for rule in TOPS_BY_LABEL for word in (rule.group, rule.kind, *rule.below)),
+        *(word for group, kinds in OTHER_OWNERS.items() for word in (group, *kinds)),
+    }
+)
+"""The API groups and kinds of all known owners. A redacted snapshot keeps them."""

@@ -1,0 +1,90 @@
+"""Finds the files that a change since --base-ref touches, and that no rendered part reads."""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.model.repository.builds import Build, Name, PlainFiles, Unreachable
+from kschedx.model.repository.charts import VALUES_FILE
+from kschedx.model.repository.clusters import shown_name
+from kschedx.model.repository.problems import ExcludedError
+from kschedx.model.repository.rendering import Output, Rendering
+from kschedx.model.repository.repository import Rendered, Repository
+from kschedx.model.repository.roots import objects_in
+from kschedx.model.repository.tree import is_below, parent_of, within
+from kschedx.model.snapshot.files.manifests import Unread, is_manifest
+from kschedx.model.snapshot.files.sources import MANIFEST_SUFFIXES
+from kschedx.model.snapshot.files.unrendered import CHART_FILE, declares_builds
+from kschedx.model.snapshot.snapshot import Source
+
+_MAY_BE_DEPLOYED: Final = (
+    *MANIFEST_SUFFIXES,
+    *(".cue", ".gotmpl", ".j2", ".jsonnet", ".libsonnet", ".tf", ".tfvars", ".tmpl", ".tpl"),
+)
+_OF_OTHER_TOOLS: Final = lazy_compile(
+    r"(.*/)?(\.[^/]*|\.(github|gitlab|circleci|devcontainer|taskfiles|vscode)/.*"
+    r"|(azure-pipelines|docker-compose|mkdocs|package|package-lock|renovate"
+    r"|Taskfile|tsconfig)\.\w+)"
+)
+_OF_EVERY_CHART: Final = (VALUES_FILE, "values.schema.json", "requirements.yaml")
+
+
+def unaccounted_files(repository: Repository, roots: Sequence[Rendered]) -> Iterator[Unread]:
+    """Yield each changed file that may be deployed, but for which no part has an answer."""
+    if repository.base is None:
+        return
+    renderings = [version for each in roots for version in (each.new, each.old) if version]
+    # A part that is not rendered may deploy any file, also one that the user has not named.
+    hiding = next((name for each in roots for name in _hiding_builds(each.new)), None)
+
+    def is_wanted(path: str) -> bool:
+        if not path.endswith(_MAY_BE_DEPLOYED) or _OF_OTHER_TOOLS.fullmatch(path):
+            return False
+        is_named = any(is_below(path, folder) for folder in repository.named)
+        return (is_named or hiding is not None) and not repository.is_excluded(path)
+
+    changed = set(repository.base.changed_files(is_wanted))
+    for rendering in renderings:
+        for name, build in rendering.builds.items():
+            changed -= _accounted_for(build, rendering.outputs.get(name, Output()), changed)
+    why = "it has changed, but no part that was rendered reads it"
+    if hiding is not None:
+        why += f", and {shown_name(repository, hiding)} was not rendered"
+    reported = {document.name for document in repository.others}
+    for path in sorted(changed):
+        is_left_out = path in repository.unlisted and objects_in(repository.tree, path)
+        shown = repository.shown(path)
+        if shown not in reported and (hiding or not is_left_out):
+            yield Unread("file", "", shown, Source(shown, 1, 1), why)
+
+
+def _hiding_builds(rendering: Rendering) -> Iterator[Name]:
+    """Yield the builds that gave no objects, and whose files declare further builds."""
+    for name, build in rendering.builds.items():
+        error = rendering.outputs.get(name, Output()).error
+        if isinstance(build, Unreachable):
+            error = build.error
+        if error is None or isinstance(error, ExcludedError):
+            continue
+        if any(declares_builds(file.content) for file in build.files.values()):
+            yield name
+
+
+def _accounted_for(build: Build, output: Output, changed: set[str]) -> set[str]:
+    """Return the changed files that a build deploys, or for which it is reported as not checked."""
+    if isinstance(build, Unreachable):
+        return changed.intersection(build.files)
+    own = changed.intersection(build.origins)
+    if not own or output.error:
+        return own
+    if isinstance(build, PlainFiles) and build.is_as_written:
+        return {file.origin for file in build.files.values() if is_manifest(file.content)}
+    return {path for path in own if path in build.used or _is_read_by_chart(build, path)}
+
+
+def _is_read_by_chart(build: Build, path: str) -> bool:
+    """Return whether a file beside the templates counts. Values for another cluster do not."""
+    name = path.rpartition("/")[2]
+    if name in _OF_EVERY_CHART:
+        return within(parent_of(path), CHART_FILE) in build.origins
+    return "values" not in name and build.mentions(r"\.Files\b")

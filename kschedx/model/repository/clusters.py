@@ -1,0 +1,142 @@
+"""Sorts the builds of a repository into clusters."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import combinations
+from typing import Final
+
+from kschedx.base.errors import UsageError
+from kschedx.base.record import Record
+from kschedx.base.words import join_names, printable
+from kschedx.model.repository.builds import Build, Name, Unreachable
+from kschedx.model.repository.kustomize import KustomizeBuild
+from kschedx.model.repository.rendering import Output
+from kschedx.model.repository.repository import Rendered, Repository
+from kschedx.model.repository.roots import FILE, FOLDER, Root
+from kschedx.model.repository.tree import is_below
+from kschedx.model.snapshot.files.manifests import (
+    has_pods,
+)
+from kschedx.model.snapshot.files.unrendered import CHART, HELMFILE, KUSTOMIZATION
+
+_MAX_CHOICES: Final = 6
+
+
+class Part(Record):
+    """A build that a cluster gets."""
+
+    rendered: Rendered
+    name: Name
+
+
+class Cluster(Record):
+    """The builds that are deployed together. With a base, only those that the change touches."""
+
+    name: str
+    parts: tuple[Part, ...]
+
+    @property
+    def prunes(self) -> bool | None:
+        """Whether all its builds delete what they no longer have; None if unknown."""
+        olds = ((part.rendered.old, part.name) for part in self.parts)
+        ways = {old.builds[name].prunes for old, name in olds if old and name in old.builds}
+        return ways.pop() if len(ways) == 1 else None
+
+
+def clusters_of(
+    repository: Repository, roots: Sequence[Rendered], *, as_one: bool, destination: str | None
+) -> list[Cluster]:
+    """Return a cluster for each root and destination, or `as_one` a single one.
+
+    Raises UsageError if that would mix the manifests of several clusters.
+    """
+    groups: dict[tuple[str, str], list[Part]] = {}
+    for rendered in roots:
+        for name in rendered.touched():
+            build = rendered.new.builds.get(name) or (rendered.old or rendered.new).builds[name]
+            if destination in (None, build.destination or "in-cluster") or _is_for_any(build):
+                key = rendered.root.folder, build.destination
+                groups.setdefault(key, []).append(Part(rendered, name))
+    _require_destination(roots, destination, is_needed=as_one)
+    if as_one:
+        _require_one_cluster(repository, roots)
+        return [Cluster("", tuple(part for parts in groups.values() for part in parts))]
+    names = ((repository.shown(folder), to) for folder, to in groups)
+    return [
+        Cluster(f"{folder} ({to})" if to else folder, tuple(parts))
+        for (folder, to), parts in zip(names, groups.values(), strict=True)
+    ] or [Cluster("", ())]
+
+
+def _is_for_any(build: Build) -> bool:
+    """Return whether a build is a set whose Applications may be for any cluster."""
+    return isinstance(build, Unreachable) and build.name.kind == "ApplicationSet"
+
+
+def variants_of_named(repository: Repository, roots: Sequence[Rendered]) -> list[Root]:
+    """Return the roots below a kustomization that the user has named, which overlay its files."""
+    own = (each for each in roots if each.root.tool == KUSTOMIZATION)
+    named = [each for each in own if each.root.folder in repository.named]
+    return [
+        each.root
+        for each in roots
+        if each.root.folder not in repository.named
+        for outer in named
+        if is_below(each.root.folder, outer.root.folder)
+        and not _marks(repository, each).isdisjoint(_marks(repository, outer) | _files(outer))
+    ]
+
+
+def _files(rendered: Rendered) -> set[str]:
+    return {path for build in rendered.new.builds.values() for path in build.origins}
+
+
+def _require_destination(roots: Sequence[Rendered], given: str | None, *, is_needed: bool) -> None:
+    builds = (
+        build
+        for each in roots
+        for name, build in each.new.builds.items()
+        if name in each.new.declarations and not (build.may_declare_builds or _is_for_any(build))
+    )
+    known = sorted({build.destination or "in-cluster" for build in builds})
+    hint = printable(f"--destination takes {join_names(known, 'or')}") if known else None
+    if given is not None and given not in known:
+        problem = printable(f"nothing in the input has the destination {given}")
+        raise UsageError("no-such-destination", problem, hint=hint)
+    if is_needed and given is None and known[1:]:
+        problem = f"the input is for {len(known)} clusters, but the check is against one"
+        raise UsageError("several-clusters", problem, hint=hint)
+
+
+def _require_one_cluster(repository: Repository, roots: Sequence[Rendered]) -> None:
+    """Raise UsageError if two roots have the same workload or build, or overlay the same one."""
+    marks = {each.root: _marks(repository, each) for each in roots}
+    clashing = (pair for pair in combinations(marks, 2) if marks[pair[0]] & marks[pair[1]])
+    if pair := next(clashing, None):
+        others = (root for root in marks if marks[root] & marks[pair[0]])
+        folders = [repository.shown(root.folder) for root in others][:_MAX_CHOICES]
+        raise UsageError(
+            "several-clusters",
+            printable(f"{join_names(folders)} are for different clusters, but one is read"),
+            hint="name only the folders of that cluster, or use --no-cluster",
+        )
+
+
+def _marks(repository: Repository, rendered: Rendered) -> set[Name | str]:
+    """Return what two roots cannot both have if they are for the same cluster."""
+    new, marks = rendered.new, set[Name | str](rendered.new.declarations)
+    for name, build in new.builds.items():
+        items = () if name.kind == FOLDER else new.outputs.get(name, Output()).items
+        marks.update(item.name for item in items if "template" in item.spec)
+        is_found = name.kind == KUSTOMIZATION and name.name not in repository.named
+        if isinstance(build, KustomizeBuild) and is_found:
+            files = (file for file in build.files.values() if file.origin in build.resources)
+            marks.update(file.origin for file in files if has_pods(file.content))
+    return marks
+
+
+def shown_name(repository: Repository, name: Name) -> Name:
+    """Return the name of a build, with its path as the user would write it."""
+    is_path = name.kind in (CHART, KUSTOMIZATION, HELMFILE, FILE, FOLDER)
+    return name._replace(name=repository.shown(name.name)) if is_path else name

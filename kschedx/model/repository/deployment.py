@@ -1,0 +1,52 @@
+"""Finds the parts of a repository that nothing in it deploys, such as an old overlay."""
+
+from collections.abc import Sequence
+from typing import Final
+
+from kschedx.model.repository.clusters import Cluster, Part
+from kschedx.model.repository.context import Tools
+from kschedx.model.repository.references import refers_to
+from kschedx.model.repository.repository import Rendered, Repository
+from kschedx.model.repository.roots import FOLDER
+from kschedx.model.repository.tree import ROOT, parent_of
+from kschedx.model.snapshot.files.unrendered import KUSTOMIZATION_FILES
+
+_DEPLOYERS: Final = ("Application", "ApplicationSet", "Kustomization")
+
+
+class DeployedParts:
+    """The folders that the objects of Flux and Argo CD, and the kustomizations, stand for."""
+
+    def __init__(self, repository: Repository, roots: Sequence[Rendered], tools: Tools) -> None:
+        self._repository = repository
+        self._references = repository.references(roots, tools)
+        builds = [build for each in roots for build in each.new.builds.values()]
+        self._has_deploy_tool = any(b.name.kind in _DEPLOYERS and b.origins for b in builds)
+
+    def undeployed_files(self, cluster: Cluster) -> set[str]:
+        """Return the files that only the undeployed builds of a cluster read, as they are shown."""
+        idle, deployed = set[str](), set[str]()
+        for part in cluster.parts:
+            if build := part.rendered.new.builds.get(part.name):
+                files = deployed if self._may_be_deployed(part) else idle
+                files.update(build.origins, [build.source.file])
+        return set(map(self._repository.shown, idle - deployed - self._repository.named))
+
+    def _may_be_deployed(self, part: Part) -> bool:
+        rendering, is_plain = part.rendered.new, part.name.kind == FOLDER
+        folder = part.name.name if is_plain else part.rendered.root.folder
+        if folder in self._repository.named or refers_to(self._references, folder):
+            return True
+        # Somebody applies the outermost declarations by hand.
+        if any(
+            b.may_declare_builds or b.name.kind in _DEPLOYERS for b in rendering.builds.values()
+        ):
+            return True
+        while folder != ROOT:
+            folder = parent_of(folder)
+            if not set(KUSTOMIZATION_FILES).isdisjoint(self._repository.tree.names(folder)):
+                # That kustomization leaves it out. But an overlay may lie below its own base.
+                return not (is_plain or self._has_deploy_tool)
+            if refers_to(self._references, folder):
+                return True
+        return not self._has_deploy_tool

@@ -1,0 +1,251 @@
+"""Turns the outputs of a cluster's builds into the manifests that `check` simulates."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Iterator, Sequence
+
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import replace
+from kschedx.base.words import join_names
+from kschedx.model.ecosystem.custom_resources import makes_pods
+from kschedx.model.ecosystem.deploy_tools import FLUX, FLUX_RELEASE
+from kschedx.model.repository.builds import Build, Item, Name, PlainFiles, as_json
+from kschedx.model.repository.clusters import Cluster, Part, shown_name
+from kschedx.model.repository.problems import (
+    UNKNOWN_VARIABLE,
+    ExcludedError,
+    OutOfReachError,
+    RenderError,
+    SetupError,
+)
+from kschedx.model.repository.rendering import DECLARATIONS, Output, Rendering
+from kschedx.model.repository.repository import Repository
+from kschedx.model.repository.roots import FILE, FOLDER
+from kschedx.model.repository.tree import ROOT
+from kschedx.model.snapshot.files.manifests import (
+    Deployer,
+    Manifests,
+    Unread,
+    error_in,
+    has_pods,
+    manifests_of,
+)
+from kschedx.model.snapshot.files.sources import ENCRYPTED, Document, in_utf_8
+from kschedx.model.snapshot.files.unrendered import HELMFILE, VARIABLE, Unrendered
+from kschedx.model.snapshot.snapshot import Source
+
+
+class ManifestReader:
+    """Reads the manifests of a cluster, and says which of its builds and files give none."""
+
+    def __init__(self, repository: Repository, namespace: str, *, skips_others: bool) -> None:
+        self._repository, self._namespace, self._skips = repository, namespace, skips_others
+        # Beside kustomizations and charts, a stray patch or file of values is no mistake.
+        self._skips_strays = skips_others or any(root.tool != FOLDER for root in repository.roots)
+
+    def read(self, cluster: Cluster, others: Sequence[Document] = ()) -> Manifests:
+        """Return a cluster's manifests. Raises KschedxError for a named file that is not valid."""
+        return self._manifests([(p.rendered.new, p.name) for p in cluster.parts], others)
+
+    def read_change(self, cluster: Cluster, new: Manifests) -> tuple[Manifests, Manifests]:
+        """Return the new manifests without the errors that the base has too, and the base."""
+        broken = {each.folder for each in new.unrendered if each.tool == FILE}
+        base = self._read_base(cluster, broken)
+        old = [each for each in new.unrendered if any(map(each.fails_like, base.unrendered))]
+        unchanged = set(self._unchanged_plain_files(cluster))
+        unread = (*new.unread, *map(_as_in_base, old))
+        new = replace(
+            new,
+            unrendered=tuple(each for each in new.unrendered if each not in old),
+            unread=tuple(each for each in unread if each.name not in unchanged),
+        )
+        return new, replace(base, unrendered=())
+
+    def _unchanged_plain_files(self, cluster: Cluster) -> Iterator[str]:
+        for part in (part for part in cluster.parts if part.name.kind == FOLDER):
+            versions = part.rendered.new, part.rendered.old
+            new, old = (each.builds.get(part.name) if each else None for each in versions)
+            if new and old:
+                same = new.files.items() & old.files.items()
+                yield from (self._repository.shown(path) for path, _ in same)
+
+    def _read_base(self, cluster: Cluster, broken: Collection[str]) -> Manifests:
+        """Return the manifests before the change, as far as they can be rendered and read.
+
+        What the change leaves unknown, such as its `broken` files, is left out: it is not deleted.
+        """
+        known = (part for part in cluster.parts if not part.rendered.is_unknown(part.name))
+        builds = [(part.rendered.old, part.name) for part in known if part.rendered.old]
+        outputs = (part.rendered.new.outputs.get(part.name, Output()) for part in cluster.parts)
+        unknown = {item.name for output in outputs for item in output.items if not item.is_known}
+        unknown.update(name for part in cluster.parts for name in _out_of_sight(part))
+        manifests = self._manifests(builds, (), without={*unknown, *broken})
+        names = [f"{each.tool} {each.folder}" for each in manifests.unrendered if each.tool != FILE]
+        errors = ((name, old.outputs.get(name, Output()).error) for old, name in builds)
+        gaps = (name for name, error in errors if isinstance(error, OutOfReachError))
+        names += (str(shown_name(self._repository, name)) for name in gaps)
+        notes = (f"the base of {join_names(names)} cannot be rendered, so it counts as empty",)
+        written = replace(manifests.written, warnings=notes if names else ())
+        failed = (*manifests.unrendered, *self._failures_of_base(cluster))
+        return replace(manifests, written=written, unrendered=failed)
+
+    def _failures_of_base(self, cluster: Cluster) -> Iterator[Unrendered]:
+        for part in cluster.parts:
+            old = part.rendered.old
+            if old and part.name in old.outputs:
+                problems = self._problems(old.builds[part.name], old.outputs[part.name])
+                yield from (each for each in problems if isinstance(each, Unrendered))
+
+    def _manifests(
+        self,
+        builds: Sequence[tuple[Rendering, Name]],
+        others: Sequence[Document],
+        *,
+        without: Collection[Name | str] = (),
+    ) -> Manifests:
+        plain, problems = list(others), list[Unread | Unrendered]()
+        items: dict[Name, tuple[Build, Item]] = {}
+        for rendering, name in (each for each in builds if each[1] in each[0].builds):
+            build, output = rendering.builds[name], rendering.outputs.get(name, Output())
+            if isinstance(build, PlainFiles) and build.is_as_written:
+                documents = self._plain_documents(build, problems)
+                plain += (each for each in documents if each.name not in without)
+            else:
+                problems += self._problems(build, output)
+                known = (item for item in output.items if item.name not in without)
+                items |= {_key(item, len(items)): (build, item) for item in known}
+        rendered = list(self._documents(items.values(), problems))
+        manifests = manifests_of(plain, self._namespace, rendered, skip_others=self._skips_strays)
+        followed = {d.item.name for rendering, _ in builds for d in rendering.declarations.values()}
+        known_builds = (each.builds[name] for each, name in builds if name in each.builds)
+        notes = (note for build in known_builds for note in build.notes)
+        return replace(
+            manifests,
+            custom=tuple(
+                item
+                for item in manifests.custom
+                if (item.group, item.kind) not in DECLARATIONS
+                or followed.isdisjoint(Name(item.kind, n, item.name) for n in (item.namespace, ""))
+            ),
+            deployers={
+                self._key_of(item): _deployer(build, item) for build, item in items.values()
+            },
+            unread=(*manifests.unread, *(p for p in problems if isinstance(p, Unread))),
+            unrendered=(*manifests.unrendered, *(p for p in problems if isinstance(p, Unrendered))),
+            written=replace(
+                manifests.written, warnings=(*manifests.written.warnings, *dict.fromkeys(notes))
+            ),
+        )
+
+    def _key_of(self, item: Item) -> Name:
+        return item.name._replace(namespace=item.name.namespace or self._namespace)
+
+    def _plain_documents(
+        self, build: PlainFiles, problems: list[Unread | Unrendered]
+    ) -> Iterator[Document]:
+        """Yield each file that can be read, and add the others to `problems`."""
+        for path, file in build.files.items():
+            name, is_named = self._repository.shown(path), path in self._repository.named
+            try:
+                document = Document(name, in_utf_8(file.content, name), discovered=not is_named)
+                manifests_of([document], self._namespace, skip_others=self._skips_strays)
+            except KschedxError as error:
+                if is_named and self._repository.base is None:
+                    raise
+                line, reason = _located(error, name)
+                problems.append(Unrendered(FILE, name, Source(name, line, 1), reason))
+            else:
+                yield document
+
+    def _problems(self, build: Build, output: Output) -> Iterator[Unread | Unrendered]:
+        name, source = shown_name(self._repository, build.name), self.shown(build.source)
+        if output.error is None:
+            for gap in build.gaps:
+                place = self.shown(Source(gap.file, 1, 1)) if gap.file else source
+                yield Unread(f"part of {name.kind}", name.namespace, name.name, place, gap.why)
+        elif isinstance(output.error, ExcludedError):
+            return
+        elif self._skips or isinstance(output.error, OutOfReachError):
+            command = ("helmfile", "--quiet", "--file", name.name, "template")
+            yield Unread(*name, source, str(output.error), command if name.kind == HELMFILE else ())
+        else:
+            key = f"{name.namespace}/{name.name}" if name.namespace else name.name
+            lacks_program = isinstance(output.error, SetupError)
+            yield Unrendered(name.kind, key, source, str(output.error), lacks_program)
+
+    def _documents(
+        self, items: Iterable[tuple[Build, Item]], problems: list[Unread | Unrendered]
+    ) -> Iterator[Document]:
+        """Yield each object that can be read, and add the others to `problems`."""
+        for build, item in items:
+            source = self.shown(item.source or build.source)
+            is_declaration = (item.group, item.name.kind) in DECLARATIONS
+            if item.doubt and (item.is_known or not is_declaration):
+                kind = f"part of {item.name.kind}" if item.is_known else item.name.kind
+                problems.append(Unread(kind, *item.name[1:], source, item.doubt))
+            if is_declaration or not item.is_known:
+                continue
+            text = as_json(item.value)
+            if "sops" in item.value:
+                if has_pods(text) or makes_pods(item.group, item.name.kind, item.spec):
+                    problems.append(Unread(*item.name, source, ENCRYPTED))
+                continue
+            # With these line breaks, the object is read as if it stood at its source.
+            document = Document(source.file, b"\n" * (source.line - 1) + text)
+            if (error := error_in(document, skips_patches=False)) is None:
+                yield document
+            elif error.code == "template-not-rendered" or VARIABLE.search(text.decode()):
+                why = UNKNOWN_VARIABLE
+                problems.append(Unread(*item.name, source, why))
+            else:
+                problems += self._problems(
+                    replace(build, source=item.source or build.source), _failed(error, source)
+                )
+
+    def shown(self, source: Source) -> Source:
+        return replace(source, file=self._repository.shown(source.file or ROOT))
+
+
+def _deployer(build: Build, item: Item) -> Deployer:
+    return Deployer(
+        re.sub(r", source \d+$", "", str(build.name)),
+        has_waves={FLUX.mark, FLUX_RELEASE.mark}.isdisjoint(build.labels),
+        is_server_side=FLUX.mark in build.labels,
+        creates_namespace=build.creates_namespace,
+        kept_fields=tuple(field.path for field in build.kept_fields if field.is_of(item)),
+    )
+
+
+def _located(error: KschedxError, file: str) -> tuple[int, str]:
+    """Split the message of an error in a file into the line and the reason."""
+    place = re.match(rf"{re.escape(file)}(?:, line (\d+)[^:]*)?: ", error.message)
+    return (int(place[1] or 1), error.message[place.end() :]) if place else (1, error.message)
+
+
+def _failed(error: KschedxError, source: Source) -> Output:
+    _, reason = _located(error, source.file)
+    return Output(error=RenderError(f"its output is not valid: {reason}"))
+
+
+def _as_in_base(failed: Unrendered) -> Unread:
+    why = f"as in the base, {failed.why or 'it must be rendered first'}"
+    return Unread(failed.tool, "", failed.folder, failed.source, why)
+
+
+def _out_of_sight(part: Part) -> set[Name]:
+    """Return the objects of the base that may have moved into a source that is not read."""
+    new, old, name = part.rendered.new, part.rendered.old, part.name
+    if old is None or name not in new.outputs or name not in old.outputs:
+        return set()
+    if set(new.builds[name].gaps) <= set(old.builds[name].gaps):
+        return set()
+    before, after = ({item.name for item in each.outputs[name].items} for each in (old, new))
+    return before - after
+
+
+def _key(item: Item, number: int) -> Name:
+    """Return the identity of an object. Of two with the same, the later one is deployed."""
+    name = item.name._replace(kind=f"{item.name.kind}.{item.group}")
+    is_generated = "name" not in item.value["metadata"]
+    return name._replace(name=f"{name.name} {number}") if is_generated else name

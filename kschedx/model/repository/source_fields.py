@@ -1,0 +1,176 @@
+"""The fields of a kustomization and of the objects of Flux and Argo CD, in one table.
+
+A field is read, or has no effect on which objects are deployed. Any other field makes its object
+not checked. A path stands for all that is below it, unless the table lists some of that.
+"""
+
+from collections.abc import Iterator, Mapping
+from functools import cache
+from typing import Any, Final, NamedTuple
+
+from kschedx.base.words import agree, join_names, printable
+from kschedx.model.repository.problems import OutOfReachError
+
+
+class Fields(NamedTuple):
+    """The paths of a kind's fields, separated by spaces."""
+
+    read: str
+    without_effect: str
+
+
+def _below(start: str, names: str) -> str:
+    return "".join(f" {start}.{name} " for name in names.split())
+
+
+_IMAGES: Final = "images.name images.newName images.newTag images.digest"
+_PATCHES: Final = "patches.patch patches.target"
+_REFERENCE: Final = "apiVersion kind name namespace"
+_COMMON_METADATA: Final = "commonMetadata.annotations commonMetadata.labels"
+_KUBE_CONFIG: Final = "kubeConfig.secretRef kubeConfig.configMapRef"
+_CHART: Final = """chart version valuesFiles ignoreMissingValuesFiles sourceRef.apiVersion
+    sourceRef.kind sourceRef.name"""
+_ACCESS: Final = "interval provider secretRef suspend timeout"
+_HELM_ACTION: Final = """crds disableOpenAPIValidation disableTakeOwnership disableWait
+    disableWaitForJobs remediation serverSideApply strategy timeout"""
+_GENERATOR: Final = """list.elements git.repoURL git.revision git.pathParamPrefix git.values
+    git.directories.path git.directories.exclude git.files.path git.files.exclude"""
+_ARGO_CD_SOURCE: Final = Fields(
+    "repoURL targetRevision path chart ref plugin"
+    + _below("directory", "recurse include exclude jsonnet")
+    + _below(
+        "helm",
+        """apiVersions ignoreMissingValueFiles kubeVersion namespace parameters.name
+        parameters.value parameters.forceString releaseName skipSchemaValidation valueFiles values
+        valuesObject""",
+    )
+    + _below(
+        "kustomize",
+        """apiVersions commonAnnotations commonAnnotationsEnvsubst commonLabels components
+        ignoreMissingComponents images kubeVersion labelIncludeTemplates labelWithoutSelector
+        namePrefix nameSuffix namespace patches replicas.count replicas.name""",
+    ),
+    """name helm.passCredentials helm.skipCrds helm.skipTests helm.version
+    kustomize.forceCommonAnnotations kustomize.forceCommonLabels kustomize.version""",
+)
+FIELDS: Final[Mapping[str, Fields]] = {
+    "Application": Fields(
+        """destination.name destination.namespace destination.server project
+        syncPolicy.automated.enabled syncPolicy.automated.prune syncPolicy.syncOptions
+        syncPolicy.managedNamespaceMetadata.annotations
+        syncPolicy.managedNamespaceMetadata.labels"""
+        + _below(
+            "ignoreDifferences",
+            "group kind name namespace jsonPointers jqPathExpressions managedFieldsManagers",
+        )
+        + _below("source", _ARGO_CD_SOURCE.read)
+        + _below("sources", _ARGO_CD_SOURCE.read),
+        """info revisionHistoryLimit syncPolicy.automated.allowEmpty syncPolicy.automated.selfHeal
+        syncPolicy.retry"""
+        + _below("source", _ARGO_CD_SOURCE.without_effect)
+        + _below("sources", _ARGO_CD_SOURCE.without_effect),
+    ),
+    "ApplicationSet": Fields(
+        "goTemplate template"
+        + _below("generators", _GENERATOR)
+        + _below("generators.matrix.generators", _GENERATOR),
+        """applyNestedSelectors goTemplateOptions ignoreApplicationDifferences preservedFields
+        strategy syncPolicy generators.git.requeueAfterSeconds
+        generators.matrix.generators.git.requeueAfterSeconds""",
+    ),
+    "Kustomization": Fields(
+        f"""components force ignoreMissingComponents namePrefix nameSuffix path prune
+        targetNamespace postBuild.substitute postBuild.substituteStrategy
+        {_COMMON_METADATA} {_IMAGES} {_KUBE_CONFIG} {_PATCHES}"""
+        + _below("postBuild.substituteFrom", "kind name optional")
+        + _below("sourceRef", _REFERENCE),
+        """buildMetadata decryption deletionPolicy dependsOn healthCheckExprs healthChecks interval
+        retryInterval serviceAccountName suspend timeout wait""",
+    ),
+    "HelmRelease": Fields(
+        f"""install.createNamespace install.disableHooks install.disableSchemaValidation
+        upgrade.disableHooks upgrade.disableSchemaValidation postRenderStrategy releaseName
+        targetNamespace values {_COMMON_METADATA} {_KUBE_CONFIG}"""
+        + _below("chart.spec", f"{_CHART} sourceRef.namespace")
+        + _below("chartRef", _REFERENCE)
+        + _below("postRenderers.kustomize", f"{_IMAGES} {_PATCHES}")
+        + _below("valuesFrom", "kind literal name optional targetPath valuesKey"),
+        """chart.metadata chart.spec.interval chart.spec.reconcileStrategy chart.spec.verify
+        dependsOn driftDetection healthCheckExprs interval maxHistory persistentClient rollback
+        serviceAccountName storageNamespace suspend test timeout uninstall waitStrategy"""
+        + _below("install", f"{_HELM_ACTION} replace skipCRDs")
+        + _below("upgrade", f"{_HELM_ACTION} chartNameChangeStrategy cleanupOnFail force"),
+    ),
+    "GitRepository": Fields(
+        "url ignore sparseCheckout" + _below("ref", "branch commit name semver tag"),
+        f"{_ACCESS} proxySecretRef serviceAccountName verify",
+    ),
+    "HelmChart": Fields(_CHART, "interval reconcileStrategy suspend verify"),
+    "HelmRepository": Fields(
+        "url", f"{_ACCESS} accessFrom certSecretRef insecure passCredentials type"
+    ),
+    "OCIRepository": Fields(
+        "url ref.semver ref.tag",
+        f"{_ACCESS} certSecretRef insecure layerSelector proxySecretRef serviceAccountName verify",
+    ),
+    "ArtifactGenerator": Fields(
+        "artifacts.name"
+        + _below("artifacts.copy", "exclude from strategy to")
+        + _below("sources", "alias kind name namespace"),
+        "artifacts.originRevision artifacts.revision commonMetadata",
+    ),
+    "kustomization": Fields(
+        """apiVersion kind bases buildMetadata commonAnnotations commonLabels components
+        configMapGenerator configurations crds generatorOptions generators imageTags images labels
+        namePrefix nameSuffix namespace openapi patches patchesJson6902 patchesStrategicMerge
+        replacements replicas resources secretGenerator sortOptions transformers validators vars
+        helmGlobals.chartHome"""
+        + _below(
+            "helmCharts",
+            """additionalValuesFiles apiVersions kubeVersion name namespace releaseName repo
+            skipHooks valuesFile valuesInline valuesMerge version""",
+        ),
+        "metadata helmGlobals.configHome" + _below("helmCharts", "debug includeCRDs skipTests"),
+    ),
+}
+"""For an object the paths begin below `spec`. What kustomize itself gets counts as read."""
+
+
+@cache
+def _paths(kind: str) -> tuple[frozenset[str], frozenset[str]]:
+    """Return the paths of a kind, and those above them."""
+    listed = frozenset(" ".join(FIELDS.get(kind, ())).split())
+    above = (path[:end] for path in listed for end, sign in enumerate(path) if sign == ".")
+    return listed, frozenset(above)
+
+
+def spelling(kind: str, key: Any) -> str:
+    """Return a key at the top as the table spells it. kustomize ignores its case."""
+    return _spellings(kind).get(str(key).casefold(), str(key))
+
+
+@cache
+def _spellings(kind: str) -> dict[str, str]:
+    return {path.casefold(): path for paths in _paths(kind) for path in paths}
+
+
+def unread_fields(kind: str, value: Any, start: str = "") -> Iterator[str]:
+    """Yield the paths that the table does not have. A field that is empty or false is not set."""
+    listed, above = _paths(kind)
+    for item in value if isinstance(value, list) else [value]:
+        for key, part in item.items() if isinstance(item, dict) else ():
+            path = f"{start}{key}"
+            # An empty generator selects all clusters.
+            is_set = part not in (None, "", [], {}, False) or start.endswith("generators.")
+            if path in above:
+                yield from unread_fields(kind, part, f"{path}.")
+            elif path not in listed and is_set:
+                yield path
+
+
+def require_read(kind: str, value: Any, owner: str = "") -> None:
+    """Raise OutOfReachError for fields that the table lacks. `owner` names another object."""
+    if paths := list(dict.fromkeys(unread_fields(kind, value))):
+        fields = f"{agree(len(paths), 'field', 'fields')} {join_names(paths)}"
+        named = f"the {fields} of {owner}" if owner else f"its {fields}"
+        raise OutOfReachError(printable(f"{named} {agree(len(paths), 'is', 'are')} not read"))

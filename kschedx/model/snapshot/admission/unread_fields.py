@@ -1,0 +1,170 @@
+"""What simulations need to know of a workload's fields that kschedx's types lack."""
+
+from collections.abc import Iterator
+from functools import cache
+from typing import Any, Final, TypeVar
+
+from kschedx.base.record import replace
+from kschedx.base.words import few_names, printable
+from kschedx.model.api.core import ServiceAccount
+from kschedx.model.api.meta import Object
+from kschedx.model.api.pod import PodTemplate
+from kschedx.model.api.release import Release
+from kschedx.model.api.schema import rows_of
+from kschedx.model.api.workloads.revision import Revision
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.snapshot.admission.pod_security import (
+    SecurityLevel,
+    template_in,
+    traits_in,
+    traits_of,
+    with_traits,
+)
+from kschedx.model.snapshot.admission.requirements import (
+    REQUIRES,
+    Requirement,
+    requirements_in,
+    requirements_of,
+)
+from kschedx.model.snapshot.admission.start_settings import (
+    START,
+    start_settings_in,
+    start_settings_of,
+)
+from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.model.snapshot.kinds import WITH_ORIGINAL
+from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation, with_annotation
+
+T = TypeVar("T", bound=Object)
+W = TypeVar("W", bound=Workload)
+IS_DRAFT: Final = "kschedx.io/draft"
+"""The annotation of a template whose image and references a pipeline may still fill in."""
+ACCOUNT: Final = "kschedx.io/service-account"
+"""The annotation with the ServiceAccount that the template of a manifest names."""
+REAL_POD: Final = "kschedx.io/real-pod"
+"""The annotation of a template for which a dry run has returned a pod."""
+OF_WRITTEN_TEMPLATES: Final = (START, REQUIRES, ACCOUNT, IS_DRAFT, REAL_POD)
+_UNKNOWN: Final = "kschedx.io/unknown-fields"
+"""The annotation that names the unknown fields of a manifest. It is not saved."""
+_UNKNOWN_VALUES: Final = "kschedx.io/unknown-values"
+"""The annotation with a hash of those fields, so that a change of their values shows."""
+
+
+def account_in(item: Object, whole: Any) -> str | None:
+    """Return the ServiceAccount of a whole object's pods; None without a template."""
+    spec = value_at(template_in(item, whole), "spec")
+    name = value_at(spec, "serviceAccountName") or value_at(spec, "serviceAccount")
+    return None if spec is None else str(name or "default")
+
+
+def with_unread_fields(item: T, whole: Any) -> T:
+    """Return the object with annotations for its security settings and what its pods need."""
+    item = with_traits(item, traits_in(item, whole))
+    if (account := account_in(item, whole)) is not None:
+        item = with_annotation(item, ACCOUNT, account)
+    if (required := requirements_in(item, whole)) is not None:
+        item = with_annotation(item, REQUIRES, required)
+    if (settings := start_settings_in(item, whole)) is not None:
+        item = with_annotation(item, START, settings)
+    return item
+
+
+def with_start_in_template(item: W, cluster: Snapshot, *, is_draft: bool) -> W:
+    """Copy what its pods need to start into a new template, so that each revision has its own."""
+    if len(item.templates) != 1 or item.members or item.named_pods:
+        return item
+    settings, required = start_settings_of(item, cluster), requirements_of(item, cluster)
+    stated = {START: settings, REQUIRES: required, ACCOUNT: account_of(item, cluster)}
+    holder = Object(metadata=item.template.metadata)
+    for key, value in (stated | {IS_DRAFT: "true" if is_draft else None}).items():
+        holder = holder if value is None else with_annotation(holder, key, value)
+    return item.with_template(replace(item.template, metadata=holder.metadata))
+
+
+def as_written(template: PodTemplate) -> PodTemplate:
+    """Return a template without what `with_start_in_template` has added."""
+    stated = template.metadata.annotations
+    kept = {key: value for key, value in stated.items() if key not in OF_WRITTEN_TEMPLATES}
+    return replace(template, metadata=replace(template.metadata, annotations=kept))
+
+
+def added_to_saved(old: Object, new: Object, cluster: Snapshot) -> str:
+    """Return what a manifest's template has, and the annotations of a saved one lack."""
+    was, now = requirements_of(old, cluster), requirements_of(new, cluster)
+    if was is not None and not {each for each in now or () if not each.may_be_replaced} <= set(was):
+        return "references"
+    before, after = start_settings_of(old, cluster), start_settings_of(new, cluster)
+    return "start settings" if before and after and not after.stated <= before.stated else ""
+
+
+def with_edited_references(item: T, before: Any, after: Any) -> T:
+    """Follow an edit of the fields that a snapshot has only as annotations."""
+    if (account := account_in(item, after)) and account != account_in(item, before):
+        item = with_annotation(item, ACCOUNT, account)
+    if (stated := requirements_in(item, after) or ()) != (requirements_in(item, before) or ()):
+        saved = decode_annotation(item, REQUIRES, tuple[Requirement, ...]) or ()
+        others = (replace(each, may_be_replaced=True) for each in saved if each not in stated)
+        item = with_annotation(item, REQUIRES, (*stated, *others))
+    if (settings := start_settings_in(item, after)) and settings != start_settings_in(item, before):
+        item = with_annotation(item, START, settings)
+    return item
+
+
+def with_saved_fields(saved: Snapshot, source: Snapshot) -> Snapshot:
+    """Give the workloads in `saved` those annotations, as `source` has or implies them."""
+    annotated: list[Object] = []
+    for kind in WITH_ORIGINAL:
+        for key, item in source.all(kind).items():
+            # Revisions are many. Their own settings matter only where a level is enforced.
+            if isinstance(item, Revision) and item.metadata.controller:
+                if SecurityLevel.of(item.namespace, source, Release()):
+                    annotated.append(with_traits(saved.all(kind)[key], traits_of(item, source)))
+                continue
+            stored = with_traits(saved.all(kind)[key], traits_of(item, source))
+            if (required := requirements_of(item, source)) is not None:
+                stored = with_annotation(stored, REQUIRES, required)
+            if account := account_of(item, source):
+                stored = with_annotation(stored, ACCOUNT, account)
+            if (settings := start_settings_of(item, source)) is not None:
+                stored = with_annotation(stored, START, settings)
+            annotated.append(stored)
+    for key, item in source.all(ServiceAccount).items():
+        if required := requirements_of(item, source):
+            annotated.append(with_annotation(saved.all(ServiceAccount)[key], REQUIRES, required))
+    return saved.with_objects(annotated)
+
+
+def account_of(item: Object, snapshot: Snapshot) -> str | None:
+    """Return the ServiceAccount of the pods that an object creates; None if it is not known."""
+    return item.metadata.annotations.get(ACCOUNT) or account_in(item, snapshot.original(item))
+
+
+@cache
+def _fields_of_crds() -> dict[str, dict[str, str]]:
+    rows = rows_of(__name__, "crd_fields.tsv")
+    return {name: dict(each.partition(":")[::2] for each in text.split()) for name, text in rows}
+
+
+def _unknown_fields(type_name: str, path: str, value: Any) -> Iterator[tuple[str, Any]]:
+    known = _fields_of_crds().get(type_name, {})
+    for entry in value if isinstance(value, list) else (value,):
+        for name, part in entry.items() if known and isinstance(entry, dict) else ():
+            if name in known:
+                yield from _unknown_fields(known[name], f"{path}{name}.", part)
+            elif part is not None:
+                yield f"{path}{name}", part
+
+
+def with_unknown_fields(item: T, whole: Any) -> T:
+    """Return an operator's resource with an annotation for the fields that no known CRD defines."""
+    found = sorted(_unknown_fields(item.kind_name, "", whole), key=repr)
+    if not found:
+        return item
+    paths = few_names(sorted({path for path, _ in found}))
+    item = with_annotation(item, _UNKNOWN_VALUES, str(hash(repr(found))))
+    return with_annotation(item, _UNKNOWN, paths)
+
+
+def unknown_fields_of(item: Object | None) -> str:
+    """Return the paths that `with_unknown_fields` has found, for the user, or else ""."""
+    return printable(item.metadata.annotations.get(_UNKNOWN, "")) if item else ""

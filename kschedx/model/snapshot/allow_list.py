@@ -1,0 +1,594 @@
+"""The allow-list of string fields that may be written to a snapshot file.
+
+When an object is read, it keeps only the fields declared in kschedx.model.api. TEXTS assigns a
+category to each declared field that holds strings. A string field that is not in TEXTS cannot be
+saved, so a newly added field cannot leak.
+"""
+
+from collections.abc import Callable, Iterable, Mapping
+from enum import Enum
+from functools import cache
+from typing import Any, Final, TypeVar
+
+import msgspec.inspect as types
+
+from kschedx.base.credentials import without_credentials
+from kschedx.base.record import replace
+from kschedx.model.api.cluster_autoscaler import DAEMON_POD, SCALE_UP_DELAY
+from kschedx.model.api.meta import StringMap, Struct
+from kschedx.model.api.optional import (
+    ELASTIC,
+    EXTENDED_RESOURCE_CLAIM,
+    GATED_BY,
+    GROUP_SIZE,
+    MIN_PARALLELISM,
+    READ_AS,
+)
+from kschedx.model.api.pod import PodCondition
+from kschedx.model.api.quantity import is_quantity
+from kschedx.model.api.vertical_autoscaler import STARTUP_BOOST, VPA_UPDATES, VpaUpdates
+from kschedx.model.api.workloads.argo_rollout import SCALE_DOWN_DEADLINE
+from kschedx.model.api.workloads.leaderworkerset import (
+    EXCLUSIVE_TOPOLOGY,
+    RECREATE_AFTER_START,
+    SUBGROUP_EXCLUSIVE_TOPOLOGY,
+)
+from kschedx.model.ecosystem.compared_operators import NO_DEFAULT_SPREAD, POD_PATCH
+from kschedx.model.ecosystem.deploy_tools import (
+    FLUX_APPLY,
+    FLUX_RECONCILE,
+    RELEASE_NAME,
+    RELEASE_NAMESPACE,
+    TRACKING_ID,
+)
+from kschedx.model.ecosystem.event_phrases import only_phrases
+from kschedx.model.ecosystem.eviction_marks import DO_NOT_DISRUPT, SAFE_TO_EVICT
+from kschedx.model.ecosystem.injectors import (
+    AUTOPILOT_ADJUSTMENT,
+    OVERRIDE_ANNOTATIONS,
+    SWITCH_ANNOTATIONS,
+    is_unlisted_switch,
+)
+from kschedx.model.ecosystem.node_groups import MACHINE_ANNOTATIONS, OWNER_ANNOTATIONS
+from kschedx.model.ecosystem.node_selectors import NAMESPACE_SELECTORS
+from kschedx.model.ecosystem.operators import PAUSE_MARKS, Scalar
+from kschedx.model.ecosystem.pod_replacement import GUARDS_ANNOTATION
+from kschedx.model.ecosystem.taints import FARGATE_OPT_OUT
+from kschedx.model.snapshot import kinds
+from kschedx.model.snapshot.config_maps import trim_to_status
+from kschedx.model.snapshot.custom_resources import (
+    UNREADABLE,
+    CustomResource,
+    Leaf,
+    through_pod_spec,
+)
+from kschedx.model.snapshot.managed_fields import NODE_WRITERS, WRITTEN_AT
+from kschedx.model.snapshot.other_objects import KIND_NAMES
+
+T = TypeVar("T", bound=Struct)
+
+
+class Text(Enum):
+    """The category of a string in an object, such as a label key or an image name.
+
+    When a snapshot is redacted, the enum value becomes the prefix of the string's pseudonym.
+    """
+
+    ADDRESS = "address"
+    ATTRIBUTE = "attribute"
+    """Name of a device attribute or capacity, optionally with a domain."""
+    ANNOTATIONS = "annotations"
+    """An object's annotations. Only the keys in the module's ANNOTATIONS table are saved."""
+    CONFIGURATION = "configuration"
+    """The data of a ConfigMap. Only schedulers' settings and the autoscaler's status are saved."""
+    CAPACITIES = "capacities"
+    """A map from device capacity names to quantities."""
+    CONTAINER = "container"
+    COUNTS = "counts"
+    """A map from Volcano task names to numbers of pods."""
+    DISK = "disk"
+    """A storage driver's volume ID, which is a path that may contain names of other objects."""
+    DURATION = "duration"
+    DRIVER = "driver"
+    DRIVERS = "drivers"
+    """A comma-separated list of driver names."""
+    EXPRESSION = "expression"
+    """A CEL expression, such as a device selector."""
+    FLAVORS = "flavors"
+    """A map from resource names to the names of Kueue's flavors."""
+    GATES = "gates"
+    """A map from Kueue's feature gates to their values. Only known gates are saved."""
+    GENERATED_NAME = "generated name"
+    GROUP = "group"
+    """An API group with or without a version."""
+    IMAGE = "image"
+    KEY = "key"
+    """The key of a label or a taint."""
+    KIND = "kind"
+    LABELS = "labels"
+    MACHINE = "machine"
+    """The cloud provider's ID for a node."""
+    MESSAGE = "message"
+    """A human-readable message. It is never saved, because it may quote anything."""
+    PHRASES = "phrases"
+    """The message of an event, a controller or the kubelet. Only its known phrases are saved."""
+    NAME = "name"
+    NAMES_AND_TIMES = "names and times"
+    NUMBER = "number"
+    """A whole number or a percentage."""
+    POD_CONDITION = "pod condition"
+    """A pod condition. Its message is saved only if its type is PodScheduled."""
+    PRESENCE = "presence"
+    """An annotation that matters only by being present. Its value is saved as "true"."""
+    QUANTITIES = "quantities"
+    """A map from resource names to quantities."""
+    QUANTITY = "quantity"
+    """An annotation that holds a quantity. Any other value is saved as an empty text."""
+    RESOURCE = "resource"
+    REQUEST = "request"
+    """Name of a device request in a ResourceClaim, such as "gpu" or "gpu/large".
+
+    The part after the slash names a subrequest.
+    """
+    REVISION = "revision"
+    SELECTOR = "selector"
+    """A comma-separated list of labels, such as "region=apps,tier=web"."""
+    STRING = "string"
+    """The string value of a device attribute."""
+    TIME = "time"
+    VPA_UPDATES = "vpa updates"
+    """The vpaUpdates annotation that a VerticalPodAutoscaler (VPA) puts on a pod.
+
+    Only the VPA's name and the requests that it has set are saved from it.
+    """
+    TRACKING_ID = "tracking id"
+    """Argo CD's mark on an object, as "APPLICATION:GROUP/KIND:NAMESPACE/NAME"."""
+    UID = "uid"
+    VALUE = "value"
+    """The value of a label or a taint."""
+    VERSION = "version"
+    WORD = "word"
+    """An enumerated value that Kubernetes defines for the field, such as a phase."""
+    WORDS = "words"
+    """A comma-separated list of enumerated values."""
+
+
+_FIELDS: Final[Mapping[Text, str]] = {
+    Text.ADDRESS: "ContainerPort.host_ip ServiceSpec.cluster_ip ServiceSpec.external_ips",
+    Text.ANNOTATIONS: "ObjectMeta.annotations",
+    Text.ATTRIBUTE: """
+        Device.attributes Device.capacity DeviceConstraint.distinct_attribute
+        DeviceConstraint.match_attribute DeviceDerivedAttribute.name
+        NodeAllocatableMapping.capacity_key ResourceSliceSpec.partition_type_attribute
+    """,
+    Text.CAPACITIES: """
+        CapacityRequirements.requests DeviceRequestAllocationResult.consumed_capacity
+    """,
+    Text.CONFIGURATION: "ConfigMap.data",
+    Text.CONTAINER: """
+        Container.name ContainerExtendedResourceRequest.container_name ContainerStatus.name
+        ContainerPolicy.container_name ContainerRecommendation.container_name
+    """,
+    Text.COUNTS: "PodGroupSpec.min_task_member",
+    Text.DISK: """
+        AWSElasticBlockStore.volume_id AzureDiskVolume.disk_uri CinderVolume.volume_id
+        PersistentCSI.volume_handle PersistentDisk.disk_uri PersistentDisk.volume_id
+        PersistentDisk.volume_path PortworxVolume.volume_id VsphereVolume.volume_path
+    """,
+    Text.DURATION: "RolloutPause.duration WaitForPodsReady.timeout",
+    Text.DRIVER: """
+        AllocatedDeviceStatus.driver CSINodeDriver.name CSIVolume.driver
+        DeviceRequestAllocationResult.driver DeviceTaintSelector.driver PersistentCSI.driver
+        ResourceSliceSpec.driver StorageClass.provisioner VolumeAttachmentSpec.attacher
+    """,
+    Text.EXPRESSION: "CELDeviceSelector.expression DeviceDerivedAttribute.expression",
+    Text.FLAVORS: "PodSetAssignment.flavors",
+    Text.GATES: "KueueSettings.feature_gates",
+    Text.GENERATED_NAME: "ObjectMeta.generate_name",
+    Text.GROUP: """
+        NodeClassReference.group OwnerReference.api_version ResourceClaimConsumerReference.api_group
+        TypedReference.api_group
+    """,
+    Text.IMAGE: "Container.image ContainerImage.names ImageVolume.reference",
+    Text.KEY: """
+        CSINodeDriver.topology_keys DeviceTaint.key DeviceToleration.key FlexibleRequirement.key
+        LabelSelectorRequirement.key NodeSelectorRequirement.key ObjectMeta.finalizers
+        PodAffinityTerm.match_label_keys PodAffinityTerm.mismatch_label_keys
+        PodAffinityTerm.topology_key PodSchedulingGate.name SubGroupPolicy.match_label_keys
+        Taint.key Toleration.key TopologySelectorLabelRequirement.key
+        TopologySpreadConstraint.match_label_keys TopologySpreadConstraint.topology_key
+        TopologyRequest.pod_set_slice_required_topology TopologyRequest.preferred
+        TopologyRequest.required
+    """,
+    Text.KIND: """
+        NodeClassReference.kind ObjectReference.kind OwnerReference.kind TypedReference.kind
+        ScaleTarget.kind
+        WorkloadRef.kind
+    """,
+    Text.LABELS: """
+        LabelSelector.match_labels ObjectMeta.labels PodSpec.node_selector
+        ReplicationControllerSpec.selector RuntimeClassScheduling.node_selector ServiceSpec.selector
+        ResourceFlavorSpec.node_labels
+    """,
+    Text.MACHINE: "NodeClaimStatus.provider_id NodeSpec.provider_id",
+    Text.MESSAGE: """
+        Condition.message PodCondition.message PodGroupCondition.message PodGroupCondition.reason
+        AdmissionCheckState.message KueueCondition.message NodePoolCondition.message
+    """,
+    Text.NAME: """
+        AllocatedDeviceStatus.device AllocatedDeviceStatus.pool AzureDiskVolume.disk_name
+        AdvancedStatefulSetSpec.service_name CloneSetScaleStrategy.pods_to_delete
+        CloneSetStatus.current_revision CloneSetStatus.update_revision
+        CSIStorageCapacity.storage_class_name ClaimVolume.claim_name ContainerPort.name
+        CounterSet.counters CounterSet.name Device.name Device.node_name
+        DeviceCounterConsumption.compatibility_groups DeviceCounterConsumption.counter_set
+        DeviceCounterConsumption.counters DeviceRequest.name DeviceRequestAllocationResult.device
+        DeviceRequestAllocationResult.pool DeviceSubRequest.device_class_name DeviceSubRequest.name
+        DeviceTaintSelector.device DeviceTaintSelector.pool ExactDeviceRequest.device_class_name
+        Event.reporting_component Event.reporting_instance EventSource.component
+        LeaseSpec.holder_identity
+        GCEPersistentDisk.pd_name ISCSIVolume.iqn NetworkTopology.highest_tier_name
+        NodeClaimStatus.node_name NodeClassReference.name ObjectMeta.name ObjectMeta.namespace
+        ObjectReference.name ObjectReference.namespace OwnerReference.name PersistentDisk.disk_name
+        PersistentDisk.pd_name PersistentVolumeClaimSpec.storage_class_name
+        PersistentVolumeClaimSpec.volume_attributes_class_name PersistentVolumeClaimSpec.volume_name
+        PersistentVolumeSpec.storage_class_name PersistentVolumeSpec.volume_attributes_class_name
+        PodAffinityTerm.namespaces PodExtendedResourceClaimStatus.resource_claim_name
+        PodGroupSpec.priority_class_name PodGroupSpec.queue PodResourceClaim.name
+        PodResourceClaim.resource_claim_name PodResourceClaim.resource_claim_template_name
+        PodResourceClaimStatus.name PodResourceClaimStatus.resource_claim_name PodSpec.node_name
+        PodSpec.priority_class_name PodSpec.runtime_class_name PodSpec.scheduler_name
+        PodStatus.nominated_node_name QueueSpec.parent RBDVolume.image RBDVolume.monitors
+        RBDVolume.pool ResourceClaimConsumerReference.name ResourceClaimUse.name
+        ResourceClaimUse.request ResourcePool.name ResourceSliceSpec.node_name
+        ScopedResourceSelectorRequirement.values StatefulSetSpec.service_name
+        StatefulSetStatus.current_revision StatefulSetStatus.update_revision SubGroupPolicy.name
+        TaskSpec.name TypedReference.name VolcanoJobSpec.priority_class_name VolcanoJobSpec.queue
+        VolcanoJobSpec.scheduler_name Volume.name VolumeAttachmentSource.persistent_volume_name
+        PodSchedulingGroup.pod_group_name WorkloadPodGroup.name WorkloadReference.name
+        WorkloadReference.pod_group WorkloadReference.pod_group_replica_key
+        ScaleTarget.name VolumeAttachmentSpec.node_name WorkloadRef.name
+        AdmissionCheckRule.name AdmissionCheckRule.on_flavors AdmissionCheckSpec.controller_name
+        AdmissionCheckState.name ClusterQueueSpec.cohort_name CohortSpec.parent_name
+        FlavorQuotas.name KueueWorkloadSpec.queue_name LocalQueueSpec.cluster_queue PodSet.name
+        PodSetAssignment.name QuotaReservation.cluster_queue
+        ReclaimablePods.name ResourceFlavorSpec.topology_name
+        ServicePort.name ServiceSpec.load_balancer_class Webhook.name
+        MatchCondition.name WebhookService.name WebhookService.namespace
+    """,
+    Text.NAMES_AND_TIMES: "PodDisruptionBudgetStatus.disrupted_pods",
+    Text.NUMBER: """
+        AdvancedRollingUpdate.max_unavailable AdvancedStatefulSetSpec.reserve_ordinals
+        CloneSetScaleStrategy.max_unavailable CloneSetUpdateStrategy.max_surge
+        CloneSetUpdateStrategy.max_unavailable CloneSetUpdateStrategy.partition
+        GroupRollingUpdate.max_surge GroupRollingUpdate.max_unavailable
+        PodDisruptionBudgetSpec.max_unavailable PodDisruptionBudgetSpec.min_available
+        ArgoRolloutStatus.observed_generation BlueGreenStrategy.max_unavailable
+        CanaryStrategy.max_surge CanaryStrategy.max_unavailable
+        RollingUpdateDaemonSet.max_surge RollingUpdateDaemonSet.max_unavailable
+        RollingUpdateDeployment.max_surge RollingUpdateDeployment.max_unavailable
+        RollingUpdateStatefulSet.max_unavailable
+    """,
+    Text.PHRASES: """
+        Event.message PodStatus.message Terminated.message Waiting.message WorkloadCondition.message
+        VolumeError.message
+    """,
+    Text.POD_CONDITION: "PodStatus.conditions",
+    Text.QUANTITIES: """
+        ResourceTransformation.outputs
+        ClaimResources.requests ContainerStatus.allocated_resources Guarantee.resource
+        LimitRangeItem.default LimitRangeItem.default_request LimitRangeItem.max
+        LimitRangeItem.max_limit_request_ratio LimitRangeItem.min NodeClaimStatus.allocatable
+        NodeClaimStatus.capacity NodePoolSpec.limits NodeStatus.allocatable NodeStatus.capacity
+        Overhead.pod_fixed PersistentVolumeClaimStatus.capacity PersistentVolumeSpec.capacity
+        PodGroupSpec.min_resources PodSpec.overhead PodStatus.allocated_resources
+        QueueSpec.capability QueueSpec.deserved QueueStatus.allocated ResourceQuotaSpec.hard
+        ResourceQuotaStatus.hard ResourceQuotaStatus.used ResourceRequirements.limits
+        ResourceRequirements.requests
+        PodSetAssignment.resource_usage
+        ContainerPolicy.max_allowed ContainerPolicy.min_allowed ContainerRecommendation.target
+        ContainerRecommendation.uncapped_target
+    """,
+    Text.REQUEST: """
+        ContainerExtendedResourceRequest.request_name DeviceConstraint.requests
+        DeviceRequestAllocationResult.request
+    """,
+    Text.RESOURCE: """
+        ContainerExtendedResourceRequest.resource_name Device.node_allocatable_resources
+        DeviceClassSpec.extended_resource_name ResourceClaimConsumerReference.resource
+        FlavorResource.name ResourceGroup.covered_resources
+        ResourceSettings.exclude_resource_prefixes ResourceTransformation.input
+        ResourceTransformation.multiply_by ContainerPolicy.controlled_resources
+    """,
+    Text.REVISION: "ObjectMeta.resource_version",
+    Text.STRING: "DeviceAttribute.string_value DeviceAttribute.string_values",
+    Text.TIME: """
+        AllocationResult.allocation_timestamp DeviceTaint.time_added ObjectMeta.creation_timestamp
+        ArgoRolloutSpec.restart_at ArgoRolloutStatus.restarted_at PauseCondition.start_time
+        Event.event_time Event.last_timestamp EventSeries.last_observed_time
+        ObjectMeta.deletion_timestamp PodCondition.last_transition_time
+        JobStatus.start_time PodGroupCondition.last_transition_time PodStatus.start_time
+        NodeCondition.last_heartbeat_time
+        NodePoolCondition.last_transition_time
+        NodeCondition.last_transition_time WorkloadCondition.last_transition_time
+        AdmissionCheckState.last_transition_time KueueCondition.last_transition_time
+        LeaseSpec.renew_time RequeueState.requeue_at Terminated.finished_at
+    """,
+    Text.UID: """
+        AllocatedDeviceStatus.share_id DeviceRequestAllocationResult.share_id ObjectMeta.uid
+        ObjectReference.uid OwnerReference.uid ResourceClaimConsumerReference.uid
+    """,
+    Text.VALUE: """
+        ArgoRolloutStatus.current_pod_hash ArgoRolloutStatus.stable_rs
+        BlueGreenStatus.active_selector WeightDestination.pod_template_hash
+        DeviceTaint.value DeviceToleration.value FlexibleRequirement.values
+        LabelSelectorRequirement.values NodeSelectorRequirement.values Subnet.zone Taint.value
+        Toleration.value TopologySelectorLabelRequirement.values
+    """,
+    Text.VERSION: """
+        DeviceAttribute.version_value DeviceAttribute.version_values NodeSystemInfo.kubelet_version
+    """,
+    Text.WORD: """
+        AzureDiskVolume.kind ClaimRetentionPolicy.when_deleted ClaimRetentionPolicy.when_scaled
+        BudgetCondition.reason BudgetCondition.type HealthStatus.health
+        AdvancedRollingUpdate.pod_update_policy AdvancedStatefulSetSpec.pod_management_policy
+        AdvancedUpdateStrategy.type CloneSetUpdateStrategy.type GroupRolloutStrategy.type
+        LeaderWorkerSetSpec.startup_policy LeaderWorkerTemplate.restart_policy
+        NodePoolCondition.reason NodePoolCondition.status NodePoolCondition.type
+        Condition.reason Condition.status Condition.type Container.restart_policy
+        ContainerPort.protocol ContainerRestartRule.action DaemonSetUpdateStrategy.type
+        DeploymentStrategy.type Device.binding_conditions Device.binding_failure_conditions
+        DeviceCondition.reason DeviceCondition.status DeviceCondition.type
+        DeviceRequestAllocationResult.binding_conditions
+        DeviceRequestAllocationResult.binding_failure_conditions
+        DeviceRequestAllocationResult.skip_node_operations DeviceSubRequest.allocation_mode
+        DeviceTaint.effect DeviceToleration.effect DeviceToleration.operator
+        Event.reason Event.type ExactDeviceRequest.allocation_mode FlexibleRequirement.operator
+        LabelSelectorRequirement.operator LimitRangeItem.type NetworkTopology.mode
+        NodeCondition.message NodeCondition.reason NodeCondition.status NodeCondition.type
+        NodeSelectorRequirement.operator NodeStatus.declared_features PersistentDisk.kind
+        PersistentVolumeClaimSpec.access_modes PersistentVolumeClaimSpec.volume_mode
+        PersistentVolumeClaimStatus.phase PersistentVolumeSpec.access_modes
+        PersistentVolumeSpec.persistent_volume_reclaim_policy PersistentVolumeSpec.volume_mode
+        PersistentVolumeStatus.phase PodCertificateProjection.key_type PodCondition.reason
+        PodCondition.status PodCondition.type PodDisruptionBudgetSpec.unhealthy_pod_eviction_policy
+        PodGroupCondition.status PodGroupCondition.type PodGroupStatus.phase
+        PodSpec.preemption_policy PodSpec.restart_policy PodStatus.phase PodStatus.reason
+        PodStatus.resize PriorityClass.preemption_policy QueueStatus.state ResourceQuotaSpec.scopes
+        ResourceSliceSpec.skip_node_operations ScopedResourceSelectorRequirement.operator
+        ReplicaProgressThreshold.type WorkloadRef.scale_down
+        ScopedResourceSelectorRequirement.scope_name SeccompProfile.type
+        CgroupOptions.mount_mode PodSpec.pod_network
+        StatefulSetSpec.pod_management_policy StatefulSetUpdateStrategy.type
+        StorageClass.reclaim_policy StorageClass.volume_binding_mode Taint.effect Toleration.effect
+        Toleration.operator TopologySpreadConstraint.node_affinity_policy
+        TopologySpreadConstraint.node_taints_policy TopologySpreadConstraint.when_unsatisfiable
+        VolcanoJobState.phase VolumeMount.bind_mount_options Waiting.reason WorkloadCondition.reason
+        WorkloadCondition.status WorkloadCondition.type
+        ExitCodes.operator FailureCondition.type FailureRule.action JobSpec.pod_replacement_policy
+        CronJobSpec.concurrency_policy GenericStatus.phase Terminated.reason
+        AdmissionCheckState.state AdmissionScope.admission_mode BorrowWithinCohort.policy
+        ClusterQueuePreemption.reclaim_within_cohort ClusterQueuePreemption.within_cluster_queue
+        ClusterQueueSpec.queueing_strategy ClusterQueueSpec.stop_policy FlavorFungibility.preference
+        FlavorFungibility.when_can_borrow FlavorFungibility.when_can_preempt KueueCondition.reason
+        KueueCondition.status KueueCondition.type LocalQueueSpec.stop_policy
+        FairSharingSettings.preemption_strategies Integrations.frameworks
+    RequeuingStrategy.timestamp
+        ResourceSettings.quota_check_strategy ResourceTransformation.strategy
+        ServicePort.protocol ServiceSpec.external_traffic_policy ServiceSpec.ip_families
+        ServiceSpec.type Webhook.failure_policy WebhookRule.operations WebhookRule.resources
+        ContainerPolicy.controlled_values ContainerPolicy.mode UpdatePolicy.update_mode
+    """,
+}
+TEXTS: Final = {field: text for text, fields in _FIELDS.items() for field in fields.split()}
+"""The category of each string field, keyed by "Type.field".
+
+If the field is a map of objects, the category applies to the map's keys.
+"""
+
+ANNOTATIONS: Final[Mapping[str, Text]] = {
+    "controller.kubernetes.io/pod-deletion-cost": Text.NUMBER,
+    "deployment.kubernetes.io/desired-replicas": Text.NUMBER,
+    "deployment.kubernetes.io/max-replicas": Text.NUMBER,
+    "deployment.kubernetes.io/revision": Text.NUMBER,
+    DO_NOT_DISRUPT: Text.DURATION,
+    SAFE_TO_EVICT: Text.WORD,
+    "kubectl.kubernetes.io/restartedAt": Text.TIME,
+    "kubernetes.io/config.mirror": Text.PRESENCE,
+    "pv.kubernetes.io/bind-completed": Text.PRESENCE,
+    "pv.kubernetes.io/bound-by-controller": Text.PRESENCE,
+    "pv.kubernetes.io/provisioned-by": Text.PRESENCE,
+    DAEMON_POD: Text.WORD,
+    SCALE_UP_DELAY: Text.DURATION,
+    EXTENDED_RESOURCE_CLAIM: Text.WORD,
+    FARGATE_OPT_OUT[0]: Text.VALUE,
+    EXCLUSIVE_TOPOLOGY: Text.KEY,
+    SUBGROUP_EXCLUSIVE_TOPOLOGY: Text.KEY,
+    RECREATE_AFTER_START: Text.PRESENCE,
+    NO_DEFAULT_SPREAD: Text.WORD,
+    POD_PATCH: Text.PRESENCE,
+    FLUX_APPLY: Text.WORD,
+    FLUX_RECONCILE: Text.WORD,
+    GUARDS_ANNOTATION: Text.WORDS,
+    ELASTIC: Text.WORD,
+    GATED_BY: Text.NAME,
+    GROUP_SIZE: Text.NUMBER,
+    MIN_PARALLELISM: Text.NUMBER,
+    READ_AS: Text.GROUP,
+    RELEASE_NAME: Text.NAME,
+    AUTOPILOT_ADJUSTMENT: Text.PRESENCE,
+    VPA_UPDATES: Text.VPA_UPDATES,
+    STARTUP_BOOST: Text.PRESENCE,
+    NODE_WRITERS: Text.SELECTOR,
+    WRITTEN_AT: Text.TIME,
+    KIND_NAMES: Text.WORDS,
+    RELEASE_NAMESPACE: Text.NAME,
+    TRACKING_ID: Text.TRACKING_ID,
+    "scheduling.k8s.io/group-name": Text.NAME,
+    "scheduling.volcano.sh/group-min-member": Text.NUMBER,
+    "scheduling.volcano.sh/queue-name": Text.NAME,
+    "pod-group-name": Text.NAME,
+    "yunikorn.apache.org/queue": Text.NAME,
+    "yunikorn.apache.org/task-group-name": Text.NAME,
+    SCALE_DOWN_DEADLINE: Text.TIME,
+    "serving.kserve.io/stop": Text.WORD,
+    "sla-waiting-time": Text.DURATION,
+    "storage.alpha.kubernetes.io/migrated-plugins": Text.DRIVERS,
+    "storageclass.beta.kubernetes.io/is-default-class": Text.WORD,
+    "storageclass.kubernetes.io/is-default-class": Text.WORD,
+    "strimzi.io/in-place-resizing": Text.WORD,
+    "volume.beta.kubernetes.io/storage-class": Text.NAME,
+    "volcano.sh/preemptable": Text.WORD,
+    "volcano.sh/task-priority": Text.NUMBER,
+    "volcano.sh/task-spec": Text.VALUE,
+    "volume.kubernetes.io/selected-node": Text.NAME,
+    **{key: Text.WORD for key, _ in PAUSE_MARKS},
+    **dict.fromkeys((*MACHINE_ANNOTATIONS, *OWNER_ANNOTATIONS), Text.NAME),
+    **dict.fromkeys(NAMESPACE_SELECTORS, Text.SELECTOR),
+    **dict.fromkeys(SWITCH_ANNOTATIONS, Text.WORD),
+    **dict.fromkeys(OVERRIDE_ANNOTATIONS, Text.QUANTITY),
+}
+"""The annotations that are saved, because they affect scheduling, rollouts or ownership."""
+
+Conversion = Callable[[Any], Any]
+
+
+class Rewriter:
+    """Rewrites the strings in an object at every depth, according to their category."""
+
+    def __init__(self, changes: Mapping[Text, Conversion]) -> None:
+        """Take one rewrite function per category. Strings of other categories are not changed."""
+        self._changes = changes
+        self._fields: dict[Any, tuple[tuple[str, Conversion], ...]] = {}
+
+    def __call__(self, item: T) -> T:
+        """Return the rewritten object. Raises KeyError for a string field that TEXTS lacks."""
+        changes = {}
+        if isinstance(item, CustomResource):
+            changes["spec"] = item.rewritten_spec(self._custom_field)
+        for name, change in self._fields_to_change(type(item)):
+            before = getattr(item, name)
+            if before and (after := change(before)) != before:
+                changes[name] = after
+        return replace(item, **changes) if changes else item
+
+    def _custom_field(self, leaf: Leaf, value: Any) -> Any:
+        if not isinstance(leaf, Scalar):
+            return through_pod_spec(leaf, value, self)
+        is_text = isinstance(value, str) and value != UNREADABLE
+        change = self._changes.get(Text(leaf.value)) if is_text else None
+        return change(value) if change and value else value
+
+    def _fields_to_change(self, cls: Any) -> tuple[tuple[str, Conversion], ...]:
+        known = self._fields.get(cls)
+        if known is None:
+            fields = (
+                (field.name, self._change(field.type, f"{cls.__name__}.{field.name}"))
+                for field in _fields_of(cls)
+            )
+            known = tuple((name, change) for name, change in fields if change is not None)
+            self._fields[cls] = known
+        return known
+
+    def _change(self, info: types.Type, field: str) -> Conversion | None:
+        """Return the function that rewrites values of this type."""
+        if isinstance(info, types.DictType) and isinstance(info.value_type, types.StructType):
+            change_key = self._changes.get(TEXTS[field]) or (lambda key: key)
+            return lambda items: {change_key(key): self(item) for key, item in items.items()}
+        if isinstance(info, types.StrType | types.DictType):
+            return self._changes.get(TEXTS[field])
+        if isinstance(info, types.StructType):
+            of_field = self._changes.get(TEXTS[field]) if field in TEXTS else None
+            return of_field or (self if self._fields_to_change(info.cls) else None)
+        if isinstance(info, types.VarTupleType):
+            change = self._change(info.item_type, field)
+            return change and (lambda items: tuple(map(change, items)))
+        if isinstance(info, types.UnionType) and not any(
+            isinstance(option, types.FloatType)
+            for option in info.types  # a quantity
+        ):
+            return next(filter(None, (self._change(option, field) for option in info.types)), None)
+        return None
+
+
+_FIELD_CACHE: Final[dict[Any, tuple[types.Field, ...]]] = {}
+
+
+def _fields_of(cls: Any) -> tuple[types.Field, ...]:
+    if cls not in _FIELD_CACHE:
+        _FIELD_CACHE.update(_with_nested_types([cls]))
+    return _FIELD_CACHE[cls]
+
+
+@cache
+def fields_of_types() -> Mapping[Any, tuple[types.Field, ...]]:
+    """Return a mapping from each API type to its fields, with nested types and Kueue's settings."""
+    from kschedx.model.api import kueue
+
+    return _with_nested_types([kueue.KueueSettings, *(kind.type for kind in kinds.ALL)])
+
+
+def _with_nested_types(classes: Iterable[Any]) -> Mapping[Any, tuple[types.Field, ...]]:
+    known: dict[Any, tuple[types.Field, ...]] = {}
+    pending = list(types.multi_type_info(classes))
+    while pending:
+        match pending.pop():
+            case types.StructType(cls=cls, fields=fields) if cls not in known:
+                known[cls] = fields
+                pending += [field.type for field in fields]
+            case types.VarTupleType(item_type=item) | types.DictType(value_type=item):
+                pending.append(item)
+            case types.UnionType(types=options):
+                pending += options
+    return known
+
+
+def _allowed_annotations(annotations: StringMap) -> StringMap:
+    allowed = {}
+    for key, value in annotations.items():
+        if key in ANNOTATIONS:
+            allowed[key] = _allowed_value(ANNOTATIONS[key], value)
+        elif key.startswith(f"{STARTUP_BOOST}/"):
+            allowed[STARTUP_BOOST] = "true"
+        elif is_unlisted_switch(key, value):
+            allowed[key] = value
+    return allowed
+
+
+def _without_switches(annotations: StringMap) -> StringMap:
+    known = ANNOTATIONS.keys() - SWITCH_ANNOTATIONS - OVERRIDE_ANNOTATIONS
+    return {key: value for key, value in _allowed_annotations(annotations).items() if key in known}
+
+
+def _allowed_value(text: Text, value: str) -> str:
+    if text is Text.VPA_UPDATES:
+        return VpaUpdates.parse(value).text
+    if text is Text.QUANTITY:
+        return value if is_quantity(value) else ""
+    return "true" if text is Text.PRESENCE else value
+
+
+def _allowed_condition(condition: PodCondition) -> PodCondition:
+    return condition if condition.type == "PodScheduled" else replace(condition, message="")
+
+
+def _allowed_configuration(data: StringMap) -> StringMap:
+    from kschedx.model.snapshot.kueue_settings import trim_to_kueue_settings
+    from kschedx.model.snapshot.volcano_settings import trim_to_volcano_settings
+
+    return trim_to_volcano_settings(data) | trim_to_status(data) | trim_to_kueue_settings(data)
+
+
+_ALLOWED: Final[Mapping[Text, Conversion]] = {
+    Text.ANNOTATIONS: _allowed_annotations,
+    Text.CONFIGURATION: _allowed_configuration,
+    Text.MESSAGE: lambda message: "",
+    Text.PHRASES: only_phrases,
+    Text.POD_CONDITION: _allowed_condition,
+}
+apply_allow_list: Final = Rewriter(_ALLOWED)
+"""Rewriter that removes from an object everything that a snapshot file may not contain."""
+apply_older_allow_list: Final = Rewriter({**_ALLOWED, Text.ANNOTATIONS: _without_switches})
+"""The same for a snapshot that `lacks_switches`."""
+keep_messages: Final = Rewriter({**_ALLOWED, Text.PHRASES: without_credentials})
+"""The same for --with-messages, which keeps whole messages without their credentials."""

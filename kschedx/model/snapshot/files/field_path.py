@@ -1,0 +1,53 @@
+"""Types that describe where a field is in a manifest, and how it is written there."""
+
+from kschedx.base.published import Hidden
+from kschedx.base.record import Record
+from kschedx.model.snapshot.snapshot import Source
+
+
+class Where(Record):
+    """A condition within a field path, like the filter in `containers[name=web].image`.
+
+    The path continues only where the field at `path` equals `value`.
+    """
+
+    path: tuple[str, ...]
+    value: str
+
+
+FieldPath = tuple[str | int | Where, ...]
+"""The keys that lead to a manifest field, such as ("spec", "containers", "image").
+
+A list needs no index: without one, the first item that has the remaining keys is used.
+"""
+
+
+Address = tuple[str | int, ...]
+"""The keys and indexes that lead to exactly one value."""
+
+
+class ManifestField(Record):
+    """A field in the text of a manifest."""
+
+    path: str
+    """The path within its object, such as "spec.template.spec.containers[0].ports[1].hostPort"."""
+    place: Source
+    """The position at which the field's key begins."""
+    template: str
+    """The Helm template that the object was rendered from; empty if the input names none."""
+    before: Hidden[str]
+    """The text to the left of the field on the same line. Omitted parts are shown as "..."."""
+    text: Hidden[str]
+    """The key, and the value if that is a scalar on the same line."""
+    after: Hidden[str]
+    line: Hidden[int]
+    """The line number to print beside the quoted field.
+
+    It is 0 if `place` points to another file than the quoted text, as with --stdin-filename.
+    """
+    value: Hidden[str] = ""
+    """The value if it is a scalar; else empty."""
+    address: Hidden[Address] = ()
+    """The steps of `path`."""
+    object: Hidden[tuple[str, str, str]] = ("", "", "")
+    """The kind, namespace and name of the object that has the field."""

@@ -1,0 +1,135 @@
+"""The custom resources in manifests that kschedx has no type for, such as a KEDA ScaledObject."""
+
+from typing import Any, Final, Self
+
+from kschedx.base.record import Record
+from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
+from kschedx.model.api.numbers import parse_integer
+from kschedx.model.ecosystem.custom_resources import RENDERERS, makes_pods, text_at
+from kschedx.model.ecosystem.replica_scalers import KEDA, scaler_behind
+from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.model.snapshot.snapshot import Source
+
+_PAUSED_AT: Final = "autoscaling.keda.sh/paused-replicas"
+_PAUSED: Final = "autoscaling.keda.sh/paused"
+_PAUSED_OUT: Final = "autoscaling.keda.sh/paused-scale-out"
+_NOT_PAUSED: Final = ("0", "f", "false")
+"""The values that Go reads as false. KEDA pauses at any other."""
+_KEDA_MAXIMUM: Final = 100
+
+
+class ReplicaRange(Record):
+    """The minimum and maximum replicas that an autoscaler sets for a workload."""
+
+    kind: str
+    namespace: str
+    name: str
+    minimum: int
+    maximum: int
+    scaler: str
+    """The autoscaler's kind and name, such as "ScaledObject web"."""
+    starts_from_zero: bool = False
+    paused: bool = False
+    """Whether the autoscaler leaves any number of replicas as it is."""
+    scales_out: bool = True
+    """Whether it adds replicas beyond its minimum."""
+    source: Source | None = None
+    """The autoscaler's position in the manifests; None if it is from the cluster."""
+
+    @classmethod
+    def of(cls, item: HorizontalPodAutoscaler, source: Source | None = None) -> Self:
+        target, (known, name) = item.spec.scale_target_ref, scaler_behind(item)
+        return cls(
+            target.kind,
+            item.namespace,
+            target.name,
+            item.minimum,
+            item.maximum,
+            f"{known.kind} {name}",
+            starts_from_zero=known.starts_from_zero or not item.minimum,
+            source=source,
+        )
+
+    @property
+    def key(self) -> tuple[str, str]:
+        """The identity of the autoscaler. A ScaledObject and its HPA have the same."""
+        return self.namespace, self.scaler
+
+
+class OtherResource(Record):
+    """An object of an unknown custom kind.
+
+    It may scale a workload, or have pods that are not checked.
+    """
+
+    group: str
+    kind: str
+    namespace: str
+    name: str
+    value: dict[str, Any]
+    """The whole object as written in the manifest. It may contain secrets."""
+    source: Source
+
+    @classmethod
+    def of(
+        cls, api_version: str, kind: str, value: dict[str, Any], source: Source, namespace: str
+    ) -> Self | None:
+        """Return the custom resource, or None if the kind is built into Kubernetes.
+
+        `namespace` is the default for an object without one.
+        """
+        group = api_version.rpartition("/")[0]
+        if "." not in group or group.endswith(".k8s.io"):
+            return None
+        is_for_cluster = kind.startswith("Cluster") and kind[len("Cluster") :][:1].isupper()
+        namespace = text_at(value, "metadata.namespace") or ("" if is_for_cluster else namespace)
+        name = text_at(value, "metadata.name") or text_at(value, "metadata.generateName")
+        return cls(group, kind, namespace, name, value, source)
+
+    def __repr__(self) -> str:
+        return f"{self.kind} {self.namespace}/{self.name}"
+
+    @property
+    def labels(self) -> dict[str, Any]:
+        labels = value_at(self.value, "metadata.labels")
+        return labels if isinstance(labels, dict) else {}
+
+    @property
+    def spec(self) -> Any:
+        return self.value.get("spec")
+
+    @property
+    def makes_pods(self) -> bool:
+        return makes_pods(self.group, self.kind, self.spec)
+
+    @property
+    def renderer(self) -> tuple[str, ...]:
+        """The command that renders this resource into manifests; empty for most kinds."""
+        render = RENDERERS.get((self.group, self.kind))
+        return () if render is None else render(self.name, self.namespace, self.spec)
+
+    @property
+    def replica_range(self) -> ReplicaRange | None:
+        """The replica limits if this is a KEDA ScaledObject, otherwise None."""
+        if (self.group, self.kind) != ("keda.sh", KEDA.kind):
+            return None
+        annotations = value_at(self.value, "metadata.annotations")
+        annotations = annotations if isinstance(annotations, dict) else {}
+        minimum = parse_integer(text_at(self.spec, "minReplicaCount")) or 0
+        maximum = parse_integer(text_at(self.spec, "maxReplicaCount")) or _KEDA_MAXIMUM
+        if (fixed := parse_integer(str(annotations.get(_PAUSED_AT)))) is not None:
+            minimum = maximum = fixed
+        paused = str(annotations.get(_PAUSED, False)).lower() not in _NOT_PAUSED
+        paused_out = str(annotations.get(_PAUSED_OUT, False)).lower() not in _NOT_PAUSED
+        return ReplicaRange(
+            text_at(self.spec, "scaleTargetRef.kind") or "Deployment",
+            self.namespace,
+            text_at(self.spec, "scaleTargetRef.name"),
+            minimum,
+            maximum,
+            f"{self.kind} {self.name}",
+            KEDA.starts_from_zero,
+            paused=paused and fixed is None,
+            scales_out=not paused_out or fixed is not None,
+            source=self.source,
+        )

@@ -1,0 +1,284 @@
+"""The documents that `-f` names: files, folders, archives, standard input and bundled examples."""
+
+import codecs
+import gzip
+import io
+import os
+import stat
+import string
+import sys
+import zlib
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Final
+
+from kschedx.base.errors import KschedxError, UsageError
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
+from kschedx.model.snapshot.files import archives, bundles
+from kschedx.model.snapshot.files.limits import DEFAULT_MAX_BYTES, Limit
+
+STDIN: Final = "-"
+STDIN_NAME: Final = "standard input"
+EXAMPLE: Final = "example:"
+
+KUSTOMIZATION: Final = "Kustomization"
+"""A name that kustomize accepts for its configuration file, although it has no suffix.
+
+All other files in a folder are read only if they have a JSON or YAML suffix.
+"""
+_EXAMPLES: Final = Path(__file__).parents[3] / "examples"
+MANIFEST_SUFFIXES: Final = (".json", ".yaml", ".yml")
+ENCRYPTED: Final = "an encrypted file is not read"
+_SNAPSHOT: Final = lazy_compile(
+    rb'\{"apiVersion":"v1","kind":"List","metadata":\{"annotations":\{"kschedx\.io/'
+)
+_FIRST_BYTES: Final = frozenset(
+    bytes((code,)) for code in b"{[#-% \n" + string.ascii_letters.encode()
+)
+"""Bytes with which a Kubernetes manifest can start, used to detect UTF-16."""
+
+
+class Document(Record):
+    """The text of one file, in UTF-8 without a byte order mark."""
+
+    name: str
+    """Name of the file for messages, as the user would write it."""
+    content: bytes
+    discovered: bool = False
+    """Whether the file was found in a folder or archive, and so may hold unrelated content."""
+    place: bundles.BundleEntry | None = None
+    """The kind and namespace that the file's path in a bundle implies, or None."""
+    gap: str = ""
+    """Why a file among manifests is not read, such as ENCRYPTED; usually empty."""
+
+
+OnRead = Callable[[str], None]
+"""Callback that gets the name of a source after it is read and before it is decoded."""
+IsExcluded = Callable[[Path], bool]
+"""Function that tells whether a file or folder is to be left unread."""
+
+
+def documents(
+    source: str,
+    max_bytes: int = DEFAULT_MAX_BYTES,
+    *,
+    manifests: bool = False,
+    on_read: OnRead = lambda _: None,
+    is_excluded: IsExcluded = lambda _: False,
+) -> Iterator[Document]:
+    """Yield the documents of a source in a fixed order, reading each one on demand.
+
+    `source` is a file, a folder (searched recursively), an archive, "-" or "example:NAME".
+    `max_bytes` limits its unpacked size. With `manifests`, all files are read even if the folders
+    look like a support bundle. Raises KschedxError if something cannot be read.
+    """
+    limit = Limit(max_bytes)
+    if not source:  # an unset shell variable: Path("") would be the current folder
+        raise UsageError(
+            "empty-file-name", "a file name is empty", hint="use . for the current folder"
+        )
+    if source.startswith(EXAMPLE):
+        yield _example(source.removeprefix(EXAMPLE))
+    elif source != STDIN and Path(source).is_dir():
+        yield from _documents_below(Path(source), limit, is_excluded, manifests=manifests)
+    elif source == STDIN or not (Path(source).exists() and is_excluded(Path(source))):
+        content = _read_stdin(limit) if source == STDIN else _read(Path(source), limit)
+        on_read(source)
+        name = STDIN_NAME if source == STDIN else source
+        yield from _documents_in(content, name, limit, manifests=manifests)
+
+
+def _documents_in(
+    content: bytes, name: str, limit: Limit, *, manifests: bool
+) -> Iterator[Document]:
+    """Yield the content as one document. For an archive, yield one document per file."""
+    if manifests and is_encrypted(content):
+        yield Document(name, b"", gap=ENCRYPTED)
+        return
+    if not archives.is_archive(content, name):
+        yield Document(name, _text(content, name, limit))
+        return
+    files = archives.files_in_archive(content, name, limit)
+    tree = bundles.Tree(files, bundle=not manifests)
+    relevant = tree.relevant()
+    if not relevant:
+        raise KschedxError(
+            "empty-archive",
+            f"{name}: no file in this archive can hold objects",
+            hint="archives inside it stay closed: unpack them first",
+        )
+    for path in relevant:
+        text = _text(files.pop(path), f"{name}/{path}", limit)
+        yield Document(
+            f"{name}/{path}", tree.content(path, text), discovered=True, place=tree.place(path)
+        )
+
+
+def _documents_below(
+    folder: Path, limit: Limit, is_excluded: IsExcluded, *, manifests: bool
+) -> Iterator[Document]:
+    """Yield the JSON and YAML files below a folder, skipping hidden folders."""
+    files: dict[str, Path] = {}
+    for directory, folders, names in os.walk(folder, onerror=_raise_unreadable):
+        shown = (name for name in folders if not name.startswith("."))
+        folders[:] = sorted(name for name in shown if not is_excluded(Path(directory, name)))
+        for path in (Path(directory) / name for name in sorted(names)):
+            has_suffix = _strip_gz_suffix(path.name).endswith(MANIFEST_SUFFIXES)
+            if (has_suffix or path.name == KUSTOMIZATION) and not is_excluded(path):
+                files[path.relative_to(folder).as_posix()] = path
+    if not files:
+        problem = "no .json, .yaml or .yml file in this folder"
+        raise KschedxError(
+            "empty-folder", f"{folder}: {'it is excluded' if is_excluded(folder) else problem}"
+        )
+    tree = bundles.Tree(files, bundle=not manifests)
+    root = repository_around(folder.resolve()) if manifests else None
+    for relative in tree.relevant():
+        path = files[relative]
+        if root and path.is_symlink() and not Path(os.path.realpath(path)).is_relative_to(root):
+            yield Document(str(path), b"", gap="a link out of the repository is not followed")
+        elif is_encrypted(content := _read(path, limit, discovered=True)) and manifests:
+            yield Document(str(path), b"", gap=ENCRYPTED)
+        else:
+            text = tree.content(relative, _text(content, str(path), limit))
+            if not (manifests and _SNAPSHOT.match(text)):  # a pipeline may save it in the checkout
+                yield Document(str(path), text, discovered=True, place=tree.place(relative))
+
+
+def repository_around(folder: Path) -> Path | None:
+    """Return the root of the git repository that has a folder; None if there is none."""
+    return next((each for each in (folder, *folder.parents) if (each / ".git").exists()), None)
+
+
+def path_in_repository(name: str) -> str:
+    """Return the path of a file from the root of its git repository; else the name as it is."""
+    if not os.path.lexists(name):
+        return name
+    folder = Path(name).parent.resolve()
+    root = repository_around(folder)
+    return name if root is None else (folder / Path(name).name).relative_to(root).as_posix()
+
+
+def is_encrypted(content: bytes) -> bool:
+    """Return whether git-crypt, Ansible Vault or age has encrypted a whole file."""
+    return content.startswith((b"\0GITCRYPT\0", b"$ANSIBLE_VAULT;", b"age-encryption.org/"))
+
+
+def example_names() -> list[str]:
+    """Return the names of the bundled examples, sorted."""
+    return sorted(_example_files())
+
+
+def _example_files() -> dict[str, str]:
+    files = [item.name for item in _EXAMPLES.iterdir()]
+    return {
+        _strip_gz_suffix(f).rpartition(".")[0]: f for f in files if f.endswith(MANIFEST_SUFFIXES)
+    }
+
+
+def _example(name: str) -> Document:
+    file = _example_files().get(name)
+    if file is None:
+        examples = ", ".join(example_names())
+        raise KschedxError(
+            "no-such-example", f"there is no example {name!r}", hint=f"examples: {examples}"
+        )
+    content = (_EXAMPLES / file).read_bytes()
+    return Document(f"{EXAMPLE}{name}", content)
+
+
+def _strip_gz_suffix(name: str) -> str:
+    return name.lower().removesuffix(".gz")
+
+
+def _raise_unreadable(error: OSError) -> None:
+    raise _unreadable(error, str(error.filename)) from error
+
+
+def _unreadable(error: OSError, name: str) -> KschedxError:
+    if isinstance(error, FileNotFoundError):
+        return KschedxError("no-such-file", f"{name}: no such file or folder")
+    reason = (error.strerror or str(error)).lower()
+    return KschedxError("unreadable-file", f"{name}: cannot be read: {reason}")
+
+
+def _read(path: Path, limit: Limit, *, discovered: bool = False) -> bytes:
+    """Read a file.
+
+    A pipe may never end, so it is read only if the user named it explicitly.
+    """
+    try:
+        status = path.stat()
+        mode = status.st_mode
+        if stat.S_ISCHR(mode) and not path.samefile(os.devnull) and not _is_terminal(path):
+            raise KschedxError("not-a-file", f"{path}: this is a device, not a file")
+        if discovered and not stat.S_ISREG(mode) and not stat.S_ISCHR(mode):
+            raise KschedxError("not-a-file", f"{path}: this is a pipe or socket, not a file")
+        with path.open("rb") as stream:
+            return limit.read(stream, str(path), status.st_size)
+    except OSError as error:
+        raise _unreadable(error, str(path)) from error
+    except ValueError as error:  # a path with a NUL in it
+        raise KschedxError("no-such-file", f"{str(path)!r}: no such file or folder") from error
+
+
+def _is_terminal(path: Path) -> bool:
+    with path.open("rb", buffering=0) as stream:
+        return stream.isatty()
+
+
+def _read_stdin(limit: Limit) -> bytes:
+    try:
+        return limit.read(sys.stdin.buffer, STDIN_NAME)
+    except OSError as error:
+        raise _unreadable(error, STDIN_NAME) from error
+
+
+def _text(content: bytes, name: str, limit: Limit) -> bytes:
+    """Decompress the content and convert it to UTF-8. Raises KschedxError if it is broken."""
+    if content.startswith(archives.GZIP_MAGIC):
+        content = _gunzip(content, name, limit)
+    limit.count(content, name)
+    if archives.starts_archive(content):
+        raise KschedxError(
+            "archive-in-archive",
+            f"{name}: this is an archive inside another one",
+            hint="unpack it first",
+        )
+    return in_utf_8(content, name)
+
+
+def in_utf_8(content: bytes, name: str) -> bytes:
+    """Convert text to UTF-8 without a byte order mark. Raises KschedxError for broken UTF-16."""
+    encoding = _utf_16(content[:4])
+    if encoding is None:
+        return content.removeprefix(codecs.BOM_UTF8)
+    try:
+        return content.decode(encoding).removeprefix("\ufeff").encode()
+    except UnicodeError as error:
+        raise KschedxError(
+            "not-utf-8", f"{name}: broken UTF-16", hint="save the file as UTF-8"
+        ) from error
+
+
+def _utf_16(start: bytes) -> str | None:
+    """Return the codec name if the text is UTF-16, which PowerShell writes, otherwise None."""
+    first, second = start[:1], start[1:2]
+    if start.startswith(codecs.BOM_UTF16_LE) or (second == b"\0" and first in _FIRST_BYTES):
+        return "utf-16-le"
+    if start.startswith(codecs.BOM_UTF16_BE) or (first == b"\0" and second in _FIRST_BYTES):
+        return "utf-16-be"
+    return None
+
+
+def _gunzip(content: bytes, name: str, limit: Limit) -> bytes:
+    try:
+        with gzip.GzipFile(fileobj=io.BytesIO(content)) as stream:
+            return limit.read(stream, name)
+    except EOFError as error:
+        raise KschedxError(
+            "broken-gzip", f"{name}: the gzip file is incomplete", hint="copy it again"
+        ) from error
+    except (OSError, zlib.error) as error:
+        raise KschedxError("broken-gzip", f"{name}: broken gzip file: {error}") from error

@@ -1,0 +1,215 @@
+"""A columnar format for many objects of one kind, which stores equal values only once.
+
+docs/decisions/0008-large-snapshots-have-tables.md describes the format.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from functools import cache
+from itertools import chain, islice, repeat
+from operator import attrgetter, mul
+from typing import Annotated, Any, Final, get_args, get_origin
+
+import msgspec
+
+from kschedx.base.errors import KschedxError
+from kschedx.base.words import printable
+from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
+from kschedx.model.snapshot.files.limits import BYTES_PER_VALUE, Limit
+from kschedx.model.snapshot.kinds import BY_TYPE, Kind
+
+GROUP: Final = "kschedx.io/"
+API_VERSION: Final = f"{GROUP}v1"
+KINDS: Final = {"PodTable": BY_TYPE[Pod], "NodeTable": BY_TYPE[Node]}
+"""Maps the name of each table kind, such as "PodTable", to the Kind of its objects."""
+
+_Numbers = list[Annotated[int, msgspec.Meta(ge=0, lt=1 << 31)]]
+_Uses = list[int] | None
+"""For each row of a column in a compact snapshot table, the number of objects that use it.
+
+None means that each row is used once.
+"""
+_OBJECT_BYTES: Final = 512
+"""Fixed number of bytes that is charged to the size limit for each pod or node.
+
+The size of its values is charged on top of this.
+"""
+_NO_VALUES: Final = msgspec.Raw(b"[]")
+_encode: Final = msgspec.json.Encoder().encode
+_fields: Final = cache(msgspec.structs.fields)
+
+
+class _Column(msgspec.Struct, omit_defaults=True, forbid_unknown_fields=True):
+    """A column in the compact table format of snapshots.
+
+    It has one of three forms. Plain values are in `values`. Objects are split into `fields`. Lists
+    are stored as `lengths` and `items`.
+    """
+
+    values: msgspec.Raw = _NO_VALUES
+    fields: dict[str, _Column] = {}
+    """In a column of objects, one sub-column for each field that any of the objects sets."""
+    lengths: _Numbers = []
+    items: _Column | None = None
+    """In a column of lists, the concatenated items of all lists.
+
+    `lengths` has each list's length.
+    """
+    picks: _Numbers | None = None
+    """For each row, the index of its value among the column's distinct values.
+
+    None if the column stores a separate value for every row.
+    """
+
+
+class _Table(msgspec.Struct, rename="camel"):
+    api_version: str
+    objects: _Column
+
+
+def encode_table(kind: Kind, objects: Iterable[Object]) -> bytes:
+    """Encode all objects of one kind in kschedx's compact format for large snapshots.
+
+    The result is a single JSON object, which takes their place in the snapshot's `items`.
+    """
+    head = {"apiVersion": API_VERSION, "kind": f"{kind.name}Table"}
+    column = _split(list(objects), kind.type)
+    return _encode({**head, "metadata": {"name": kind.plural}, "objects": column})
+
+
+def _column(values: Sequence[Any], cls: Any) -> _Column:
+    texts = list(map(_encode, values))
+    different = dict(zip(texts, values, strict=True))
+    if 2 * len(different) > len(values):
+        return _split(values, cls)
+    column = _split(list(different.values()), cls)
+    indexes = {text: index for index, text in enumerate(different)}
+    column.picks = [indexes[text] for text in texts]
+    return column
+
+
+def _split(values: Sequence[Any], cls: Any) -> _Column:
+    if _is_object(cls):
+        fields = {}
+        for field in _fields(cls):
+            column = list(map(attrgetter(field.name), values))
+            if column.count(getattr(cls(), field.name)) < len(column):
+                fields[field.encode_name] = _column(column, field.type)
+        if fields:
+            return _Column(fields=fields)
+    elif get_origin(cls) is tuple:
+        items = _column(list(chain.from_iterable(values)), get_args(cls)[0])
+        return _Column(lengths=list(map(len, values)), items=items)
+    return _Column(msgspec.Raw(_encode(values)))
+
+
+def _is_object(cls: Any) -> bool:
+    return isinstance(cls, type) and issubclass(cls, Struct)
+
+
+def decode_table(
+    kind: Kind, table: msgspec.Raw | dict[str, Any], limit: Limit, file: str
+) -> list[Object]:
+    """Decode a table into objects. Raises KschedxError if it is invalid or exceeds the limit."""
+    try:
+        text = _encode(table) if isinstance(table, dict) else table
+        decoded = msgspec.json.decode(text, type=_Table)
+        if decoded.api_version != API_VERSION:
+            raise ValueError(f"this version of kschedx reads only {API_VERSION}")
+        if not decoded.objects.fields or decoded.objects.picks is not None:
+            raise ValueError("its objects need fields, and cannot have picks")
+        return _Reader(limit, file, len(text)).rows(decoded.objects, kind.type, None)
+    except (msgspec.MsgspecError, ValueError, RecursionError) as error:
+        raise KschedxError(
+            "invalid-table",
+            printable(f"{file}: the table of {kind.plural} is invalid: {str(error)[:200]}"),
+            hint="take the snapshot again; kschedx snapshot --plain writes one that you can edit",
+        ) from error
+
+
+class _Reader:
+    """Decodes the columns of a table within a size limit.
+
+    A value counts towards the limit each time it is used, because a small table can expand to huge
+    objects.
+    """
+
+    def __init__(self, limit: Limit, file: str, max_rows: int) -> None:
+        self._max_rows = max_rows
+        self._limit = limit
+        self._file = file
+
+    def rows(self, column: _Column, cls: Any, uses: _Uses) -> list[Any]:
+        """Decode a column into one value per row. Raises ValueError if the column is invalid."""
+        picks = column.picks
+        if picks is None:
+            return self._values(column, cls, uses)
+        if picks and not any(picks):  # most columns have one value
+            _same_length(picks, picks if uses is None else uses)
+            return self._values(column, cls, [sum(uses) if uses else len(picks)]) * len(picks)
+        if uses is None:
+            picked = Counter(picks)
+        else:
+            _same_length(picks, uses)
+            picked = Counter()
+            for pick, times in zip(picks, uses, strict=True):
+                picked[pick] += times
+        if max(picked, default=-1) >= len(picked):
+            raise ValueError("picks do not match the values")
+        values = self._values(column, cls, [picked[pick] for pick in range(len(picked))])
+        return [values[pick] for pick in picks]
+
+    def _values(self, column: _Column, cls: Any, uses: _Uses) -> list[Any]:
+        if column.fields and _is_object(cls):
+            return self._objects(column, cls, uses)
+        if column.items is not None and get_origin(cls) is tuple:
+            return self._lists(column.lengths, column.items, get_args(cls)[0], uses)
+        if column.fields or column.items is not None:
+            raise ValueError("a column has the wrong type")
+        size = len(column.values)
+        if uses is not None:
+            texts = msgspec.json.decode(column.values, type=list[msgspec.Raw])
+            _same_length(texts, uses)
+            size = sum(map(mul, map(len, texts), uses))
+        self._limit.take(size, self._file)
+        return msgspec.json.decode(column.values, type=list[cls])
+
+    def _lists(self, lengths: list[int], column: _Column, cls: Any, uses: _Uses) -> list[Any]:
+        if sum(lengths) > self._max_rows:
+            raise ValueError("lengths do not match the items")
+        used = lengths if uses is None else map(mul, lengths, uses)
+        self._limit.take(BYTES_PER_VALUE * sum(used), self._file)
+        if uses is not None:
+            _same_length(lengths, uses)
+            uses = list(chain.from_iterable(map(repeat, uses, lengths)))
+        items = self.rows(column, cls, uses)
+        if len(items) != sum(lengths):
+            raise ValueError("lengths do not match the items")
+        return list(map(tuple, map(islice, repeat(iter(items)), lengths)))
+
+    def _objects(self, column: _Column, cls: Any, uses: _Uses) -> list[Any]:
+        """Decode a column of objects, ignoring unknown fields."""
+        stated = {
+            field.name: self.rows(column.fields[field.encode_name], field.type, uses)
+            for field in _fields(cls)
+            if field.encode_name in column.fields
+        }
+        if not stated:
+            raise ValueError("a column has only unknown fields")
+        count, names, unset = _same_length(*stated.values()), cls.__struct_fields__, cls()
+        self._limit.take(BYTES_PER_VALUE * len(names) * count, self._file)
+        columns = [stated.get(name) or repeat(getattr(unset, name), count) for name in names]
+        if issubclass(cls, Object):  # pods and nodes take only keywords
+            self._limit.take(_OBJECT_BYTES * count, self._file)
+            return [cls(metadata=a, spec=b, status=c) for a, b, c in zip(*columns, strict=True)]
+        return list(map(cls, *columns))
+
+
+def _same_length(first: Sequence[Any], *others: Sequence[Any]) -> int:
+    if any(len(other) != len(first) for other in others):
+        raise ValueError("columns differ in length")
+    return len(first)

@@ -1,0 +1,393 @@
+"""The kinds of objects that scheduling reads: their API groups and the names that kubectl accepts.
+
+Upstream: `kubectl api-resources` (1.35).
+"""
+
+from functools import partial
+from typing import Any, Final
+from urllib.parse import quote
+
+from kschedx.base.caching import LazyDict
+from kschedx.base.deferred import DeferredClass
+from kschedx.base.errors import UsageError
+from kschedx.base.record import Record, cached_property
+from kschedx.base.similar import closest_names, did_you_mean
+from kschedx.model.api import optional
+from kschedx.model.api.cluster_autoscaler import STATUS_MAP
+from kschedx.model.api.core import ConfigMap, Namespace, Service, ServiceAccount
+from kschedx.model.api.event import Event
+from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
+from kschedx.model.api.karpenter import EC2NodeClass, NodeClaim, NodePool
+from kschedx.model.api.lease import Lease
+from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
+from kschedx.model.api.optional import KUEUE_GROUP, KUEUE_MAP, VOLCANO_MAP
+from kschedx.model.api.other_object import OtherObject
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.policy import LimitRange, PodDisruptionBudget, ResourceQuota
+from kschedx.model.api.scheduling import KubePodGroup, KubeWorkload, PriorityClass, RuntimeClass
+from kschedx.model.api.storage import (
+    CSIDriver,
+    CSINode,
+    CSIStorageCapacity,
+    PersistentVolume,
+    PersistentVolumeClaim,
+    StorageClass,
+    VolumeAttachment,
+)
+from kschedx.model.api.vertical_autoscaler import VerticalPodAutoscaler
+from kschedx.model.api.webhooks import (
+    MutatingAdmissionPolicy,
+    MutatingWebhookConfiguration,
+    ValidatingWebhookConfiguration,
+)
+from kschedx.model.api.workloads.advanced_statefulset import AdvancedStatefulSet
+from kschedx.model.api.workloads.argo_rollout import ArgoRollout
+from kschedx.model.api.workloads.cloneset import CloneSet
+from kschedx.model.api.workloads.daemonset import DaemonSet
+from kschedx.model.api.workloads.deployment import Deployment
+from kschedx.model.api.workloads.job import CronJob, Job
+from kschedx.model.api.workloads.leaderworkerset import LeaderWorkerSet
+from kschedx.model.api.workloads.replicaset import ReplicaSet, ReplicationController
+from kschedx.model.api.workloads.revision import ControllerRevision
+from kschedx.model.api.workloads.statefulset import StatefulSet
+from kschedx.model.api.workloads.workload import PodOwner, Rollable, Workload
+from kschedx.model.ecosystem.operators import OWNER_KINDS
+from kschedx.model.snapshot.custom_resources import TYPES
+
+_Type = type[Object]
+_NUMEROUS: Final = frozenset(
+    {"CSINode", "CSIStorageCapacity", "Node", "NodeClaim", "ResourceSlice"}
+    | {"Event", "KueueWorkload", "Lease", "OtherObject", "PersistentVolume", "Pod"}
+    | {"VolumeAttachment"}
+)
+"""The kinds of which a cluster makes many objects, and people write few."""
+
+
+class Kind(Record, dict=True):
+    """A Kubernetes kind, with its Python type, API groups and resource names."""
+
+    source: _Type | DeferredClass[Any]
+    groups: tuple[str, ...]
+    """API groups that serve or once served the kind, in any version. "" is the core group."""
+    plural: str
+    short: tuple[str, ...] = ()
+    """Short names that kubectl accepts for the kind, such as "po"."""
+    namespaced: bool = True
+    version: str = "v1"
+    custom: bool = False
+    """Whether the kind exists only with a CustomResourceDefinition or a feature gate."""
+    listed: bool = True
+    """Whether the kind is read from a live cluster, and not only from files."""
+    manifest_kind: str = ""
+    """The `kind` in manifests if it differs from the type's name, such as "Job" for VolcanoJob."""
+    only: tuple[str, ...] = ()
+    """If not empty, only objects with these names are read, such as specific ConfigMaps."""
+
+    @cached_property
+    def type(self) -> _Type:
+        return self.source.value if isinstance(self.source, DeferredClass) else self.source
+
+    @property
+    def type_if_loaded(self) -> _Type:
+        """Like `type`, for comparisons and lookups. It imports nothing."""
+        return self.source.if_loaded if isinstance(self.source, DeferredClass) else self.source
+
+    @cached_property
+    def name(self) -> str:
+        return self.source.name if isinstance(self.source, DeferredClass) else self.source.kind_name
+
+    @cached_property
+    def is_kept_whole(self) -> bool:
+        """Whether its objects are kept with all fields, so that a manifest can be compared."""
+        return self.name not in _NUMEROUS
+
+    @property
+    def kind(self) -> str:
+        """The value of the `kind` field in manifests."""
+        return self.manifest_kind or self.name.partition(".")[0]
+
+    @property
+    def api_version(self) -> str:
+        """The kind's apiVersion, such as "v1" or "apps/v1"."""
+        return f"{self.groups[0]}/{self.version}" if self.groups[0] else self.version
+
+    @property
+    def resource(self) -> str:
+        """The resource name for kubectl. For custom resources it includes the API group."""
+        return f"{self.plural}.{self.groups[0]}" if self.custom else self.plural
+
+    def path(self, version: str = "", namespace: str = "") -> str:
+        """Return the URL path that lists all objects of this kind, or those in a namespace."""
+        group, version = self.groups[0], version or self.version
+        start = f"/apis/{group}/{version}" if group else f"/api/{version}"
+        place = f"/namespaces/{quote(namespace, safe='')}" if namespace and self.namespaced else ""
+        return f"{start}{place}/{self.plural}"
+
+    def key(self, name: str, namespace: str) -> str:
+        """Return the Snapshot key of an object of this kind."""
+        return f"{namespace}/{name}" if self.namespaced else name
+
+
+_CORE: Final = ("",)
+_ADMISSION: Final = ("admissionregistration.k8s.io",)
+_APPS: Final = ("apps", "extensions")
+_STORAGE: Final = ("storage.k8s.io",)
+_DEVICES: Final = ("resource.k8s.io",)
+_KARPENTER: Final = ("karpenter.sh",)
+_KRUISE: Final = ("apps.kruise.io",)
+_GANGS: Final = ("scheduling.k8s.io",)
+_VOLCANO: Final = ("scheduling.volcano.sh",)
+
+
+def _operated(group: str, kind: str) -> Kind:
+    known = OWNER_KINDS[group, kind]
+    plural, _, version = known.resource.partition("/")
+    return Kind(
+        TYPES[group, kind],
+        (group,),
+        plural,
+        known.short,
+        version=version,
+        custom=True,
+        listed=known.listed,
+    )
+
+
+OPERATED: Final = tuple(_operated(*key) for key in TYPES)
+"""The kinds of operators' custom resources, which are read through a table of their fields."""
+_kueue: Final = partial(Kind, groups=(KUEUE_GROUP,), version="v1beta2", custom=True)
+KUEUE: Final = (
+    _kueue(
+        optional.KUEUE_WORKLOAD,
+        plural="workloads",
+        short=("kwl", "wl", "workload"),
+        manifest_kind="Workload",
+    ),
+    _kueue(optional.LOCAL_QUEUE, plural="localqueues", short=("lq",)),
+    _kueue(optional.CLUSTER_QUEUE, plural="clusterqueues", short=("cq",), namespaced=False),
+    _kueue(optional.COHORT, plural="cohorts", namespaced=False),
+    _kueue(optional.RESOURCE_FLAVOR, plural="resourceflavors", short=("rf",), namespaced=False),
+    _kueue(optional.WORKLOAD_PRIORITY_CLASS, plural="workloadpriorityclasses", namespaced=False),
+    _kueue(optional.ADMISSION_CHECK, plural="admissionchecks", namespaced=False),
+)
+ALL: Final[tuple[Kind, ...]] = (
+    Kind(Pod, _CORE, "pods", ("po",)),
+    Kind(Node, _CORE, "nodes", ("no",), namespaced=False),
+    Kind(Namespace, _CORE, "namespaces", ("ns",), namespaced=False),
+    Kind(PersistentVolume, _CORE, "persistentvolumes", ("pv",), namespaced=False),
+    Kind(PersistentVolumeClaim, _CORE, "persistentvolumeclaims", ("pvc",)),
+    Kind(Service, _CORE, "services", ("svc",)),
+    Kind(ReplicationController, _CORE, "replicationcontrollers", ("rc",)),
+    Kind(LimitRange, _CORE, "limitranges", ("limits",)),
+    Kind(ResourceQuota, _CORE, "resourcequotas", ("quota",)),
+    Kind(ReplicaSet, _APPS, "replicasets", ("rs",)),
+    Kind(StatefulSet, ("apps",), "statefulsets", ("sts",)),
+    Kind(Deployment, _APPS, "deployments", ("deploy",)),
+    Kind(DaemonSet, _APPS, "daemonsets", ("ds",)),
+    Kind(ControllerRevision, ("apps",), "controllerrevisions"),
+    Kind(Job, ("batch",), "jobs"),
+    Kind(PodDisruptionBudget, ("policy",), "poddisruptionbudgets", ("pdb",)),
+    Kind(PriorityClass, ("scheduling.k8s.io",), "priorityclasses", ("pc",), namespaced=False),
+    Kind(RuntimeClass, ("node.k8s.io",), "runtimeclasses", namespaced=False),
+    Kind(StorageClass, _STORAGE, "storageclasses", ("sc",), namespaced=False),
+    Kind(CSINode, _STORAGE, "csinodes", namespaced=False),
+    Kind(CSIDriver, _STORAGE, "csidrivers", namespaced=False),
+    Kind(CSIStorageCapacity, _STORAGE, "csistoragecapacities"),
+    Kind(VolumeAttachment, _STORAGE, "volumeattachments", namespaced=False),
+    Kind(optional.RESOURCE_CLAIM, _DEVICES, "resourceclaims"),
+    Kind(optional.RESOURCE_CLAIM_TEMPLATE, _DEVICES, "resourceclaimtemplates"),
+    Kind(optional.RESOURCE_SLICE, _DEVICES, "resourceslices", namespaced=False),
+    Kind(optional.DEVICE_CLASS, _DEVICES, "deviceclasses", namespaced=False),
+    Kind(NodePool, _KARPENTER, "nodepools", namespaced=False, custom=True),
+    Kind(NodeClaim, _KARPENTER, "nodeclaims", namespaced=False, custom=True),
+    Kind(
+        EC2NodeClass,
+        ("karpenter.k8s.aws",),
+        "ec2nodeclasses",
+        ("ec2nc", "ec2ncs"),
+        namespaced=False,
+        custom=True,
+    ),
+    Kind(optional.POD_GROUP, _VOLCANO, "podgroups", ("pg",), version="v1beta1", custom=True),
+    Kind(
+        optional.QUEUE, _VOLCANO, "queues", ("q",), namespaced=False, version="v1beta1", custom=True
+    ),
+    Kind(
+        optional.VOLCANO_JOB,
+        ("batch.volcano.sh",),
+        "jobs",
+        ("vcjob", "vj"),
+        version="v1alpha1",
+        custom=True,
+        manifest_kind="Job",
+    ),
+    Kind(ConfigMap, _CORE, "configmaps", ("cm",), only=(VOLCANO_MAP, STATUS_MAP, KUEUE_MAP)),
+    Kind(ArgoRollout, ("argoproj.io",), "rollouts", ("ro",), version="v1alpha1", custom=True),
+    Kind(optional.DEVICE_TAINT_RULE, _DEVICES, "devicetaintrules", namespaced=False),
+    Kind(
+        KubePodGroup, _GANGS, "podgroups", version="v1beta1", custom=True, manifest_kind="PodGroup"
+    ),
+    Kind(
+        KubeWorkload, _GANGS, "workloads", version="v1alpha1", custom=True, manifest_kind="Workload"
+    ),
+    Kind(CloneSet, _KRUISE, "clonesets", ("clone",), version="v1alpha1", custom=True),
+    Kind(AdvancedStatefulSet, _KRUISE, "statefulsets", ("asts",), version="v1beta1", custom=True),
+    Kind(LeaderWorkerSet, ("leaderworkerset.x-k8s.io",), "leaderworkersets", ("lws",), custom=True),
+    Kind(Event, (*_CORE, "events.k8s.io"), "events", ("ev",)),
+    Kind(
+        HorizontalPodAutoscaler,
+        ("autoscaling",),
+        "horizontalpodautoscalers",
+        ("hpa",),
+        version="v2",
+    ),
+    Kind(CronJob, ("batch",), "cronjobs", ("cj",)),
+    Kind(Lease, ("coordination.k8s.io",), "leases"),
+    Kind(ServiceAccount, _CORE, "serviceaccounts", ("sa",)),
+    Kind(
+        ValidatingWebhookConfiguration,
+        _ADMISSION,
+        "validatingwebhookconfigurations",
+        namespaced=False,
+    ),
+    Kind(
+        MutatingWebhookConfiguration, _ADMISSION, "mutatingwebhookconfigurations", namespaced=False
+    ),
+    Kind(
+        MutatingAdmissionPolicy,
+        _ADMISSION,
+        "mutatingadmissionpolicies",
+        namespaced=False,
+        custom=True,
+    ),
+    Kind(
+        VerticalPodAutoscaler,
+        ("autoscaling.k8s.io",),
+        "verticalpodautoscalers",
+        ("vpa",),
+        custom=True,
+    ),
+    Kind(OtherObject, ("kschedx.io",), "otherobjects", custom=True, listed=False),
+    *KUEUE,
+    *OPERATED,
+)
+
+_FIRST_GROUPS: Final = (*_KARPENTER, "karpenter.k8s.aws", *_VOLCANO, "batch.volcano.sh", *_GANGS)
+ADD_ONS: Final = tuple(
+    k
+    for k in ALL
+    if (k.custom and k.groups[0] not in _FIRST_GROUPS)
+    or k.source in (HorizontalPodAutoscaler, CronJob, Lease, ServiceAccount)
+    or k.groups == _ADMISSION
+)
+"""The kinds that older snapshots and older RBAC roles do not cover."""
+DEVICE_KINDS: Final = tuple(kind for kind in ALL if kind.groups == _DEVICES)
+_IMPORTED: Final = tuple(kind.source for kind in ALL if isinstance(kind.source, type))
+WORKLOADS: Final = tuple(
+    sorted(
+        (kind for kind in _IMPORTED if issubclass(kind, Workload)),
+        key=lambda kind: (not issubclass(kind, Rollable), kind.one_per_node, kind.kind_name),
+    )
+)
+"""The kinds that create pods, in the order in which messages name them."""
+POD_OWNERS: Final[tuple[type[PodOwner], ...]] = (*WORKLOADS, CronJob)
+WORKLOADS_BY_NAME: Final = {kind.kind_name: kind for kind in WORKLOADS}
+ROLLED_OUT: Final = tuple(kind for kind in _IMPORTED if issubclass(kind, Rollable))
+"""The kinds that roll out a changed pod template."""
+APPLIED: Final[tuple[type[Workload], ...]] = (
+    *ROLLED_OUT,
+    *(kind for kind in WORKLOADS if kind.runs_to_completion),
+)
+"""Kinds whose objects are kept with all their fields, so they can be compared with manifests.
+
+For other kinds, only the fields that affect scheduling are kept.
+"""
+WITH_ORIGINAL: Final[tuple[type[Object], ...]] = (*APPLIED, CronJob, ReplicaSet, ControllerRevision)
+"""Those kinds, CronJobs, and the revisions, whose templates show what a rollout changes."""
+MERGED: Final[tuple[type[Object], ...]] = (PersistentVolumeClaim, Service)
+"""The other kinds that are kept with all their fields, because these show who applied which."""
+BY_NAME: Final = {kind.name: kind for kind in ALL}
+BY_TYPE: Final = LazyDict[_Type, Kind](lambda kind: BY_NAME[kind.kind_name])
+"""For indexing only. To ask whether a type has a Kind, use `BY_NAME`."""
+ROLLABLE_KINDS: Final = "Deployment, StatefulSet, DaemonSet or operator's workload"
+"""The kinds with rollouts, for messages. Naming each custom kind would make these too long."""
+WORKLOAD_WORDS: Final = tuple(
+    (*BY_TYPE[kind].short, kind.kind_name.lower())[0] for kind in WORKLOADS
+)
+"""The shortest name that kubectl accepts for each workload kind, such as "deploy"."""
+_BY_GROUP: Final[dict[tuple[str, str], Kind]] = {
+    (group, kind.kind): kind for kind in ALL for group in kind.groups
+}
+_BY_WORD: Final[dict[str, Kind]] = {
+    word: kind
+    # Of several kinds with one word, such as "jobs", kubectl means the built-in or the first one.
+    for custom in (True, False)
+    for kind in reversed(ALL)
+    if kind.custom == custom
+    for word in (kind.name.lower(), kind.plural, *kind.short)
+}
+
+
+def kind_of(api_version: str, kind: str) -> Kind | None:
+    """Return the Kind for an apiVersion and kind name, or None if scheduling does not read it.
+
+    The group matters: a Service of serving.knative.dev is not a core Service. Without an
+    apiVersion, the name of the kind alone decides.
+    """
+    if not api_version:
+        by_name = _BY_WORD.get(kind.lower())
+        return by_name if by_name is not None and by_name.name == kind else None
+    group, slash, _ = api_version.partition("/")
+    return _BY_GROUP.get((group if slash else "", kind))
+
+
+def find_kind(word: str) -> Kind | None:
+    """Return the Kind for a kubectl name such as "po", "Pod" or "deployments.apps", or None."""
+    name, dot, group = word.lower().partition(".")
+    kind = _BY_WORD.get(name)
+    if kind is None or not dot:
+        return kind
+    words = {name, kind.plural}
+    served = (k for k in ALL if k is kind or words & {k.kind.lower(), k.plural})
+    return next(
+        (k for k in served for g in k.groups if g and (group == g or group.endswith(f".{g}"))), None
+    )
+
+
+def is_group_meant(qualifier: str, group: str) -> bool:
+    """Return whether kubectl takes a text such as "v1.example.com" or "example" for the group."""
+    version, _, rest = qualifier.partition(".")
+    return group.startswith(qualifier) or (rest == group and version.startswith("v"))
+
+
+def parse_kind(word: str) -> Kind:
+    """Return the Kind for a kubectl name such as "po". Raises UsageError if it is unknown."""
+    kind = find_kind(word)
+    if kind is None:
+        similar = closest_names(word.lower(), _BY_WORD, 1)
+        raise UsageError(
+            "unknown-kind",
+            f"{word!r} is not a kind that affects scheduling",
+            hint=did_you_mean(similar) or "write the kind first, such as pod/prod/api-7",
+        )
+    return kind
+
+
+def parse_object_name(text: str, namespace: str = "default") -> tuple[type[Object], str]:
+    """Parse "KIND/NAME" or "KIND/NAMESPACE/NAME" into a type and a Snapshot key.
+
+    `namespace` applies if the text has none. Raises UsageError.
+    """
+    word, _, rest = text.partition("/")
+    kind = parse_kind(word)
+    parts = rest.split("/")
+    if not all(parts) or len(parts) > (2 if kind.namespaced else 1):
+        form = "KIND/[NAMESPACE/]NAME" if kind.namespaced else f"{word}/NAME"
+        example = f"{kind.plural}/prod/db-0" if kind.namespaced else f"{kind.plural}/worker-1"
+        raise UsageError(
+            "not-an-object-name",
+            f"{text!r} is not the name of an object",
+            hint=f"use {form}, for example {example}",
+        )
+    return kind.type, kind.key(parts[-1], parts[0] if len(parts) > 1 else namespace)

@@ -1,0 +1,120 @@
+"""Choice of the cluster and credentials, from the kubeconfig, the options or the current pod.
+
+Upstream: client-go tools/clientcmd/merged_client_builder.go (v0.35.4).
+"""
+
+import os
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.model.snapshot.live.client import Cluster
+from kschedx.model.snapshot.live.credentials import Login
+from kschedx.model.snapshot.live.kubeconfig import (
+    Kubeconfig,
+    Overrides,
+    ResolvedContext,
+    Server,
+    User,
+    find_kubeconfig,
+)
+
+_SERVICE_ACCOUNT: Final = Path("/var/run/secrets/kubernetes.io/serviceaccount")
+
+
+class ClusterOptions(Record):
+    """The kubectl-style connection options. An option that is not set is None."""
+
+    context: str | None = None
+    kubeconfig: str | None = None
+    request_seconds: float | None = None
+    """Timeout of each request in seconds. Infinity means no timeout."""
+    overrides: Overrides = Overrides()
+
+
+class Access:
+    """The chosen cluster and its credentials, reused for all connections of one command."""
+
+    def __init__(self, options: ClusterOptions) -> None:
+        self._options = options
+        self._login: Login | None = None
+
+    @cached_property
+    def target(self) -> ResolvedContext:
+        """The cluster that kubectl would use. Raises KschedxError if there is none."""
+        return _target(self._options)
+
+    def connect(self) -> Cluster:
+        """Connect to the cluster. Raises KschedxError without a cluster or usable credentials."""
+        if self._login is not None:
+            self._follow_kubeconfig()
+        self._login = self._login or Login(self.target)
+        return Cluster(self.target, self._login, self._options.request_seconds)
+
+    def _follow_kubeconfig(self) -> None:
+        """Reload the context's credentials from the kubeconfig.
+
+        Keep the old credentials if the context now points to a different server.
+        """
+        with suppress(KschedxError):
+            now = _target(replace(self._options, context=self.target.context or None))
+            if now != self.target and now.server.server == self.target.server.server:
+                self.target, self._login = now, None
+
+
+def context_names(options: ClusterOptions) -> list[str]:
+    """Return the contexts of the kubeconfig, sorted. Raises KschedxError."""
+    kubeconfig = find_kubeconfig(options.kubeconfig)
+    return [] if kubeconfig is None else kubeconfig.contexts
+
+
+def _target(options: ClusterOptions) -> ResolvedContext:
+    found, overrides = find_kubeconfig(options.kubeconfig), options.overrides
+    if found is None and options.context is not None:
+        raise KschedxError("no-kubeconfig", "--context needs a kubeconfig, and there is none")
+    kubeconfig = found or Kubeconfig(())
+    chosen = options.context or kubeconfig.current or overrides.cluster or overrides.server.server
+    if not chosen and (found is None or _own_server()):
+        return overrides.apply_to(_own_cluster())
+    return kubeconfig.target(options.context, overrides)
+
+
+def _own_server() -> str:
+    """Return the in-cluster URL of the API server, or "" if kschedx is not running in a pod."""
+    host = os.environ.get("KUBERNETES_SERVICE_HOST")
+    port = os.environ.get("KUBERNETES_SERVICE_PORT")
+    return f"https://{f'[{host}]' if ':' in host else host}:{port}" if host and port else ""
+
+
+def _own_cluster() -> ResolvedContext:
+    """Return the in-cluster API server and the credentials of the pod's service account.
+
+    Raises KschedxError if they are not available.
+    """
+    if not _own_server():
+        raise KschedxError(
+            "no-cluster",
+            "no kubeconfig, and this is not a pod with a service account",
+            hint="-f FILE reads a snapshot, -f example:pending an example; "
+            "--kubeconfig PATH names a cluster",
+        )
+    try:
+        namespace = (_SERVICE_ACCOUNT / "namespace").read_text("utf-8").strip()
+    except (OSError, UnicodeDecodeError):
+        raise KschedxError(
+            "no-service-account",
+            (
+                "no context of a kubeconfig, "
+                f"and this pod has no service account in {_SERVICE_ACCOUNT}"
+            ),
+            hint="set automountServiceAccountToken: true for the pod",
+        ) from None
+    return ResolvedContext(
+        "",
+        os.environ.get("POD_NAMESPACE") or namespace or "default",
+        Server(server=_own_server(), certificate_authority=str(_SERVICE_ACCOUNT / "ca.crt")),
+        User(token_file=str(_SERVICE_ACCOUNT / "token")),
+        shown="this pod's cluster",
+    )

@@ -1,0 +1,183 @@
+"""A user's credentials, from a token, a token file, a certificate or an exec plugin.
+
+Upstream: client-go transport/token_source.go (v0.35.4).
+Differences: an expired oidc token is not renewed, because the new one would have to be written into
+the kubeconfig.
+"""
+
+import base64
+import math
+import threading
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Final, NoReturn
+from urllib.parse import quote
+
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record
+from kschedx.model.snapshot.live.kubeconfig import ExecConfig, ResolvedContext, User
+from kschedx.model.snapshot.live.kuberc import require_allowed
+from kschedx.model.snapshot.live.plugin import PluginError, run_plugin
+
+_TOKEN_FILE_SECONDS: Final = 50.0
+"""Seconds after which a token file is read again, because the kubelet rotates tokens."""
+_RENEW_OIDC: Final = "run any kubectl command, such as kubectl get pods: it renews the oidc token"
+
+
+class Credentials(Record):
+    """The credentials that are sent to the API server. Never print them."""
+
+    authorization: str = ""
+    """Value of the Authorization header; empty if there is none."""
+    certificate: bytes = b""
+    """A client certificate and its key as PEM; empty if there is none."""
+    expires_at: float = math.inf
+
+    def __repr__(self) -> str:
+        return "Credentials(...)"
+
+
+class Login:
+    """The credentials of one user, read when needed and again when they expire."""
+
+    def __init__(self, target: ResolvedContext) -> None:
+        secure = target.server.url.lower().startswith("https:")
+        self._user = target.user if secure else User()  # like kubectl, tell nobody who could listen
+        self._impersonation = target.user
+        self._shown = target.shown
+        self._read = _source(self._user, target)
+        self._lock = threading.Lock()
+        self._current: Credentials | None = None
+        provider = self._user.auth_provider
+        renewable = provider is not None and "refresh-token" in provider.config
+        self.hint = _RENEW_OIDC if renewable else "log in again, as for kubectl"
+        """Advice for the user if the server rejects the credentials."""
+
+    def invalidate(self) -> None:
+        """Discard the cached credentials, so that the next request reads them again."""
+        self._current = None
+
+    def credentials(self) -> Credentials:
+        """Return the credentials, refreshed if they have expired.
+
+        Raises KschedxError on failure.
+        """
+        with self._lock:
+            current = self._current
+            if current is None or time.time() >= current.expires_at:
+                current = self._current = self._read()
+            return current
+
+    def certificate(self) -> bytes:
+        """Return the client certificate and its key as PEM, or b"". Raises KschedxError."""
+        user = self._user
+        if not (user.client_certificate or user.client_certificate_data):
+            return self.credentials().certificate
+        parts = (
+            (user.client_certificate_data, user.client_certificate),
+            (user.client_key_data, user.client_key),
+        )
+        try:
+            return b"\n".join(
+                base64.b64decode(data) if data else Path(path).read_bytes() for data, path in parts
+            )
+        except (OSError, ValueError):
+            _refuse(self._shown, "the client certificate or its key cannot be read")
+
+    def headers(self) -> list[tuple[str, str]]:
+        """Return the authorization and impersonation headers. A header name may be repeated."""
+        user = self._impersonation
+        headers = [
+            ("Authorization", self.credentials().authorization),
+            ("Impersonate-User", user.as_),
+            ("Impersonate-Uid", user.as_uid),
+            *(("Impersonate-Group", group) for group in user.as_groups),
+            *(
+                (f"Impersonate-Extra-{quote(key, safe='')}", value)
+                for key, values in user.as_user_extra.items()
+                for value in values
+            ),
+        ]
+        return [(name, value) for name, value in headers if value]
+
+
+def _source(user: User, target: ResolvedContext) -> Callable[[], Credentials]:
+    """Return a function that gets the user's credentials.
+
+    A credentials plugin is used only if the user has no token, password or client certificate.
+    """
+    shown = target.shown
+    if user.token_file:
+        return _TokenFile(user.token_file, user.token, shown).read
+    if user.token:
+        return lambda: Credentials(_bearer(user.token, shown))
+    if user.username or user.password:
+        text = base64.b64encode(f"{user.username}:{user.password}".encode()).decode()
+        return lambda: Credentials(f"Basic {text}")
+    if user.client_certificate or user.client_certificate_data:
+        return Credentials
+    if user.exec is not None:
+        plugin = user.exec
+        return lambda: _of_plugin(plugin, target)
+    if user.auth_provider is not None:
+        provider = user.auth_provider
+        if provider.name != "oidc":
+            return lambda: _refuse(shown, f"the auth provider {provider.name} is not supported")
+        token = provider.config.get("id-token", "")
+        if not token:
+            return lambda: _refuse(shown, "the oidc provider has no id-token", _RENEW_OIDC)
+        return lambda: Credentials(_bearer(token, shown))
+    return Credentials
+
+
+class _TokenFile:
+    """A bearer token in a file. If the file becomes unreadable, the last token is used."""
+
+    def __init__(self, path: str, token: str, shown: str) -> None:
+        self._path = path
+        self._shown = shown
+        self._last = token
+
+    def read(self) -> Credentials:
+        problem = "is empty"
+        try:
+            self._last = Path(self._path).read_text("utf-8").strip() or self._last
+        except OSError as error:
+            problem = f"cannot be read: {(error.strerror or 'unknown error').lower()}"
+        except UnicodeDecodeError:
+            problem = "is not text"
+        if not self._last:
+            _refuse(self._shown, f"the token file {self._path} {problem}")
+        return Credentials(
+            _bearer(self._last, self._shown), expires_at=time.time() + _TOKEN_FILE_SECONDS
+        )
+
+
+def _bearer(token: str, shown: str) -> str:
+    if not (token.isascii() and token.isprintable()):
+        _refuse(shown, "the token contains characters that a request cannot hold")
+    return f"Bearer {token}"
+
+
+def _refuse(shown: str, problem: str, hint: str = "") -> NoReturn:
+    raise KschedxError(
+        "no-credentials",
+        f"{shown}: no credentials: {problem}",
+        hint=hint or "check that kubectl works with this context",
+    )
+
+
+def _of_plugin(plugin: ExecConfig, target: ResolvedContext) -> Credentials:
+    shown = target.shown
+    try:
+        require_allowed(plugin.command, target.kuberc)
+        status = run_plugin(plugin, target.server)
+    except PluginError as error:
+        _refuse(shown, f"the credentials plugin {Path(plugin.command).name} {error}", error.hint)
+    expiry = status.expiration_timestamp
+    return Credentials(
+        _bearer(status.token, shown) if status.token else "",
+        f"{status.client_certificate_data or ''}\n{status.client_key_data or ''}".strip().encode(),
+        math.inf if expiry is None else expiry.timestamp(),
+    )

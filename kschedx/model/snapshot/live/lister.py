@@ -1,0 +1,518 @@
+"""Listing of all objects of one kind from an API server, page by page.
+
+Lists are requested with `resourceVersion=0`, as the scheduler does. If the server:
+
+* refuses a kind (403) or does not serve it (404), the kind is not read. The same holds if it serves
+  the kind only in an unknown version. `read.py` says what follows from that.
+* does not serve a custom kind, such as those of Volcano, Karpenter or an operator, no request is
+  sent for it. One discovery request shows that there are no such objects.
+* is busy (429) or fails (5xx), the request is repeated after the delay that the server names, or
+  after 0.25 s, 0.5 s and so on. A page gets up to 8 attempts, or 3 for a custom kind or Events.
+  Then the kind is not read, which is an error for pods and nodes.
+* expires a list before its last page (410), the list starts again, the last time without pages.
+* closes the connection or sends half an answer, the same request is sent again. If the answer was
+  long, the list is requested in pages of 500.
+* does not answer within `--request-timeout`, the request is repeated twice. The default is 60 s,
+  and 0 means no limit.
+* is unknown, is not trusted or rejects the credentials, that is an error (exit code 3).
+
+Upstream: client-go tools/pager/pager.go and rest/with_retry.go (v0.35.4).
+Differences: after a lost connection only the page is requested again, not the whole list.
+"""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from email.utils import parsedate_to_datetime
+from functools import cache, partial
+from http import HTTPStatus
+from itertools import chain
+from typing import Any, Final, Generic, Protocol, TypeVar, cast
+from urllib.parse import urlencode
+
+import msgspec
+
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record
+from kschedx.base.words import OnProgress, no_progress
+from kschedx.model.api.event import Event
+from kschedx.model.api.lease import NODE_LEASES, Lease
+from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
+from kschedx.model.api.optional import DEVICE_TAINT_RULE
+from kschedx.model.api.other_object import OtherObject
+from kschedx.model.api.pod import Pod
+from kschedx.model.snapshot.files.old_versions import is_old
+from kschedx.model.snapshot.files.parts import PART_BYTES, NotInPartsError, Parts
+from kschedx.model.snapshot.files.sources import Document
+from kschedx.model.snapshot.kept_originals import KeptOriginals
+from kschedx.model.snapshot.kinds import Kind
+from kschedx.model.snapshot.live import discovery
+from kschedx.model.snapshot.live.client import CONNECTIONS, Cluster, HttpResponse, NoAnswerError
+from kschedx.model.snapshot.managed_fields import SUMMARIES
+from kschedx.model.snapshot.other_objects import reduced
+from kschedx.model.snapshot.snapshot import key_of
+
+ESSENTIAL: Final[tuple[type[Object], ...]] = (Pod, Node)
+"""Kinds without which scheduling cannot be evaluated at all."""
+PAGE_ITEMS: Final = 500
+MAX_PAGE_BYTES: Final = 2**30
+MAX_PAGES: Final = 10_000
+"""Maximum number of pages of one list. A page may be empty."""
+MAX_OBJECTS: Final = 1_000_000
+"""Maximum number of objects of one kind. Kubernetes supports 150,000 pods."""
+MAX_TRIES: Final = 8
+"""Maximum number of attempts to get one page before the server counts as unavailable."""
+MAX_FIRST_TRIES: Final = 3
+"""Maximum number of attempts for a request if the API server has not yet responded at all.
+
+Such a server may not exist.
+"""
+MAX_CUSTOM_TRIES: Final = 3
+"""Maximum number of attempts to list events or a kind of custom resource.
+
+It is a separate limit because a broken conversion webhook can make every attempt fail.
+"""
+MAX_TIMEOUTS: Final = 3
+MAX_NEAR_ITEMS: Final = 5000
+"""Maximum number of objects that one request for Warnings or for owners returns."""
+MAX_DELAY_SECONDS: Final = 60.0
+
+_HANDSHAKE_SECONDS: Final = 0.002
+_MIN_CONNECTIONS: Final = 3
+_SHORT_BYTES: Final = 1024
+_MAX_STATUS_LENGTH: Final = 304
+"""Maximum length of a quoted HTTP status with the server's message."""
+
+_VERSIONS: Final[Mapping[str, tuple[str, ...]]] = {
+    "kafka.strimzi.io": ("v1", "v1beta2"),
+    "kueue.x-k8s.io": ("v1beta2", "v1beta1"),
+    "policy": ("v1", "v1beta1"),
+    "scheduling.k8s.io": ("v1", "v1beta1", "v1alpha3", "v1alpha2", "v1alpha1"),
+    "node.k8s.io": ("v1", "v1beta1"),
+    "storage.k8s.io": ("v1", "v1beta1"),
+    "resource.k8s.io": ("v1", "v1beta2", "v1beta1", "v1alpha3"),
+}
+"""Versions to try for each API group, newest first. Other groups have only one version."""
+_SELECTORS: Final[Mapping[type[Object], str]] = {Lease: f"metadata.namespace!={NODE_LEASES}"}
+
+FORBIDDEN: Final = "forbidden"
+_NOT_SERVED: Final = "not served"
+FAILED: Final = "not read, because the server failed to list them"
+CUT: Final = f"read only the first {MAX_NEAR_ITEMS:,}"
+_FAILURES: Final = ("api-failed", "api-busy", "api-timeout")
+
+_METADATA_ONLY: Final = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io"
+
+T = TypeVar("T")
+Names = Sequence[tuple[str, str]]
+"""A sequence of (namespace, name) pairs. The namespace is "" for cluster-scoped objects."""
+
+
+class Transport(Protocol):
+    """A connection that sends GET requests to one API server."""
+
+    shown: str
+    """Name of the cluster in messages. It contains no secrets."""
+
+    def get(self, path: str, *, accept: str = ...) -> HttpResponse:
+        """Send one GET request. Raises NoAnswerError if a retry may succeed, else KschedxError."""
+
+
+class PodListener(Protocol):
+    """Gets a long list of pods part by part while it arrives, in the thread that reads it."""
+
+    def add(self, pods: Mapping[str, Pod], version: str | None) -> None:
+        """Take the next pods, by key, from a server of this Kubernetes version."""
+
+    def discard(self) -> None:
+        """Forget the pods so far, because the list has broken off."""
+
+
+class ListResult(Record):
+    """The result of listing one kind: its objects, or the reason why they were not read."""
+
+    kind: Kind
+    objects: Mapping[str, Object] | None
+    """The objects by key, or None if they could not be read."""
+    reason: str = ""
+    """Reason why the objects could not be read, such as "forbidden" or "not served"."""
+    namespace: str = ""
+    """Namespace that was listed; empty for all namespaces."""
+
+
+class _ListMeta(msgspec.Struct, frozen=True, rename="camel"):
+    continue_: str = msgspec.field(name="continue", default="")
+    remaining_item_count: int | None = None
+
+
+class _Page(msgspec.Struct, Generic[T], frozen=True):
+    metadata: _ListMeta = _ListMeta()
+    items: tuple[T, ...] = ()
+
+
+class _Head(msgspec.Struct, frozen=True):
+    metadata: _ListMeta = _ListMeta()
+
+
+class _VersionInfo(msgspec.Struct, rename="camel"):
+    git_version: str = ""
+
+
+class _Status(msgspec.Struct):
+    message: Any = None
+
+
+class _UnreadableError(Exception):
+    """Error for a list that is forbidden or not served."""
+
+
+class _ExpiredError(Exception):
+    """Signal to restart a list, because it has expired or a long response was cut off."""
+
+
+def read_names(
+    cluster: Cluster, kind: Kind, seconds: float, *, pending: bool = False, namespace: str = ""
+) -> Names:
+    """List the namespaces and names of all objects of a kind, fetching only their metadata.
+
+    `seconds` is the timeout of each request, and `pending` selects only Pending pods. The result is
+    empty if the server refuses.
+    """
+    query: dict[str, Any] = {"limit": PAGE_ITEMS}
+    if pending:
+        query["fieldSelector"] = "status.phase=Pending"
+    names: list[tuple[str, str]] = []
+    while True:
+        path = f"{kind.path(namespace=namespace)}?{urlencode(query)}"
+        answer = cluster.get(path, accept=_METADATA_ONLY, seconds=seconds)
+        if answer.status != HTTPStatus.OK:
+            return names
+        page = _decoder(Object)(_in_one_piece(answer, cluster.shown))
+        names += [(item.namespace, item.name) for item in page.items]
+        if not page.metadata.continue_:
+            return names
+        query["continue"] = page.metadata.continue_
+
+
+class Lister:
+    """Reads complete lists from one server."""
+
+    def __init__(
+        self,
+        transport: Transport,
+        sleep: Callable[[float], None] = time.sleep,
+        progress: OnProgress = no_progress,
+        listener: PodListener | None = None,
+    ) -> None:
+        self._transport = transport
+        self._sleep = sleep
+        self._progress = progress
+        self._listener = listener
+        self._version: str | None = None
+        self._round_trip = math.inf
+        self.served: discovery.Discovery | None = None
+        self._kept = KeptOriginals()
+        self.originals = self._kept.by_place
+        """The listed objects with all their fields, for `Snapshot.originals`."""
+
+    @property
+    def connections(self) -> int:
+        """The number of requests to send at once: as many TLS handshakes as fit in a round trip."""
+        return int(max(_MIN_CONNECTIONS, min(CONNECTIONS, self._round_trip / _HANDSHAKE_SECONDS)))
+
+    def version(self) -> tuple[str | None, str]:
+        """Return the server's Kubernetes version and its current time."""
+
+        def decode(answer: HttpResponse) -> tuple[str | None, str]:
+            info = msgspec.json.decode(answer.body, type=_VersionInfo)
+            date = next((v for k, v in answer.headers.items() if k.lower() == "date"), "")
+            try:
+                now = parsedate_to_datetime(date).utctimetuple()
+            except ValueError:
+                now = time.gmtime()
+            self._version = info.git_version or None
+            return self._version, time.strftime("%Y-%m-%dT%H:%M:%SZ", now)
+
+        try:
+            return self._get("/version", decode)
+        except _UnreadableError:
+            return None, time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+
+    def discover(self) -> None:
+        """Ask which kinds are served, so that custom kinds that are not installed cost no request.
+
+        If the server does not tell, each kind is tried.
+        """
+
+        def decode(answer: HttpResponse) -> discovery.Discovery | None:
+            return discovery.Discovery.parse(_in_one_piece(answer, self._transport.shown))
+
+        with suppress(_UnreadableError, _ExpiredError, KschedxError):
+            self.served = self._get(discovery.PATH, decode, MAX_CUSTOM_TRIES, discovery.ACCEPT)
+
+    def custom_kinds(self, word: str) -> list[Kind]:
+        """Return the custom kinds that discovery lists under a name that kubectl accepts."""
+        return [] if self.served is None else list(self.served.custom_kinds(word))
+
+    def is_absent(self, kind: Kind) -> bool:
+        """Return whether discovery has shown that a custom kind is not installed."""
+        return kind.custom and self.served is not None and not self.served.versions(kind)
+
+    def read(self, kind: Kind, name: str = "", *, namespace: str = "") -> ListResult:
+        """List all objects of a kind, or only those with this name or in this namespace.
+
+        Raises KschedxError if the server cannot be used.
+        """
+        reason = _NOT_SERVED
+        versions = _VERSIONS.get(kind.groups[0], (kind.version,))
+        if self.served is not None:
+            served = self.served.versions(kind)
+            if not kind.custom:  # always asked for once; discovery leaves out the core group
+                served.append(versions[0])
+            versions = tuple(version for version in versions if version in served)
+            if served and not versions:
+                others = ", ".join(served)[:60]
+                return ListResult(kind, None, f"not read, because they are served only as {others}")
+        for version in versions:
+            try:
+                objects = self._read_list(kind.path(version, namespace), kind, name)
+                return ListResult(kind, objects, namespace=namespace)
+            except _UnreadableError as error:
+                reason = str(error)
+                if reason == FORBIDDEN:
+                    break
+            except KschedxError as error:
+                if kind.source in ESSENTIAL or error.code not in _FAILURES:
+                    raise
+                return ListResult(kind, None, FAILED)
+        if (kind.custom or kind.source is DEVICE_TAINT_RULE) and reason != FORBIDDEN:
+            return ListResult(kind, {})  # without the definition or the feature there are none
+        return ListResult(kind, None, reason)
+
+    def select(
+        self, kind: Kind, namespace: str, selector: str = "", *, all_pages: bool = False
+    ) -> ListResult:
+        """List the Events or the custom objects that a field selector matches. Never raises.
+
+        Without `all_pages` it takes one request, and the reason is CUT if there are more objects.
+        """
+        path, only = kind.path("", namespace), {"fieldSelector": selector} if selector else {}
+        try:
+            if all_pages:
+                objects = self._read_pages(path, {"limit": PAGE_ITEMS, **only}, kind)
+                return ListResult(kind, objects, "", namespace)
+            page = f"{path}?{urlencode({'limit': MAX_NEAR_ITEMS, **only})}"
+            decode = partial(self._page, kind=kind, old=False)
+            meta, objects = self._get(page, decode, MAX_CUSTOM_TRIES)
+            return ListResult(kind, objects, CUT if meta.continue_ else "", namespace)
+        except _UnreadableError as error:
+            return ListResult(kind, None, str(error), namespace)
+        except (_ExpiredError, KschedxError):
+            return ListResult(kind, None, FAILED, namespace)
+
+    def _read_list(self, path: str, kind: Kind, name: str) -> Mapping[str, Object]:
+        selector = f"metadata.name={name}" if name else _SELECTORS.get(kind.type_if_loaded)
+        only = {"fieldSelector": selector} if selector else {}
+        # Like the scheduler itself, read what the server holds in memory; etcd would be much
+        # slower.
+        pages = {"limit": PAGE_ITEMS}
+        for query in ({**pages, "resourceVersion": 0}, pages, pages, {}):
+            try:
+                return self._read_pages(path, {**query, **only}, kind)
+            except _ExpiredError:
+                continue
+        raise KschedxError(
+            "list-expired", f"{self._transport.shown}: the list of {kind.plural} keeps expiring"
+        )
+
+    def _read_pages(self, path: str, query: Mapping[str, Any], kind: Kind) -> Mapping[str, Object]:
+        objects: dict[str, Object] = {}
+        old = is_old(path.removeprefix("/apis/").rpartition("/")[0])
+        decode = self._decode_streaming if "resourceVersion" in query else self._page
+        tries = MAX_CUSTOM_TRIES if kind.custom or kind.source is Event else MAX_TRIES
+        tokens: set[str] = set()
+        while True:
+            page = f"{path}?{urlencode(query)}" if query else path
+            meta, items = self._get(page, partial(decode, kind=kind, old=old), tries)
+            objects.update(items)
+            left = meta.remaining_item_count or 0
+            self._progress(kind.plural, len(objects), len(objects) + left)
+            token = meta.continue_
+            if not token:
+                return objects
+            if token in tokens or len(tokens) > MAX_PAGES or len(objects) > MAX_OBJECTS:
+                raise self._endless(kind)
+            tokens.add(token)
+            decode = self._page
+            query = {**query, "continue": token}
+            query.pop("resourceVersion", None)  # the token has its own
+
+    def _endless(self, kind: Kind) -> KschedxError:
+        return KschedxError(
+            "list-endless", f"{self._transport.shown}: the list of {kind.plural} never ends"
+        )
+
+    def _page(
+        self, answer: HttpResponse, kind: Kind, *, old: bool
+    ) -> tuple[_ListMeta, Mapping[str, Object]]:
+        return self._decode_page(_in_one_piece(answer, self._transport.shown), kind, old=old)
+
+    def _decode_streaming(
+        self, answer: HttpResponse, kind: Kind, *, old: bool
+    ) -> tuple[_ListMeta, Mapping[str, Object]]:
+        """Decode a list response of any length, streaming it while it arrives."""
+        if len(answer.body) < PART_BYTES:
+            return self._page(answer, kind, old=old)
+        objects: dict[str, Object] = {}
+
+        def decode(part: memoryview) -> Mapping[str, Object]:
+            return self._decode_page(b"".join((parts.start, part, b"}")), kind, old=old)[1]
+
+        listener = self._listener if kind.source is Pod else None
+        parts = Parts(chain((answer.body,), answer.more), decode)
+        try:
+            for items in parts:
+                objects.update(items)
+                if len(objects) > MAX_OBJECTS:
+                    raise self._endless(kind)
+                self._progress(kind.plural, len(objects), 0)
+                if listener is not None:
+                    listener.add(cast("Mapping[str, Pod]", items), self._version)
+        except (NotInPartsError, NoAnswerError) as error:
+            if listener is not None:
+                listener.discard()
+            # On a slow connection the server gives up after a minute: pages arrive in less.
+            raise _ExpiredError from error
+        return msgspec.json.decode(parts.outer, type=_Head).metadata, objects
+
+    def _decode_page(
+        self, body: bytes, kind: Kind, *, old: bool
+    ) -> tuple[_ListMeta, Mapping[str, Object]]:
+        """Decode one page into its metadata and its objects by key.
+
+        `old` means that the objects may need conversion from an old API version. Raises DecodeError
+        if the page is not JSON.
+        """
+        if kind.source is OtherObject:
+            plain = _decoder(dict)(body)
+            names = (kind.plural, *kind.short)
+            others = (reduced(kind.api_version, kind.kind, listed, names) for listed in plain.items)
+            return plain.metadata, {key_of(other): other for other in others if other}
+        try:
+            if len(body) < _SHORT_BYTES and not (empty := _raw_page(body)).items:
+                return empty.metadata, {}  # most lists are, and a decoder takes long to build
+            page = None if old and _raw_page(body).items else _decoder(kind.type)(body)
+        except msgspec.ValidationError:  # such as null in a list
+            page = None
+        if page is None:
+            head = msgspec.json.decode(body, type=_Head)
+            from kschedx.model.snapshot.files.builder import SnapshotBuilder
+            from kschedx.model.snapshot.files.decode import read_document
+
+            builder = SnapshotBuilder()
+            read_document(Document(f"{self._transport.shown}: {kind.plural}", body), builder)
+            read = builder.snapshot()
+            self.originals.update(read.originals)
+            return head.metadata, read.all(kind.type)
+        keys = [kind.key(item.metadata.name, item.metadata.namespace) for item in page.items]
+        items = page.items
+        if kind.type in SUMMARIES:
+            items = tuple(map(SUMMARIES[kind.type], items, _raw_page(body).items))
+        if kind.is_kept_whole:
+            for key, item, raw in zip(keys, items, _raw_page(body).items, strict=True):
+                self._kept.add((kind.type, key), item, raw)
+        return page.metadata, dict(zip(keys, items, strict=True))
+
+    def _get(
+        self,
+        path: str,
+        decode: Callable[[HttpResponse], T],
+        tries: int = MAX_TRIES,
+        accept: str = "",
+    ) -> T:
+        """Send a GET request and decode the response, making up to `tries` attempts.
+
+        Raises _UnreadableError, _ExpiredError, or KschedxError if the server cannot be used.
+        """
+        shown = self._transport.shown
+        timeouts = 0
+        for attempt in range(1, tries + 1):
+            try:
+                sent = time.monotonic()
+                answer = self._transport.get(path, **({"accept": accept} if accept else {}))
+                self._round_trip = min(self._round_trip, time.monotonic() - sent)
+                if answer.status == HTTPStatus.OK:
+                    return decode(answer)
+            except NoAnswerError as error:
+                timeouts += error.timed_out
+                is_unreachable = self._round_trip == math.inf and attempt >= MAX_FIRST_TRIES
+                if attempt == tries or is_unreachable or timeouts >= MAX_TIMEOUTS:
+                    raise error.problem from error
+                self._sleep(_delay({}, attempt))
+                continue
+            except (msgspec.DecodeError, RecursionError) as error:  # such as half an answer
+                if attempt == tries:
+                    raise KschedxError(
+                        "api-unusable", f"{shown}: the answer to {path} is not JSON"
+                    ) from error
+                self._sleep(_delay(answer.headers, attempt))
+                continue
+            if answer.status in (HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND):
+                raise _UnreadableError(
+                    FORBIDDEN if answer.status == HTTPStatus.FORBIDDEN else _NOT_SERVED
+                )
+            if answer.status == HTTPStatus.GONE:
+                raise _ExpiredError
+            if attempt == tries or not _is_temporary(answer.status):
+                raise _status_error(shown, path, answer)
+            self._sleep(_delay(answer.headers, attempt))
+        raise AssertionError("the last try returns or raises")
+
+
+def _in_one_piece(answer: HttpResponse, shown: str) -> bytes:
+    """Read the whole response body. Raises NoAnswerError, or KschedxError if it is too large."""
+    blocks, size = [answer.body], len(answer.body)
+    for block in answer.more:
+        size += len(block)
+        if size > MAX_PAGE_BYTES:
+            raise KschedxError("api-unusable", f"{shown}: the API server sent a page of over 1 GiB")
+        blocks.append(block)
+    return b"".join(blocks)
+
+
+@cache
+def _decoder(kind: Any) -> Callable[[bytes], _Page[Object]]:
+    return msgspec.json.Decoder(_Page[kind]).decode
+
+
+_raw_page: Final = msgspec.json.Decoder(_Page[msgspec.Raw]).decode
+
+
+def _is_temporary(status: int) -> bool:
+    return status == HTTPStatus.TOO_MANY_REQUESTS or status >= HTTPStatus.INTERNAL_SERVER_ERROR
+
+
+def _status_error(shown: str, path: str, answer: HttpResponse) -> KschedxError:
+    try:
+        message = msgspec.json.decode(answer.body, type=_Status).message
+    except (msgspec.DecodeError, RecursionError):
+        message = ""
+    text = " ".join([str(answer.status), *str(message or "").split()])[:_MAX_STATUS_LENGTH].rstrip()
+    busy = answer.status == HTTPStatus.TOO_MANY_REQUESTS
+    return KschedxError(
+        "api-busy" if busy else "api-failed",
+        f"{shown}: {path.partition('?')[0]} returned {text}",
+        hint="try again later" if _is_temporary(answer.status) else None,
+    )
+
+
+def _delay(headers: Mapping[str, str], attempt: int) -> float:
+    """Return the seconds to wait before a retry, from Retry-After or by exponential backoff."""
+    stated = next((v for k, v in headers.items() if k.lower() == "retry-after"), "").strip()
+    if stated.isdecimal():
+        return min(float(stated), MAX_DELAY_SECONDS)
+    return min(0.25 * 2.0 ** (attempt - 1), 8.0)

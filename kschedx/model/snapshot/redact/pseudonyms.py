@@ -1,0 +1,267 @@
+"""Pseudonyms for strings. Equal strings get the same pseudonym, and sort order is kept.
+
+So a node's name still equals its hostname label, and ties are broken as before. Integers become
+other integers in the same order, because selectors compare them (Gt, Lt).
+"""
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from typing import Final, Protocol
+
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.model.api.label_syntax import has_value_shape, label_key_error, label_value_error
+from kschedx.model.api.node import short_name
+from kschedx.model.api.numbers import parse_integer
+from kschedx.model.snapshot.redact import public_words
+
+VALUE: Final = "value"
+"""The `role` that marks a string as a label value, and the prefix of its pseudonym."""
+
+_GCE_ZONE: Final = lazy_compile(r"([a-z]+-[a-z]+\d+)-([a-z])")
+"""Pattern that splits a GCE zone name, such as "us-central1-a", into region and letter.
+
+The scheduler derives a volume's region from the zone name.
+"""
+_NUMBERS_FROM: Final = 1_000_000
+_MAX_VALUE: Final = 63
+
+
+class Names(Protocol):
+    """A visitor that gets each string of an object and returns its replacement."""
+
+    def keeps(self, text: str) -> bool:
+        """Return whether this string is never replaced, wherever it occurs."""
+
+    def text(self, text: str, role: str) -> str:
+        """Return the replacement for a name or label value.
+
+        `role` says what the string stands for, such as "node". It is used only as a readable prefix
+        of the replacement.
+        """
+
+    def key(self, key: str) -> str:
+        """Return the replacement for the key of a label or a taint."""
+
+    def word(self, word: str) -> str:
+        """Return the replacement for a device attribute's name, as a valid CEL identifier."""
+
+    def image(self, image: str) -> str:
+        """Return the replacement for the name of a container image."""
+
+
+class Collector:
+    """A visitor that collects all strings of an object and changes none of them."""
+
+    def __init__(self, roles: Iterable[str], kept: Collection[str] = ()) -> None:
+        """Start with no collected strings.
+
+        `roles` lists what a string can stand for, such as "node" or "name", with the most specific
+        first. `kept` holds strings to leave unredacted, in addition to those in public_words.py.
+        """
+        self.kept = public_words.TEXTS | frozenset(kept)
+        self._ranks = {role: rank for rank, role in enumerate(roles)}
+        self.texts: dict[str, str] = {}
+        """Maps each collected string to what it stands for, such as "node" or "name".
+
+        If a string stands for several things, the most specific one is kept.
+        """
+        self.values: set[str] = set()
+        """The collected strings that are used as label values."""
+        self.keys: set[str] = set()
+        self.words: set[str] = set()
+        self.images: set[str] = set()
+
+    def keeps(self, text: str) -> bool:
+        return text in self.kept
+
+    def text(self, text: str, role: str) -> str:
+        if text in self.kept:
+            return text
+        zone = _GCE_ZONE.fullmatch(text)
+        if zone is not None:
+            self.text(zone[1], "region")
+        if role == VALUE:
+            self.values.add(text)
+        known = self.texts.get(text)
+        if known is None or self._rank(role) < self._rank(known):
+            self.texts[text] = role
+        return text
+
+    def _rank(self, role: str) -> int:
+        return self._ranks.get(role, len(self._ranks))
+
+    def key(self, key: str) -> str:
+        self.keys.add(key)
+        return key
+
+    def word(self, word: str) -> str:
+        self.words.add(word)
+        return word
+
+    def image(self, image: str) -> str:
+        self.images.add(image)
+        return image
+
+
+class Pseudonyms:
+    """A visitor that replaces each collected string with its pseudonym."""
+
+    def __init__(self, collected: Collector, composed: Mapping[str, tuple[str, ...]]) -> None:
+        """Assign a pseudonym to every collected string.
+
+        `composed` maps names that are built from other names, such as "db-0", to their parts. Each
+        part is replaced separately, and ordinals are kept.
+        """
+        self._collected = collected
+        taken = {*collected.texts, *collected.keys, *collected.words, *collected.images}
+        # UIDs break ties in the order of their text, also those that consist of digits.
+        self._texts = _numbers(text for text, role in collected.texts.items() if role != "uid")
+        plain: dict[str, list[str]] = {}
+        for text, role in collected.texts.items():
+            if text not in self._texts and text not in composed and not _GCE_ZONE.fullmatch(text):
+                plain.setdefault("vol" if text.startswith("vol-") else role, []).append(text)
+        for role, texts in plain.items():
+            self._texts |= _assign_numbers(role, texts, taken)
+        for text, role in collected.texts.items():
+            if role == "driver" and "/" in text:  # the slash shows that it is no CSI driver
+                self._texts[text] = f"example.com/{self._texts[text]}"
+            if (zone := _GCE_ZONE.fullmatch(text)) is not None and text not in composed:
+                self._texts[text] = f"{self._texts[zone[1]]}-{zone[2]}"
+        self._compose(composed)
+        for text in collected.values:
+            self._texts[text] = _as_invalid(text, self._texts[text])
+        self._keys = self._key_pseudonyms(taken)
+        self._words = {
+            word: pseudonym.replace("-", "_")
+            for word, pseudonym in _assign_numbers(
+                "attribute",
+                collected.words - public_words.DEVICE_WORDS,
+                {word.replace("_", "-") for word in taken},
+            ).items()
+        }
+        self._images = _image_pseudonyms(collected.images, taken)
+
+    def _compose(self, composed: Mapping[str, tuple[str, ...]]) -> None:
+        used = set(self._texts.values())
+        for text in sorted(composed, key=len):  # a part, such as "db-0", may be composed itself
+            whole = "-".join(
+                part
+                if (place and part.isdecimal()) or self.keeps(part)
+                else self._texts.get(part, "name")
+                for place, part in enumerate(composed[text])  # the first is never an ordinal
+            )
+            while whole in used:  # each text needs a pseudonym of its own
+                whole += "x"
+            used.add(whole)
+            self._texts[text] = whole
+
+    def _key_pseudonyms(self, taken: set[str]) -> dict[str, str]:
+        wanted = self._collected.keys - public_words.KEYS - self._collected.kept
+        pseudonyms = _assign_numbers("label", wanted, taken)
+        for key in wanted:
+            domain = key.rpartition("/")[0]
+            if domain in public_words.KEY_DOMAINS:
+                pseudonyms[key] = f"{domain}/{pseudonyms[key]}"
+            elif label_key_error(key):
+                pseudonyms[key] = f"!{pseudonyms[key]}"
+        return pseudonyms
+
+    def keeps(self, text: str) -> bool:
+        return self._collected.keeps(text)
+
+    def text(self, text: str, role: str) -> str:
+        """Return the pseudonym of a string. Raises KeyError if it was not collected."""
+        return text if text in self._collected.kept else self._texts[text]
+
+    def key(self, key: str) -> str:
+        return self._keys.get(key, key)
+
+    def word(self, word: str) -> str:
+        return self._words.get(word, word)
+
+    def image(self, image: str) -> str:
+        return self._images[image]
+
+    def all(self) -> Iterator[str]:
+        """Yield every assigned pseudonym and every string that is kept unchanged."""
+        yield from self._collected.kept
+        yield from self._texts.values()
+        yield from self._keys.values()
+        yield from self._words.values()
+        yield from self._images.values()
+
+
+def _assign_numbers(role: str, texts: Iterable[str], taken: set[str]) -> dict[str, str]:
+    """Map the sorted strings to "role-001", "role-002" and so on, avoiding names in `taken`."""
+    ordered = sorted(texts)
+    width = len(str(len(ordered)))
+    mark = ""
+    while True:
+        pseudonyms = [f"{role}-{mark}{n:0{width}}" for n in range(1, len(ordered) + 1)]
+        if taken.isdisjoint(pseudonyms):
+            return dict(zip(ordered, pseudonyms, strict=True))
+        mark += "r"
+
+
+def _numbers(texts: Iterable[str]) -> dict[str, str]:
+    """Map strings that are integers to other integers, keeping their numeric order.
+
+    Two spellings of one number, such as "07" and "7", become two spellings of one new number.
+    """
+    by_value: dict[int, list[str]] = {}
+    for text in texts:
+        value = parse_integer(text)
+        if value is not None:
+            by_value.setdefault(value, []).append(text)
+    first = _NUMBERS_FROM
+    while any(first <= abs(value) <= first + len(by_value) for value in by_value):
+        first += _NUMBERS_FROM
+    pseudonyms = {}
+    for rank, value in enumerate(sorted(by_value)):
+        size = first + (rank if value >= 0 else len(by_value) - rank)
+        for zeros, text in enumerate(sorted(by_value[value], key=lambda text: (len(text), text))):
+            sign = text[0] if value and text[0] in "+-" else ""
+            pseudonyms[text] = f"{sign}{'0' * zeros}{size}"
+    return pseudonyms
+
+
+def _as_invalid(value: str, pseudonym: str) -> str:
+    """Return the pseudonym for a label value, made invalid if the original value is invalid.
+
+    For example, a value that is too long gets a pseudonym that is too long.
+    """
+    if not label_value_error(value) or parse_integer(value) is not None:
+        return pseudonym
+    if len(value.encode()) > _MAX_VALUE:
+        pseudonym = pseudonym.ljust(_MAX_VALUE + 1, "x")
+    return pseudonym if has_value_shape(value) else f"!{pseudonym}"
+
+
+def split_image(image: str) -> tuple[str, str, str]:
+    """Split an image name into (repository, ":tag" or "", "@digest" or "")."""
+    rest, at, digest = image.partition("@")
+    repository, colon, tag = rest.rpartition(":")
+    if not colon or "/" in tag:  # a port, not a tag
+        repository, colon, tag = rest, "", ""
+    return repository, colon + tag, at + digest
+
+
+def _image_pseudonyms(images: Iterable[str], taken: set[str]) -> dict[str, str]:
+    names = sorted(images)  # a short name comes before the full one that it stands for
+    full = {short_name(image): image for image in names}
+    parts = {image: split_image(full.get(image, image)) for image in names}
+    repositories = _assign_numbers(
+        "image", {repository for repository, _, _ in parts.values()}, taken
+    )
+    tags = _assign_numbers("tag", {tag[1:] for _, tag, _ in parts.values()} - {"", "latest"}, taken)
+    digests = sorted({digest for _, _, digest in parts.values() if digest})
+    numbers = {digest: f"@sha256:{number:064x}" for number, digest in enumerate(digests, 1)}
+    return {
+        image: "".join(
+            (
+                f"registry.example/{repositories[repository]}" if repository else "",
+                f":{tags.get(tag[1:], tag[1:])}" if tag else "",
+                numbers.get(digest, ""),
+            )
+        )
+        for image, (repository, tag, digest) in parts.items()
+    }

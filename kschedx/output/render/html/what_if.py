@@ -1,0 +1,16 @@
+"""Renders the reports of `try`, `simulate-failure`, `--each` and `max` as HTML."""
+
+from kschedx.output.render.html.page import bullets, page, paragraphs, section
+from kschedx.output.reports.cards.what_if import what_if_card
+from kschedx.output.reports.what_if import ScriptReport, WhatIfReport
+
+
+def render_what_if(report: WhatIfReport, source: str) -> str:
+    """Render the card, the commands of a script, and what the simulation assumes."""
+    commands = report.commands if isinstance(report, ScriptReport) else ()
+    return page(
+        what_if_card(report),
+        section("Commands", bullets(command.message for command in commands)),
+        section("How this was found", paragraphs(report.basis)),
+        source=source,
+    )

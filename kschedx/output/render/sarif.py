@@ -1,0 +1,86 @@
+"""Renders a CheckReport as SARIF 2.1.0, for code scanning tools.
+
+Upstream: OASIS Static Analysis Results Interchange Format 2.1.0.
+"""
+
+from pathlib import Path
+from typing import Any, Final
+from urllib.parse import quote
+
+import msgspec
+
+from kschedx.changes.check.findings import Finding
+from kschedx.changes.check.rules import RULES, Rule
+from kschedx.model.snapshot.snapshot import Source
+from kschedx.output.reports.check import CheckReport
+
+SCHEMA: Final = (
+    "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json"
+)
+_INDEX: Final = {rule.code: index for index, rule in enumerate(RULES)}
+
+
+def render_sarif(report: CheckReport, version: str) -> str:
+    """Render the report as one SARIF run. `version` is the version of kschedx."""
+    run = {
+        "tool": {
+            "driver": {
+                "name": "kschedx",
+                "semanticVersion": version,
+                "rules": [_rule(rule) for rule in RULES],
+            }
+        },
+        "columnKind": "unicodeCodePoints",
+        "results": [_result(finding) for finding in report.findings],
+        "invocations": [
+            {
+                "executionSuccessful": True,
+                "toolExecutionNotifications": [
+                    {"level": "note", "message": {"text": text}} for text in report.notes
+                ],
+            }
+        ],
+    }
+    log = {"$schema": SCHEMA, "version": "2.1.0", "runs": [run]}
+    return msgspec.json.format(msgspec.json.encode(log), indent=2).decode() + "\n"
+
+
+def _rule(rule: Rule) -> dict[str, Any]:
+    return {
+        "id": rule.code,
+        "name": "".join(part.capitalize() for part in rule.code.split("-")),
+        "shortDescription": {"text": rule.summary},
+        "defaultConfiguration": {"level": rule.severity.value},
+        "properties": {"tags": ["kubernetes", "scheduling"], "precision": "very-high"},
+    }
+
+
+def _result(finding: Finding) -> dict[str, Any]:
+    return {
+        "ruleId": finding.rule,
+        "ruleIndex": _INDEX[finding.rule],
+        "level": finding.severity.value,
+        "message": {"text": "\n".join(finding.lines)},
+        "locations": [_location(finding, finding.points_at)],
+        "partialFingerprints": {"kschedxFinding/v1": finding.fingerprint},
+    }
+
+
+def _location(finding: Finding, place: Source | None) -> dict[str, Any]:
+    name = str(finding.object)
+    location: dict[str, Any] = {
+        "logicalLocations": [{"fullyQualifiedName": name, "kind": "object"}]
+    }
+    if place is not None:
+        physical: dict[str, Any] = {"artifactLocation": {"uri": _artifact_uri(place.file)}}
+        if place.line:
+            region = {"startLine": place.line}
+            physical["region"] = region | ({"startColumn": place.column} if place.column else {})
+        location["physicalLocation"] = physical
+    return location
+
+
+def _artifact_uri(file: str) -> str:
+    """Return a file's URI. A relative path stays relative, so it resolves within the repository."""
+    path = Path(file)
+    return path.as_uri() if path.is_absolute() else quote(path.as_posix())

@@ -1,0 +1,344 @@
+"""Lays out text for the terminal at a given width, with or without colour.
+
+The module `card` lays out an answer with it.
+"""
+
+from __future__ import annotations
+
+import io
+import textwrap
+from collections.abc import Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Final
+
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record, cached_property, field
+from kschedx.base.words import Paragraph, format_count
+from kschedx.output.reports.report import PodReport, Report
+
+if TYPE_CHECKING:  # a short answer without colours does not load them
+    from rich.console import Console, RenderableType
+    from rich.measure import Measurement
+    from rich.table import Column, Table
+    from rich.text import Text
+
+THEME: Final = {
+    "headline": "bold",
+    "wrong": "bold red",
+    "right": "bold green",
+    "waits": "bold yellow",
+    "name": "cyan",
+    "heading": "bold",
+    "quiet": "dim",
+    "added": "green",
+    "removed": "red",
+}
+"""The colour for each kind of text, such as headings. Output is readable without colours.
+
+Only the terminal's own 16 colours are used, so that light and dark backgrounds both work.
+"""
+PIPE_WIDTH: Final = 100
+"""The page width if the output is not a terminal."""
+MIN_WIDTH: Final = 60
+NARROW: Final = 80
+"""Below this width, each row of a wide table is written as several lines of text."""
+_UNLIMITED_WIDTH: Final = 10_000
+_CONTROL: Final = lazy_compile(r"[\x00-\x09\x0b-\x1f\x7f-\x9f]")
+"""A pattern for control characters. Object names and messages may contain them."""
+_CONTROL_IN_COLOUR: Final = lazy_compile(rf"\x1b(?!\[[0-9;]*m)|(?!\x1b){_CONTROL.pattern}")
+"""Control characters, except for the escape sequences that set colours."""
+_NAME: Final = lazy_compile(r'"[^"]*"|kubectl .*|kschedx .*|(?<![^\s(])[a-z0-9][a-z0-9.-]*[a-z0-9]')
+"""Matches a quotation or a command, which stays as it is, or a word that may be a node's name."""
+_ASCII: Final = str.maketrans({"·": "|", "…": "~", "→": ">", "█": "#", "░": "."})
+
+
+class Style(Record):
+    """The width, colours and character set of text output."""
+
+    width: int = PIPE_WIDTH
+    colour: bool = False
+    ascii_only: bool = False
+    details: bool = False
+    arguments: tuple[str, ...] = ()
+    """The arguments of this run, for suggested commands; empty if it cannot be repeated."""
+    target: str = ""
+    """The one of `arguments` that names the object of the question; empty if none does."""
+    source: str = ""
+    """What was read, such as "context prod" or "cluster.json"."""
+    short_names: Mapping[str, str] = field(default_factory=dict)
+    """The names of nodes without their DNS suffix, which sentences and tables leave out."""
+
+
+class Page:
+    """A buffer that lays out text and tables, and returns them as one string."""
+
+    def __init__(self, style: Style) -> None:
+        self.style = style
+        self._file = io.StringIO()
+        self.width = max(MIN_WIDTH, style.width)
+
+    @cached_property
+    def _console(self) -> Console:
+        from rich.console import Console
+        from rich.theme import Theme
+
+        return Console(
+            file=self._file,
+            width=self.width,
+            color_system="standard" if self.style.colour else None,
+            force_terminal=self.style.colour,
+            no_color=not self.style.colour,
+            theme=Theme(THEME, inherit=False),
+            highlight=False,
+            markup=False,
+            emoji=False,
+            legacy_windows=False,
+            _environ={},
+        )
+
+    @property
+    def narrow(self) -> bool:
+        return self.width < NARROW
+
+    def fits(self, rows: Table, *, indent: int) -> bool:
+        return self._measure(rows).maximum + indent <= self.width
+
+    def fits_words(self, rows: Table, *, indent: int) -> bool:
+        """Return whether the table fits the page if lines wrap only between words."""
+        return self._measure(rows).minimum + indent <= self.width
+
+    def _measure(self, rows: Table) -> Measurement:
+        self._shorten_cells(rows)
+        options = self._console.options.update(max_width=_UNLIMITED_WIDTH)
+        return rows.__rich_measure__(self._console, options)
+
+    def _size_columns(self, rows: Table, *, indent: int) -> bool:
+        """Set the widths of a table's columns, so that each holds its longest word.
+
+        Return whether that is possible. Left alone, rich shrinks columns regardless of their words.
+        """
+        excess = self._measure(rows).maximum + indent - self.width
+        if excess <= 0:
+            return True
+        sizes = [self._measure_column(column) for column in rows.columns]
+        widths = [size.maximum for size in sizes]
+        for _ in range(excess):
+            wrappable = [n for n, size in enumerate(sizes) if widths[n] > size.minimum]
+            if not wrappable:
+                return False
+            widths[max(wrappable, key=widths.__getitem__)] -= 1
+        for column, width in zip(rows.columns, widths, strict=True):
+            column.max_width = width
+        return True
+
+    def _measure_column(self, column: Column) -> Measurement:
+        from rich.measure import measure_renderables
+
+        options = self._console.options.update(max_width=_UNLIMITED_WIDTH)
+        size = measure_renderables(self._console, options, [column.header, *column.cells])
+        return size.with_minimum(size.maximum) if column.no_wrap else size
+
+    def _write_stacked(self, rows: Table, *, indent: int) -> None:
+        """Write each cell of a table on lines of its own, after the header of its column."""
+        for cells in zip(*(column.cells for column in rows.columns), strict=True):
+            for number, (column, cell) in enumerate(zip(rows.columns, cells, strict=True)):
+                header = f"{column.header}: " if column.header else ""
+                for line in f"{header}{cell}".splitlines() if str(cell) else ():
+                    self.prose(line, indent=indent + (2 if number else 0))
+
+    def write(self, content: RenderableType, *, indent: int = 0) -> None:
+        """Write text or a table. A table wraps only at spaces, so that no name is broken."""
+        from rich.padding import Padding
+        from rich.table import Table
+
+        if isinstance(content, Table) and not self._size_columns(content, indent=indent):
+            self._write_stacked(content, indent=indent)
+            return
+        self._console.print(Padding(content, (0, 0, 0, indent)) if indent else content)
+
+    def _shorten_cells(self, rows: Table) -> None:
+        from rich.text import Text
+
+        for cells in (column._cells for column in rows.columns):  # rich has no public setter
+            for number, cell in enumerate(cells):
+                if (short := self.short(str(cell))) != str(cell):
+                    cells[number] = Text(short, style=getattr(cell, "style", ""))
+
+    def write_unwrapped(self, line: Text | str, *, indent: int, style: str = "") -> None:
+        """Write a line without wrapping it, so that a command can be copied."""
+        if self.style.colour:
+            from rich.text import Text
+
+            self._console.print(Text(" " * indent).append(line, style or None), soft_wrap=True)
+        else:
+            self._file.write(f"{' ' * indent}{line}\n".expandtabs())
+
+    def write_parts(self, *parts: tuple[str, str], indent: int) -> None:
+        """Write one line without wrapping it, from pairs of a text and its style."""
+        if self.style.colour:
+            from rich.text import Text
+
+            self.write_unwrapped(Text.assemble(*parts), indent=indent)
+        else:
+            self.write_unwrapped("".join(text for text, _ in parts), indent=indent)
+
+    def wrapped(self, text: str, *, indent: int) -> list[str]:
+        """Return the lines of a text that begins in column `indent`."""
+        return wrap(self.short(text), min(self.width, PIPE_WIDTH) - indent)
+
+    def prose(self, text: str, *, indent: int = 0, prefix: str = "", style: str = "") -> None:
+        """Write text that wraps only at spaces, so that no name is broken.
+
+        `prefix`, such as "1. ", begins the first line, and the other lines are aligned after it.
+        """
+        lines = wrap(
+            self.short(text), min(self.width, PIPE_WIDTH) - indent, prefix, " " * len(prefix)
+        )
+        for line in lines or filter(None, [prefix]):
+            self.write_unwrapped(line, style=style, indent=indent)
+
+    def short(self, text: str) -> str:
+        """Return prose without the DNS suffix of its nodes. Quotations and labels keep theirs."""
+        names = self.style.short_names
+        return _NAME.sub(lambda word: names.get(word[0], word[0]), text) if names else text
+
+    def gap(self) -> None:
+        self._file.write("\n")
+
+    def heading(self, text: str) -> None:
+        """Begin a section, after an empty line."""
+        self.gap()
+        self.prose(text, style="heading")
+
+    def head(self, report: Report, *, style: str) -> None:
+        styled = self._console.render_str
+        if isinstance(report, PodReport) and report.premise:
+            self.write(styled(report.premise, style="headline"))
+        self.write(styled(report.message, style=style))
+        self.write(styled(report.scheduler_name, style="quiet"))
+
+    def paragraphs(self, items: Iterable[Paragraph]) -> None:
+        from rich.text import Text
+
+        grid = _grid()
+        grid.add_column(no_wrap=True)
+        grid.add_column(overflow="fold")
+        last = ""
+        for heading, body in items:
+            grid.add_row(Text("" if heading == last else heading, style="heading"), Text(body))
+            last = heading
+        if grid.rows:
+            self.write(grid)
+
+    def block(self, items: Iterable[Paragraph]) -> None:
+        paragraphs = list(items)
+        if paragraphs:
+            self.gap()
+            self.paragraphs(paragraphs)
+
+    def timeline(self, events: Sequence[tuple[str, str, str]], *, max_events: int) -> None:
+        """Write a timeline of events, each given as (time, message, detail).
+
+        If there are more than `max_events`, those in the middle are omitted.
+        """
+        if not events:
+            return
+        grid = _grid()
+        grid.add_column(justify="right", style="quiet", no_wrap=True)
+        grid.add_column(overflow="fold")
+        grid.add_column(overflow="fold", style="quiet")
+        left_out = max(0, len(events) - max_events)
+        half = max_events // 2 if left_out else len(events)
+        for when, message, detail in events[:half]:
+            grid.add_row(f"t+{when}", message, detail)
+        if left_out:
+            grid.add_row("", f"... {left_out} more events, all in -o json", "")
+        for when, message, detail in events[half + left_out :]:
+            grid.add_row(f"t+{when}", message, detail)
+        self.write(grid, indent=2)
+
+    def text(self) -> str:
+        """Return the page's text, with trailing spaces and control characters removed."""
+        lines = (line.rstrip() for line in self._file.getvalue().split("\n"))
+        control = _CONTROL_IN_COLOUR if self.style.colour else _CONTROL
+        text = control.sub("?", "\n".join(lines))
+        return text.translate(_ASCII) if self.style.ascii_only else text
+
+
+def _grid() -> Table:
+    from rich.table import Table
+
+    return Table.grid(padding=(0, 2, 0, 0))
+
+
+def table(columns: Sequence[str], *, right: Sequence[str] = ()) -> Table:
+    """Create a table without borders. The columns in `right` are right-aligned."""
+    from rich.table import Table
+
+    rows = Table(
+        box=None, pad_edge=False, padding=(0, 2, 0, 0), header_style="quiet", show_edge=False
+    )
+    for name in columns:
+        rows.add_column(name, justify="right" if name in right else "left", overflow="fold")
+    return rows
+
+
+def wrap(text: str, width: int, first: str = "", later: str = "") -> list[str]:
+    """Break text only at spaces. `first` begins the first line, and `later` each other one."""
+    wrapper = textwrap.TextWrapper(width, first, later, break_long_words=False)
+    wrapper.break_on_hyphens = False
+    return wrapper.wrap(text)
+
+
+_MAX_UNSTACKED: Final = 2
+_MIN_LAST_WIDTH: Final = 36
+"""Minimum width of a table's last column. With less room, its text moves below the row."""
+
+
+def write_remainder(page: Page, count: int, noun: str) -> None:
+    """Write a note such as "and 2 more nodes" below a table, if any are left out."""
+    if count > 0:
+        page.prose(f"and {format_count(count, f'more {noun}')}", style="quiet", indent=2)
+
+
+def _width(text: str) -> int:
+    if text.isascii() and text.isprintable():
+        return len(text)
+    from rich.cells import cell_len
+
+    return cell_len(text)
+
+
+def write_rows(
+    page: Page, rows: Sequence[Sequence[str]], *, right: Sequence[int] = (), header: bool = False
+) -> None:
+    """Write aligned rows. The last cell wraps, or moves below the others if they are too wide.
+
+    A newline in the last cell begins a new line. `right` has the numbers of the right-aligned
+    columns. With `header`, the first row is dim.
+    """
+    rows = [[*map(page.short, row)] for row in rows]
+    columns = ("\n".join(column).split("\n") for column in zip(*rows, strict=True))
+    widths = [max(map(_width, column)) for column in columns]
+    left_over = min(page.width, PIPE_WIDTH) - sum(widths[:-1]) - 2 * len(widths)
+    longest_word = max((_width(word) for row in rows for word in row[-1].split()), default=0)
+    needed = max(longest_word, min(widths[-1], _MIN_LAST_WIDTH))
+    stacked = len(widths) > _MAX_UNSTACKED and left_over < needed
+    for number, row in enumerate(rows):
+        style = "quiet" if header and not number else ""
+        cells = [
+            cell.rjust(width) if column in right else cell.ljust(width)
+            for column, (cell, width) in enumerate(zip(row, widths, strict=True))
+        ]
+        first, *more = row[-1].split("\n")
+        if not stacked:
+            prefix = "  ".join([*cells[:-1], ""])
+            page.prose(first, indent=2, prefix=prefix, style=style)
+            indent = 2 + _width(prefix)
+        elif style:
+            continue
+        else:
+            prefix = f"{cells[0].strip():>{max(_width(r[0].strip()) for r in rows[header:])}}  "
+            page.prose("  ".join(filter(None, row[1:-1])), indent=2, prefix=prefix)
+            indent, more = 4 + _width(prefix), [first, *more]
+        for line in more:
+            page.prose(line, indent=indent)

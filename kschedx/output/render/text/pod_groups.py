@@ -1,0 +1,68 @@
+"""Renders a PodGroupReport or a QueueReport as text."""
+
+from typing import Final
+
+from rich.text import Text
+
+from kschedx.base.words import agree, format_count
+from kschedx.diagnosis.explain.gangs import GroupExplanation
+from kschedx.output.render.text.card import render_card
+from kschedx.output.render.text.page import Page, Style, table, write_remainder
+from kschedx.output.render.text.queues import write_queue
+from kschedx.output.reports.cards.pod_groups import group_card, queue_card
+from kschedx.output.reports.pod_groups import PodGroupReport, QueueReport
+from kschedx.output.reports.queues import QueueRow
+
+_MAX_ROWS: Final = 8
+
+
+def render_group(report: PodGroupReport, style: Style) -> str:
+    """Render a PodGroup report as text. Only commands and long names exceed the width."""
+
+    def write_details(page: Page) -> None:
+        if report.queue is not None:
+            _write_queue(page, report.queue)
+        _write_members(page, report.group)
+        page.block(report.group.paragraphs())
+        page.block(("Note", note) for note in report.notes)
+
+    return render_card(group_card(report), style, write_details if style.details else None)
+
+
+def render_queue(report: QueueReport, style: Style) -> str:
+    """Render the report as text, wrapped to the style's width."""
+
+    def write_details(page: Page) -> None:
+        _write_queue(page, report.queue)
+        page.block(("Note", note) for note in report.notes)
+
+    card = queue_card(report, details=style.details)
+    return render_card(card, style, write_details if style.details else None)
+
+
+def _write_queue(page: Page, queue: QueueRow) -> None:
+    page.gap()
+    jobs = f"{queue.running} running, {queue.waiting} waiting, {queue.pending} pending"
+    line = Text(f"Queue {queue.name}", style="heading")
+    line.append(f"  weight {queue.weight}; PodGroups: {jobs}", style="quiet")
+    page.write(line)
+    if queue.resources:
+        write_queue(page, queue, indent=2)
+
+
+def _write_members(page: Page, group: GroupExplanation) -> None:
+    members = list(group.members())
+    if not members:
+        return
+    page.gap()
+    line = Text("Members", style="heading")
+    verb = agree(group.placed_count, "has", "have")
+    least = f", {group.min_member} must start together" if group.min_member > 1 else ""
+    count = f"{group.placed_count} of {format_count(group.pod_count, 'pod')}"
+    page.write(line.append(f"  {count} {verb} a place{least}", "quiet"))
+    rows = table(["pod", "why"])
+    rows.show_header = False
+    for names, message in members[:_MAX_ROWS]:
+        rows.add_row(names, message)
+    page.write(rows, indent=2)
+    write_remainder(page, len(members) - _MAX_ROWS, "cause")

@@ -1,0 +1,61 @@
+"""Renders a PreemptReport as text: its card, and on request the scheduler's steps."""
+
+from typing import Final
+
+from kschedx.base.words import format_count, join_names
+from kschedx.diagnosis.explain.forecasts.what_if import Victim
+from kschedx.output.render.text.card import render_card
+from kschedx.output.render.text.page import Page, Style, table, write_remainder, write_rows
+from kschedx.output.reports.cards.preempt import preempt_card
+from kschedx.output.reports.preempt import COMPARISON, CRITERIA, PreemptReport
+
+_MAX_CANDIDATES: Final = 8
+_MAX_VICTIMS: Final = 12
+
+
+def render_preempt(report: PreemptReport, style: Style) -> str:
+    """Render the report as text, wrapped to the style's width."""
+    if style.details:
+        return render_card(preempt_card(report), style, lambda page: _write_details(page, report))
+    return render_card(preempt_card(report), style)
+
+
+def _write_details(page: Page, report: PreemptReport) -> None:
+    if rows := report.evicted_workloads:
+        page.gap()
+        write_rows(page, [("priority", "evicted", "ClusterQueue"), *rows], right=[0], header=True)
+    page.block(report.dry_run())
+    if report.candidates:
+        _write_candidates(page, report)
+    if len(report.candidates) > 1:
+        _write_comparison(page, report)
+    page.block(report.consequences())
+
+
+def _write_candidates(page: Page, report: PreemptReport) -> None:
+    page.gap()
+    candidates = table(["", "node", "evicts", "PDB violations", "spared"], right=["PDB violations"])
+    for place, candidate in enumerate(report.candidates[:_MAX_CANDIDATES], start=1):
+        candidates.add_row(
+            str(place),
+            candidate.node,
+            _victims(candidate.victims),
+            str(candidate.violations) if report.budgets_read else "not known",
+            join_names([pod.key for pod in candidate.spared]),
+        )
+    page.write(candidates, indent=2)
+    write_remainder(page, len(report.candidates) - _MAX_CANDIDATES, "candidate")
+
+
+def _victims(victims: tuple[Victim, ...]) -> str:
+    lines = [victim.text for victim in victims[:_MAX_VICTIMS]]
+    left = len(victims) - len(lines)
+    return "\n".join([*lines, f"and {format_count(left, 'more pod')}"] if left else lines)
+
+
+def _write_comparison(page: Page, report: PreemptReport) -> None:
+    page.heading(COMPARISON)
+    figures = table(["node", *CRITERIA], right=CRITERIA)
+    for candidate in report.candidates[:_MAX_CANDIDATES]:
+        figures.add_row(candidate.node, *report.figures(candidate))
+    page.write(figures, indent=2)

@@ -1,0 +1,50 @@
+"""Renders a ScoreReport as text, with the winner and each node's score by plugin."""
+
+from collections.abc import Iterable
+
+from rich.text import Text
+
+from kschedx.base.words import format_count
+from kschedx.output.render.text.card import write_source
+from kschedx.output.render.text.page import Page, Style, table
+from kschedx.output.reports.score import ScoreReport
+from kschedx.replay.engine.attempt import NodeScore
+
+
+def render_score(report: ScoreReport, style: Style) -> str:
+    """Render the report as text, wrapped to the style's width."""
+    page = Page(style)
+    page.head(report, style="right" if report.decided else "wrong")
+    if report.nodes:
+        page.gap()
+        _write_nodes(page, report)
+    page.block(report.paragraphs())
+    write_source(page)
+    return page.text()
+
+
+def _write_nodes(page: Page, report: ScoreReport) -> None:
+    differing = [plugin for plugin in report.weights if plugin not in report.same]
+    nodes = table(["node", "total", "made of"], right=["total"])
+    for score in report.nodes:
+        parts = _parts(score, differing, report) or "the same scores on every node"
+        nodes.add_row(score.node, str(score.total), parts)
+    page.write(nodes, indent=2)
+    left = len(report.feasible) - len(report.nodes)
+    if left > 0:
+        page.write(
+            Text(f"and {format_count(left, 'more node')}, see --top", style="quiet"), indent=2
+        )
+
+
+def _parts(score: NodeScore, plugins: Iterable[str], report: ScoreReport) -> str:
+    """Format a node's weighted score from each plugin, such as "NodeAffinity 200 (raw 5)".
+
+    The raw score is shown only if normalization changed it.
+    """
+    parts = []
+    for plugin in plugins:
+        points, raw = score.weighted[plugin], score.raw[plugin]
+        raw_note = "" if raw * report.weights[plugin] == points else f" (raw {raw})"
+        parts.append(f"{plugin} {points}{raw_note}")
+    return ", ".join(parts)

@@ -1,0 +1,33 @@
+"""Tones, which classify how good or bad a result is and so determine its colour.
+
+Text and HTML output use the same tones. They are "wrong" (bad), "waits" (waiting), "right" (good),
+"headline" (neutral) and "quiet" (less important).
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from kschedx.changes.check.findings import Severity
+from kschedx.changes.risks.risk import Verdict
+from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+
+if TYPE_CHECKING:
+    from kschedx.output.reports.check import CheckReport
+
+
+ROLLOUTS: Final = {
+    RolloutOutcome.DEADLOCK: "wrong",
+    RolloutOutcome.AT_RISK: "waits",
+    RolloutOutcome.NOT_CHECKED: "waits",
+    RolloutOutcome.HELD: "waits",
+    RolloutOutcome.COMPLETES: "right",
+}
+SEVERITIES: Final = {Severity.ERROR: "wrong", Severity.WARNING: "waits", Severity.NOTE: "quiet"}
+
+
+def of_check(report: CheckReport) -> str:
+    """Return the tone in which the headline of `check` is shown."""
+    if report.failed:
+        return "wrong"
+    return "right" if report.assessment.verdict is Verdict.OK else "headline"

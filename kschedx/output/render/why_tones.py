@@ -1,0 +1,15 @@
+"""The colours in which `kschedx why --node` shows the result of each rule.
+
+This is separate from the module `tones`, so that `why` need not import the reports of all commands.
+"""
+
+from typing import Final
+
+from kschedx.diagnosis.explain.rejections.node_report import RuleResult
+
+RULES: Final = {
+    RuleResult.PASSES: "right",
+    RuleResult.REJECTS: "wrong",
+    RuleResult.NOT_CHECKED: "waits",
+    RuleResult.NOT_NEEDED: "quiet",
+}

@@ -1,0 +1,94 @@
+"""The card: an answer as people read it, in any format. See docs/reference/answers.md."""
+
+import enum
+from collections.abc import Iterator
+
+from kschedx.base.record import Record
+from kschedx.diagnosis.fixes.fix import Fix, Fixes
+from kschedx.diagnosis.rows.effects import EffectTable
+from kschedx.diagnosis.rows.row import Row
+
+
+class Tone(enum.StrEnum):
+    """How good or bad a verdict is. That gives its colour."""
+
+    WRONG = "wrong"
+    WAITS = "waits"
+    RIGHT = "right"
+    NEUTRAL = "headline"
+
+
+class Entry(Record):
+    """One item of a list of causes, workloads or queues."""
+
+    key: str
+    """What the list is scanned by, such as "30 pods" or "deadlock"."""
+    title: str
+    text: str = ""
+    rows: tuple[Row, ...] = ()
+    is_detail: bool = False
+    """Whether only --details shows the entry. `Card.more_entries` then stands for it."""
+
+
+class Moment(Record):
+    """One event of a short timeline."""
+
+    time: str
+    text: str
+
+
+class NextQuestion(Record):
+    """The question that has the full answer about a part of this one."""
+
+    introduction: str
+    """The words before the command, such as "More on the first"."""
+    command: str
+    """The subcommand, such as "why"."""
+    target: str
+
+
+class WhatToDo(Record):
+    """The fixes of a card."""
+
+    fixes: Fixes
+    heading: str = "What to do"
+    numbers: tuple[int, ...] = ()
+    """The number that --fix takes for each fix; empty if they count from 1."""
+    is_needed: bool = True
+    """Whether the card says so if there is no fix. It does not if the problem ends by itself."""
+    has_scripts: bool = True
+    """Whether the command has the option --fix."""
+    in_full: int = 0
+    """The number of fixes that have all their rows, if the card is too long for all to."""
+
+    def shown(self, *, details: bool) -> Iterator[tuple[int, Fix]]:
+        """Yield the fixes to show, each with its number."""
+        items = self.fixes.items
+        numbered = zip(self.numbers or range(1, len(items) + 1), items, strict=True)
+        for number, fix in numbered:
+            if details or self.fixes.has_extra or not fix.is_detail:
+                yield number, fix
+
+
+class Card(Record, kw_only=True):
+    """A verdict, the rows that decide it, and the changes that help."""
+
+    verdict: str
+    """One or two sentences that name the workload and the deepest cause."""
+    tone: Tone = Tone.WRONG
+    rows: tuple[Row, ...] = ()
+    table: EffectTable = EffectTable()
+    entries: tuple[Entry, ...] = ()
+    more_entries: str = ""
+    """Words such as "and 3 more reasons", if `entries` leaves some out."""
+    timeline: tuple[Moment, ...] = ()
+    outlook: str = ""
+    """What happens if nobody acts, as a sentence; empty if that is not known."""
+    also_reported: tuple[str, ...] = ()
+    """What nearby objects report. The card does not claim that it is the cause."""
+    what_to_do: WhatToDo | None = None
+    entries_heading: str = ""
+    """The heading of `entries` if they are a side matter, which follows the fixes."""
+    next_question: NextQuestion | None = None
+    basis: tuple[str, ...] = ()
+    """Sentences on versions and on the limits of the searches, for --details."""

@@ -1,0 +1,39 @@
+"""The card of one problem that `kschedx check` has found."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from kschedx.base.record import replace
+from kschedx.base.words import agree
+from kschedx.changes.check.findings import Severity
+from kschedx.diagnosis.fixes.edits.manual import reading_step
+from kschedx.diagnosis.fixes.fix import Fix, Fixes
+from kschedx.output.reports.cards.card import Card, Tone, WhatToDo
+from kschedx.output.reports.check import Problem
+
+_TONES: Final = {
+    Severity.ERROR: Tone.WRONG,
+    Severity.WARNING: Tone.WAITS,
+    Severity.NOTE: Tone.NEUTRAL,
+}
+
+
+def problem_card(problem: Problem) -> Card:
+    """Return the card of a problem. Each format adds the rule, the place and the excerpt."""
+    fixes = Fixes((*problem.fixes, *_rendering(problem)))
+    return Card(
+        verdict=problem.message,
+        tone=_TONES[problem.severity],
+        rows=problem.rows,
+        table=problem.assessment.table(problem.effects),
+        outlook=problem.outlook,
+        what_to_do=WhatToDo(fixes, is_needed=False, has_scripts=False),
+    )
+
+
+def _rendering(problem: Problem) -> Iterator[Fix]:
+    """Yield the fix for input that must be rendered, with one command for each object."""
+    if commands := dict.fromkeys(each.command for each in problem.objects if each.command):
+        action = f"Render {agree(len(problem.objects), 'it', 'them')}, and check the output"
+        steps = [reading_step(action, command) for command in commands]
+        yield replace(Fix.of_manual_step(steps[0]), steps=tuple(s.instructions for s in steps))

@@ -1,0 +1,87 @@
+"""The entries of `--each`: the worst workloads in full, and a line for each group of others."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import groupby
+from operator import attrgetter
+from typing import Final
+
+from kschedx.base.words import few_names, format_count, join_all
+from kschedx.changes.risks.fragility import Fragility
+from kschedx.changes.risks.risk import would
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.clock import format_rounded
+from kschedx.output.reports.cards.card import Entry
+from kschedx.output.reports.what_if import FragileWorkload, NodeCase, NodeCaseList
+
+_MAX_NAMES: Final = 6
+_MAX_NAMES_IF_DOWN: Final = 12
+_WORDS: Final = {
+    Fragility.BLOCKS: ("blocks", "{names}"),
+    Fragility.STAYS_DOWN: ("stays down", "{names}"),
+    Fragility.NO_MAJORITY: ("no majority", "{names}"),
+    Fragility.GOES_DOWN: ("goes down", "{names}, for up to {down}"),
+    Fragility.STAYS_SHORT: ("stays short", "{names}"),
+    Fragility.ENDS: ("ends", "not started again: {names}"),
+    Fragility.SINGLE_REPLICA: ("one replica", "down for up to {down}: {names}"),
+    Fragility.LOSES_MEMBER: ("loses a pod", "until the node is back or removed: {names}"),
+    Fragility.DIPS: ("recovers", "fewer Ready pods for up to {dip}: {names}"),
+    Fragility.OTHER: ("also", "{names}"),
+}
+"""The key of each kind of entry, and the line that its workloads share."""
+
+
+def fragile_entries(report: NodeCaseList, *, details: bool) -> Iterator[Entry]:
+    """Yield the entries by workload. With `details`, each has one, and those by node follow."""
+    full = report.workloads if details else report.shown_in_full
+    yield from (workload_entry(each, report.noun) for each in full)
+    for fragility, group in groupby(report.workloads[len(full) :], attrgetter("fragility")):
+        yield _shared(fragility, list(group))
+    if details:
+        yield from _by_case(report)
+
+
+def workload_entry(entry: FragileWorkload, noun: str) -> Entry:
+    """Return what harms one workload, for how long, why, and its first option."""
+    risk = entry.risk
+    event = " ".join(filter(None, (f"the {noun} of", entry.domain, few_names(entry.cases, "or"))))
+    title = f"{risk.clause}, after {event}"
+    if entry.fragility is Fragility.BLOCKS:
+        title = f"{risk.workload} {would(is_certain=risk.is_certain)} block {event}"
+    cause = risk.cause or (risk.clause if entry.fragility is Fragility.BLOCKS else "")
+    rows = [Row(Label.WHY, cause, is_replayed=True)] if cause else []
+    if (option := entry.option) is not None:
+        rows.append(Row(Label.FIX, option.action + ("" if option.replayed else " (not simulated)")))
+    return Entry(_WORDS[entry.fragility][0], title, rows=tuple(rows))
+
+
+def _shared(fragility: Fragility, entries: Sequence[FragileWorkload]) -> Entry:
+    key, text = _WORDS[fragility]
+    risks = [each.risk for each in entries]
+    if fragility is Fragility.OTHER:
+        return Entry(key, few_names([risk.clause for risk in risks]))
+    names = [risk.workload.key if risk.workload else risk.clause for risk in risks]
+    limit = _MAX_NAMES_IF_DOWN if fragility.rank <= Fragility.GOES_DOWN.rank else _MAX_NAMES
+    if fragility.rank > Fragility.SINGLE_REPLICA.rank:
+        limit = 2
+    if names[limit + 1 :]:
+        names[limit:] = [f"{len(names) - limit} more"]
+    effects = [risk.effect for risk in risks if risk.effect]
+    down = format_rounded(max((each.down_seconds for each in effects), default=0))
+    dip = format_rounded(max((each.dip_seconds for each in effects), default=0))
+    return Entry(key, text.format(names=join_all(names), down=down, dip=dip))
+
+
+def _by_case(report: NodeCaseList) -> Iterator[Entry]:
+    """Yield one entry for the nodes that end alike, and one for each value of a label."""
+    groups: dict[object, list[NodeCase]] = {}
+    for case in report.cases:
+        groups.setdefault(
+            case.name if case.domain else (case.assessment.verdict, case.cause), []
+        ).append(case)
+    for first, *others in groups.values():
+        names = join_all([case.name for case in (first, *others)])
+        if first.domain:
+            names = f"{first.domain} {names} ({format_count(len(first.nodes), 'node')})"
+        yield Entry(first.assessment.verdict, ": ".join(filter(None, (names, first.cause))))

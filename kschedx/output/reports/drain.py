@@ -1,0 +1,66 @@
+"""The report of `kschedx simulate-drain` and `kschedx simulate-upgrade --nodes`."""
+
+from kschedx.base.published import Hidden
+from kschedx.base.words import MAX_NAMES_LISTED, format_count, join_names
+from kschedx.changes.scenarios.drain.report import DrainOutcome, DrainRun
+from kschedx.changes.scenarios.rollout.report import Search
+from kschedx.diagnosis.fixes.fix import Fix, fix_by_number
+from kschedx.model.cluster.pools import Pool
+from kschedx.output.reports.simulation import SimulationReport
+from kschedx.replay.simulate.controllers.facts import Basis
+
+
+class DrainReport(SimulationReport, kw_only=True):
+    """The result of a simulated drain or upgrade of nodes."""
+
+    nodes: tuple[str, ...]
+    """The nodes, in the order in which they are drained."""
+    pools: tuple[Pool, ...] = ()
+    """The pools of these nodes, the one with the most of them first."""
+    upgrade: str
+    """The strategy for replacing nodes, such as "1 new node first".
+
+    Empty if the nodes are only drained and not replaced.
+    """
+    outcome: DrainOutcome
+    worst: DrainRun
+    """The simulation of the drain in which events happen in the least favourable order."""
+    best: DrainRun | None = None
+    """A simulation in which the drain completes, such as with another order of events.
+
+    Set only if the outcome is `at-risk`.
+    """
+    search: Search
+    fixes: tuple[Fix, ...] = ()
+    """Fixes that let the drain complete, or give its evicted pods a node; least effort first."""
+    avoid: tuple[Fix, ...] = ()
+    """Fixes that would let the drain complete, but are harmful."""
+    assumptions: tuple[str, ...] = ()
+    has_begun: Hidden[bool] = False
+    """Whether the node at which it stops, or else each node, is cordoned already."""
+    place: Hidden[str] = ""
+    """The workload at which it gets stuck, if the verdict names it."""
+    blocking_budgets: tuple[str, ...] = ()
+    """All PodDisruptionBudgets that stop the drain, also those on nodes that it does not reach."""
+    operators: tuple[str, ...] = ()
+    """The operators that take part. Their behaviour was written from their source, not compared."""
+
+    @property
+    def title(self) -> str:
+        is_few = len(self.nodes) <= MAX_NAMES_LISTED
+        nodes = join_names(self.nodes) if is_few else format_count(len(self.nodes), "node")
+        return f"Upgrade of {nodes} ({self.upgrade})" if self.upgrade else f"Drain of {nodes}"
+
+    @property
+    def noun(self) -> str:
+        return "upgrade" if self.upgrade else "drain"
+
+    @property
+    def footer(self) -> str:
+        """The report's last line, which names the scheduler and the limits of the simulation."""
+        limits = (*self.search.caveats, *Basis.SOURCE.caveats(self.operators))
+        return " ".join((f"Simulated with {self.scheduler_name}.", *limits))
+
+    def fix(self, number: int) -> Fix:
+        """Return the fix with this number. Raises KschedxError if there is none."""
+        return fix_by_number(self.fixes, number)

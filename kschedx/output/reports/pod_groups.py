@@ -1,0 +1,134 @@
+"""The reports of `kschedx why` for a PodGroup or a queue."""
+
+from kschedx.base.published import Hidden, published
+from kschedx.base.words import agree, format_count
+from kschedx.diagnosis.explain.gangs import GroupExplanation
+from kschedx.diagnosis.fixes.fix import Fix, Fixes, fix_by_number
+from kschedx.diagnosis.rows.row import Label, Row, in_label_order
+from kschedx.model.cluster.units import Unit
+from kschedx.output.reports.queues import QueueRow
+from kschedx.output.reports.report import Report
+
+
+class BatchReport(Report, kw_only=True):
+    """Base class of the reports on one scheduling cycle of a batch scheduler, such as Volcano."""
+
+    gaps: Hidden[tuple[Row, ...]] = ()
+    """The Unsure rows on what the replay assumes or does not simulate."""
+
+    @property
+    def basis(self) -> tuple[str, ...]:
+        return f"Replayed with {self.scheduler_name}.", *self.limits
+
+
+class PodGroupReport(BatchReport, kw_only=True):
+    """An explanation of why a PodGroup waits, or of what the scheduler does with it next."""
+
+    group: GroupExplanation
+    queue: QueueRow | None
+    """The PodGroup's queue; null if that queue does not exist."""
+    fixes: Fixes | None = None
+    """The fixes for the PodGroup; null if there was no search for fixes."""
+    notes: tuple[str, ...] = ()
+
+    @published
+    def message(self) -> str:
+        """The answer in one sentence."""
+        return self.group.message
+
+    @published
+    def rows(self) -> tuple[Row, ...]:
+        """The facts that decide: what the PodGroup needs, and what its queue or the nodes have."""
+        return in_label_order((*self.group.rows, *self.gaps))
+
+    @published
+    def story(self) -> tuple[str, ...]:
+        """The rows as plain lines."""
+        return tuple(row.statement.text for row in self.rows)
+
+    @published
+    def outlook(self) -> tuple[str, ...]:
+        """A sentence on what happens if nobody acts; empty if that is not known."""
+        return (self.group.outlook.text,) if self.group.outlook else ()
+
+    @published
+    def finding(self) -> bool:
+        """Whether there is a problem to report, which is the case if the PodGroup is blocked."""
+        return self.group.state.finding
+
+    def fix(self, number: int) -> Fix:
+        """Return the fix with this number. Raises KschedxError if there is none."""
+        return fix_by_number(self.fixes.items if self.fixes is not None else (), number)
+
+
+class QueueReport(BatchReport, kw_only=True):
+    """A report on one Volcano queue.
+
+    It has the queue's share of the cluster's resources, its usage, and the PodGroups that wait in
+    it.
+    """
+
+    queue: QueueRow
+    groups: tuple[GroupExplanation, ...]
+    """The PodGroups that wait in the queue."""
+    notes: tuple[str, ...] = ()
+
+    @published
+    def message(self) -> str:
+        """The answer in one sentence."""
+        count, name = len(self.groups), self.queue.name
+        waits = f"{format_count(count, 'PodGroup')} {agree(count, 'waits', 'wait')}"
+        waits = waits if count else "no PodGroup waits"
+        if self.queue.state != "Open":
+            return f"Queue {name} is {self.queue.state or 'not open'}, and {waits} in it."
+        if self.reason:
+            waits = agree(count, f"PodGroup {self.groups[0].name} waits", waits)
+            return f"In queue {name}, {waits}: {self.reason}."
+        return f"In queue {name}, {waits}{', for different reasons' if count else ''}."
+
+    @property
+    def reason(self) -> str:
+        """The reason that all waiting PodGroups of an open queue have; empty if there is none."""
+        reasons = {group.reason_in_queue for group in self.groups}
+        return reasons.pop() if len(reasons) == 1 and self.queue.state == "Open" else ""
+
+    @published
+    def rows(self) -> tuple[Row, ...]:
+        """How much of its share the queue uses, or else the rows of its only waiting PodGroup."""
+        rows = (self._use,) if len(self.groups) != 1 else self.groups[0].rows
+        return in_label_order((*rows, *self.gaps))
+
+    @property
+    def _use(self) -> Row:
+        runs = f"runs {format_count(self.queue.running, 'PodGroup')}"
+        shares = [
+            (resource.allocated / resource.deserved, name, resource.allocated, resource.deserved)
+            for name, resource in self.queue.resources.items()
+            if resource.deserved
+        ]
+        if not shares:
+            return Row(Label.QUOTA, f"the queue {runs}")
+        _, name, has, deserved = max(shares)
+        unit = Unit.of(name, deserved, [has])
+        uses = f"uses {unit.number(has)} of its fair share of {unit.amount(deserved)}"
+        return Row(Label.QUOTA, f"the queue {uses}, and {runs}")
+
+    @published
+    def story(self) -> tuple[str, ...]:
+        """The rows as plain lines."""
+        return tuple(row.statement.text for row in self.rows)
+
+    @published
+    def outlook(self) -> tuple[str, ...]:
+        """A sentence on what happens if nobody acts; empty unless all PodGroups have the same."""
+        outlooks = {group.outlook for group in self.groups}
+        return tuple(each.text for each in outlooks if each and len(outlooks) == 1)
+
+    @published
+    def finding(self) -> bool:
+        """Whether there is a problem to report, meaning that a PodGroup in the queue is blocked."""
+        return any(group.state.finding for group in self.groups)
+
+    def fix(self, number: int) -> Fix:
+        """Always raise KschedxError, because fixes exist only for a single PodGroup."""
+        return fix_by_number((), number)

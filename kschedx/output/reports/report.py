@@ -1,0 +1,108 @@
+"""The base classes of reports."""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from kschedx.base.published import NodeNames, published
+from kschedx.base.record import Record
+from kschedx.base.words import agree, as_sentence, join_names
+from kschedx.base.work import SearchKind
+from kschedx.diagnosis.explain.rejections.blockers import ReportedCause
+from kschedx.diagnosis.explain.remark import ignored_fields_sentence
+from kschedx.diagnosis.explain.topic import Topic, TopicParagraph
+from kschedx.model.cluster.references import PodReference
+
+_CUT_SHORT: Final = {
+    SearchKind.FIXES: "the search for fixes",
+    SearchKind.FURTHER_FIXES: "the search for further fixes",
+    SearchKind.MOVES: "the search for pods to move",
+    SearchKind.NODE_POOL_CHANGES: "the search for a change of a NodePool",
+    SearchKind.ROLLOUT_OF_FIX: "the simulation of a fix's rollout",
+    SearchKind.BLOCKING_BUDGETS: "the search for other blocking disruption budgets",
+    SearchKind.FIXES_OF_OVERVIEW: "the search for the fixes of some rows",
+}
+
+
+class Report(Record, kw_only=True):
+    """The base class of reports whose answer comes from replaying a scheduler."""
+
+    scheduler: str
+    """The replayed scheduler, such as "kube-scheduler 1.35.4"."""
+    version_assumed: bool = False
+    """Whether kschedx assumed a default scheduler version.
+
+    It does so if neither the user nor the snapshot gives a version.
+    """
+    cut_short: tuple[SearchKind, ...] = ()
+    """The searches that have stopped at the work limit. The verdict does not depend on them."""
+
+    @property
+    def limit_note(self) -> str:
+        """The clause that names the searches in `cut_short`; empty if there are none."""
+        parts = join_names([_CUT_SHORT[kind] for kind in self.cut_short])
+        return f"the work limit stopped {parts}" if self.cut_short else ""
+
+    @property
+    def scheduler_name(self) -> str:
+        return f"{self.scheduler} (assumed)" if self.version_assumed else self.scheduler
+
+    @published
+    def message(self) -> str:
+        """The verdict, in one or two sentences."""
+        raise NotImplementedError
+
+    @property
+    def limits(self) -> tuple[str, ...]:
+        """The sentence on the searches in `cut_short`, for the basis of a card."""
+        return (as_sentence(self.limit_note),) if self.cut_short else ()
+
+
+def not_replayed(plugins: Sequence[str]) -> str:
+    """Return a phrase such as "Coscheduling is not replayed"."""
+    return f"{join_names(plugins)} {agree(len(plugins), 'is', 'are')} not replayed"
+
+
+class PodReport(Report, kw_only=True):
+    """The base class of reports about the scheduling of one pod.
+
+    If the pod is already on a node, it is treated as if it still had to be scheduled.
+    """
+
+    pod: PodReference
+    on_node: str = ""
+    """The node that the pod is already on; empty if it has none.
+
+    The answer treats a pod that is already on a node as if it were new.
+    """
+    node_count: int
+    winners: NodeNames = ()
+    """The nodes with the highest score. The scheduler picks one of them.
+
+    Empty if no node fits the pod.
+    """
+    held: tuple[ReportedCause, ...] = ()
+    """The reasons why the scheduler does not even try to schedule the pod.
+
+    An example is a scheduling gate.
+    """
+    unchecked: tuple[ReportedCause, ...] = ()
+    """The scheduling rules that kschedx could not check, each with the reason why not."""
+    not_modelled: tuple[str, ...] = ()
+    """Scheduler plugins and features that affect the pod but are not simulated by kschedx."""
+    unknown_fields: tuple[str, ...] = ()
+    """Fields of the pod that this scheduler does not know and therefore ignores."""
+    scheduler_message: str = ""
+    """The message that the scheduler would give, if the pod fits no node."""
+
+    def ignored_field_paragraphs(self) -> Iterator[TopicParagraph]:
+        if self.unknown_fields:
+            yield Topic.IGNORED, ignored_fields_sentence(self.scheduler, self.unknown_fields)
+
+    @property
+    def premise(self) -> str:
+        """A note that an already scheduled pod is treated as a new one; empty for other pods."""
+        if not self.on_node:
+            return ""
+        return (
+            f"{self.pod.key} is already on {self.on_node}, and this answer treats it as a new pod"
+        )

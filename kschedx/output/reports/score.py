@@ -1,0 +1,177 @@
+"""The report of `kschedx score`, with the winning node and the scores of each plugin."""
+
+from collections.abc import Iterator, Mapping
+from typing import Self
+
+from kschedx.base.published import Hidden, NodeNames, published
+from kschedx.base.record import field, replace
+from kschedx.base.words import Paragraph, format_count, join_names
+from kschedx.diagnosis.explain.rejections.blockers import (
+    ReportedCause,
+    causes_of,
+    unchecked_causes,
+    unchecked_nodes,
+)
+from kschedx.model.cluster.references import PodReference
+from kschedx.output.reports.report import PodReport, not_replayed
+from kschedx.replay.engine.attempt import Attempt, NodeScore
+
+
+class ScoreReport(PodReport, kw_only=True):
+    """A report on which node the scheduler would choose for a pod, and why."""
+
+    feasible: NodeNames
+    """The nodes that fit the pod."""
+    nodes: tuple[NodeScore, ...] = ()
+    """The scores of the nodes, the best first.
+
+    Empty if fewer than two nodes fit, because the scheduler then skips scoring.
+    """
+    weights: Mapping[str, int] = field(default_factory=dict)
+    """The weight of each plugin that scored the nodes, by plugin name."""
+    same: Mapping[str, int] = field(default_factory=dict)
+    """The scores of the plugins that rate all nodes equally, by plugin name.
+
+    Each score is already multiplied by the plugin's weight.
+    """
+    runner_up: str = ""
+    """The node with the next best score after the winners. Empty if all nodes tie."""
+    margins: Mapping[str, int] = field(default_factory=dict)
+    """The points by which the winning node leads the runner-up, by plugin name.
+
+    A value is negative if that plugin prefers the runner-up. If several nodes win, the first of
+    `winners` is compared.
+    """
+    by_nomination: Hidden[bool] = False
+    """Whether the winner is the pod's nominated node, so that the scores do not matter."""
+    takes_turns: Hidden[bool] = False
+    """Whether the scheduler breaks ties round-robin instead of at random."""
+    sought: int | None = None
+    """Maximum number of fitting nodes that the real scheduler scores; null if it scores all."""
+    sought_by: str = ""
+    """The scheduler's setting that limits the number of scored nodes."""
+    rejection: tuple[ReportedCause, ...] = ()
+    """The reasons why the scheduler rejects the pod before it checks any node."""
+    unchecked_nodes: NodeNames = ()
+    """The nodes for which it is unknown whether the pod fits.
+
+    kschedx could not check one of the scheduling rules on them.
+    """
+
+    @property
+    def decided(self) -> bool:
+        """Whether there is a winning node and the result is certain."""
+        return bool(self.winners) and not self.not_modelled
+
+    @published
+    def message(self) -> str:
+        """The answer in one sentence."""
+        key, winners = self.pod.key, join_names(self.winners, "or")
+        if not self.winners:
+            return self._without_winner()
+        if self.not_modelled:
+            return f"{key}: undecided: {winners} would win, but {not_replayed(self.not_modelled)}"
+        if self.by_nomination:
+            return f"{key} would get {winners}, its nominated node, so scores do not matter"
+        if not self.nodes:
+            return f"{key} would get {winners}, the only one of {self.node_count} nodes that fits"
+        fitting = f"the {len(self.feasible)} of {format_count(self.node_count, 'node')} that fit"
+        if len(self.winners) > 1:
+            return f"{key}: {join_names(self.winners)} tie for the highest score among {fitting}"
+        return f"{key}: {winners} has the highest score among {fitting}"
+
+    def _without_winner(self) -> str:
+        key = self.pod.key
+        if self.held:
+            return f"{key} is not scheduled: {'; '.join(cause.message for cause in self.held)}"
+        if self.rejection:
+            causes = "; ".join(cause.message for cause in self.rejection)
+            return f"{key} is rejected before any node is checked: {causes}"
+        if self.unchecked_nodes:
+            return f"{key}: undecided: some rules could not be checked"
+        if not self.node_count:
+            return f"{key}: the cluster has no nodes"
+        return f"{key} fits no node, so there is nothing to score"
+
+    def paragraphs(self) -> Iterator[Paragraph]:
+        if self.margins:
+            margins = ", ".join(f"{plugin} {points:+}" for plugin, points in self.margins.items())
+            lead = sum(self.margins.values())
+            yield "Lead", f"{self.winners[0]} leads {self.runner_up} by {lead}: {margins}"
+        if self.same:
+            yield "Same", f"on every node: {_pairs(self.same)}"
+        if self.weights:
+            yield "Weights", _pairs(self.weights)
+        if len(self.winners) > 1 and self.nodes:
+            yield "Tie", self._about_tie()
+        if self.sought is not None and not self.by_nomination:
+            yield (
+                "Sample",
+                f"the scheduler stops after finding {format_count(self.sought, 'node')} that fit "
+                f"and scores only those ({self.sought_by}), so another node may win",
+            )
+        if self.unchecked_nodes:
+            causes = "; ".join(cause.message for cause in self.unchecked)
+            yield "Not checked", f"{join_names(self.unchecked_nodes)}: {causes}"
+        if self.scheduler_message:
+            yield "Scheduler", self.scheduler_message
+        yield from self.ignored_field_paragraphs()
+        if self.not_modelled:
+            yield "Not replayed", ", ".join(self.not_modelled)
+
+    def _about_tie(self) -> str:
+        if not self.takes_turns:
+            return "the scheduler picks one of the winners at random"
+        turns = ", then ".join(sorted(self.winners, reverse=True))
+        return f"the scheduler takes them in turn: {turns}; the API does not show who is next"
+
+    def top(self, count: int) -> Self:
+        return replace(self, nodes=self.nodes[:count])
+
+
+def _pairs(values: Mapping[str, int]) -> str:
+    return ", ".join(f"{name} {value}" for name, value in values.items())
+
+
+def score_report(attempt: Attempt, *, version_assumed: bool) -> ScoreReport:
+    """Build the report that compares the node scores of a scheduling attempt."""
+    nodes = sorted(attempt.scores.values(), key=lambda score: (-score.total, score.node))
+    weights = {name: weight for name, weight in attempt.weights if nodes and name in nodes[0].raw}
+    runner_up = next((score for score in nodes if score.total < nodes[0].total), None)
+    if attempt.by_nomination:
+        runner_up = None
+    leads: dict[str, int] = {}
+    if runner_up is not None:
+        leads = {name: nodes[0].weighted[name] - runner_up.weighted[name] for name in weights}
+    return ScoreReport(
+        scheduler=attempt.scheduler,
+        version_assumed=version_assumed,
+        pod=PodReference.of(attempt.pod.pod),
+        node_count=attempt.node_count,
+        feasible=attempt.feasible,
+        winners=attempt.winners,
+        nodes=tuple(nodes),
+        weights=weights,
+        same={
+            name: nodes[0].weighted[name]
+            for name in weights
+            if len({score.weighted[name] for score in nodes}) == 1
+        },
+        runner_up=runner_up.node if runner_up is not None else "",
+        margins={
+            name: points
+            for name, points in sorted(leads.items(), key=lambda item: (-item[1], item[0]))
+            if points
+        },
+        by_nomination=attempt.by_nomination,
+        takes_turns=attempt.round_robin,
+        sought=attempt.nodes_to_find,
+        sought_by=attempt.nodes_to_find_setting,
+        held=causes_of([attempt.held]) if attempt.held is not None else (),
+        rejection=causes_of([attempt.prefilter]) if attempt.prefilter is not None else (),
+        unchecked_nodes=unchecked_nodes(attempt),
+        unchecked=unchecked_causes(attempt),
+        not_modelled=attempt.not_modelled,
+        unknown_fields=attempt.unknown_fields,
+        scheduler_message=attempt.message,
+    )

@@ -1,0 +1,77 @@
+"""The base class of reports on a change. It is apart so that `why` loads no assessment."""
+
+from collections.abc import Iterable
+from typing import Final
+
+from kschedx.base.published import Hidden, published
+from kschedx.base.words import end_sentence
+from kschedx.changes.risks.assessment import Assessment
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.output.reports.report import Report
+from kschedx.replay.simulate.effect import Effect, LastingLoss, lasting_losses
+
+_WARNING_LABELS: Final = (Label.THEN, Label.HARM, Label.UNSURE, Label.ASSUMES, Label.NOTE)
+
+
+class SimulationReport(Report, kw_only=True):
+    """The base class of reports about one simulated rollout, drain or node upgrade."""
+
+    assessment: Assessment
+    prediction: Hidden[str] = ""
+    """A clause on what the change does, for the verdict OK."""
+    cause: str = ""
+    """The part of the verdict that says why the rollout or drain gets stuck.
+
+    If it completes, this names its worst risk, such as downtime.
+    """
+    symptom: Hidden[str] = ""
+    """A clause that `cause` explains, such as "the new pod stays Pending"; may be empty."""
+    rows: tuple[Row, ...] = ()
+    """The facts that decide the verdict, the harm, and the doubts."""
+    outlook: str = ""
+    """Sentences on the state in which it ends, such as "The 3 old pods keep serving."."""
+    effects: tuple[Effect, ...] = ()
+    """What happens to the Ready pods of each workload that the change touches, the worst first."""
+    searched: Hidden[bool] = False
+    """Whether kschedx searched for fixes because the rollout or drain gets stuck."""
+    check: Hidden[tuple[Row, ...]] = ()
+    """The Check rows that say where to look, if that search has found no fix."""
+
+    @published
+    def harmed(self) -> tuple[LastingLoss, ...]:
+        """The other workloads that lose Ready pods for good. `--fail-on harm` fails for them."""
+        return lasting_losses(self.effects)
+
+    @published
+    def message(self) -> str:
+        """The verdict in one or two sentences, which begin with its word."""
+        return self.assessment.text(self.prediction)
+
+    @property
+    def reason(self) -> str:
+        """The symptom and the cause, as one clause."""
+        return ": ".join(filter(None, (self.symptom, self.cause)))
+
+    @published
+    def story(self) -> tuple[str, ...]:
+        """The rows on what happens in the simulation as plain lines, and then the outlook."""
+        rows = (row.statement.text for row in self.rows if not is_warning(row))
+        return tuple(map(end_sentence, filter(None, (*rows, self.outlook))))
+
+    @published
+    def warnings(self) -> tuple[str, ...]:
+        """The rows on side effects, further obstacles and doubts, as plain lines."""
+        return warnings_in(self.rows)
+
+
+def is_warning(row: Row) -> bool:
+    """Return whether a simulation's row is on a side effect, a further obstacle or a doubt.
+
+    A Preemption row names victims, unless it is a detail on why a pod stays Pending.
+    """
+    return not row.is_detail if row.label is Label.PREEMPTION else row.label in _WARNING_LABELS
+
+
+def warnings_in(rows: Iterable[Row]) -> tuple[str, ...]:
+    """Return the rows on side effects, further obstacles and doubts, as plain lines."""
+    return tuple(end_sentence(row.statement.text) for row in rows if is_warning(row))

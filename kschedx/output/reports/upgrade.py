@@ -1,0 +1,340 @@
+"""The reports of `kschedx simulate-upgrade`, for one workload and for all workloads."""
+
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record, field
+from kschedx.base.words import agree, few_names, format_count, join_names
+from kschedx.changes.risks.assessment import Assessment, counted_verdicts
+from kschedx.changes.risks.risk import Doubt, Verdict
+from kschedx.changes.scenarios.rollout.report import (
+    ArrivalSearch,
+    FailedEdits,
+    KeyEvent,
+    NewPod,
+    PolicyOutcome,
+    RolloutOutcome,
+    RolloutRun,
+    Search,
+    TimelineEntry,
+)
+from kschedx.diagnosis.fixes.fix import Fix, fix_by_number
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.references import ObjectName
+from kschedx.output.reports.report import Report
+from kschedx.output.reports.simulation import SimulationReport, warnings_in
+from kschedx.replay.simulate.controllers.facts import Basis, StrategyStep
+from kschedx.replay.simulate.effect import Effect, LastingLoss, lasting_losses, worst_of_each
+
+CANNOT_SIMULATE: Final = "its kind of rollout is not simulated"
+
+
+class RolloutReport(SimulationReport, kw_only=True):
+    """The result of one workload's simulated rollout."""
+
+    workload: ObjectName
+    change: tuple[str, ...]
+    """Descriptions of the changes to the workload."""
+    key_events: Hidden[tuple[KeyEvent, ...]] = ()
+    """The last few events before the rollout gets stuck."""
+    already_pending: Hidden[str] = ""
+    """A pod of the workload that waits for a node even before the rollout, as "namespace/name"."""
+    under_way: Hidden[bool] = False
+    """Whether the rollout has begun in the cluster already."""
+    needs_recovery: Hidden[bool] = False
+    """Whether the rollout completes only if pods recover that are not Ready now."""
+    waits_outside: Hidden[bool] = False
+    """Whether the rollout is held by something that is not simulated, such as a hook."""
+    replicas: int
+    strategy: str
+    controller_basis: Basis = Basis.SOURCE
+    """How kschedx knows what the workload's controller does."""
+    written_from_source: tuple[str, ...] = ()
+    """The features in use, such as "workloadRef", not compared with the real controller."""
+    outcome: RolloutOutcome
+    worst: RolloutRun
+    """The simulation of the rollout in which events happen in the least favourable order."""
+    best: RolloutRun | None
+    """A simulation with an order of events in which the rollout is not blocked.
+
+    Set only if the outcome depends on the order of events. Null if the rollout is always blocked or
+    never is.
+    """
+    search: Search
+    new_pod: NewPod | None = None
+    """A hypothetical pod that would block the rollout if someone created it mid-rollout.
+
+    Null if the outcome does not depend on such a pod.
+    """
+    new_pods: ArrivalSearch | None = None
+    """The result of a search for pods that could block the rollout by being created during it.
+
+    Null if no such search was run.
+    """
+    policies: tuple[PolicyOutcome, ...] = ()
+    """The rollout's outcome with the real scheduler, and with two hypothetical variants of it.
+
+    The variant "hold" schedules upgraded pods first. The variant "reserve" keeps an old pod's
+    capacity free for its replacement.
+    """
+    fixes: tuple[Fix, ...] = ()
+    """Fixes that let the rollout complete, the least effort first."""
+    with_fixes: tuple[RolloutRun, ...] = ()
+    """One simulated rollout for each entry of `fixes`, with that fix applied.
+
+    The order is the same as in `fixes`. It is empty if the only fix cannot be simulated.
+    """
+    avoid: tuple[Fix, ...] = ()
+    """Fixes that would let the rollout complete, but are harmful."""
+    long_grace: Hidden[bool] = False
+    """Whether the times rest on a long grace period, which is only an upper limit."""
+    failed_edits: tuple[FailedEdits, ...] = ()
+    assumptions: tuple[str, ...] = ()
+    not_checked: tuple[ObjectName, ...] = ()
+    """The objects in the manifests that are not simulated.
+
+    These are hooks (such as Helm hooks), new Jobs and custom resources.
+    """
+
+    @property
+    def title(self) -> str:
+        pods = format_count(self.replicas, "pod")
+        about = f"{pods}, {self.strategy}" if self.strategy else pods
+        return f"{self.workload}: {', '.join(self.change) or 'no change'} ({about})"
+
+    @published
+    def is_refused(self) -> bool:
+        """Whether the API server refuses the new template. The outcome is then `deadlock`."""
+        return self.worst.is_refused
+
+    @property
+    def caveats(self) -> tuple[str, ...]:
+        return self.warnings
+
+    @property
+    def footer(self) -> str:
+        """The report's last line, which names the scheduler and the limits of the simulation."""
+        limits = (
+            *self.search.caveats,
+            *self.controller_basis.caveats([self.workload.kind]),
+            *Basis.SOURCE.caveats(self.written_from_source),
+        )
+        return " ".join((f"Simulated with {self.scheduler_name}.", *limits))
+
+    def fix(self, number: int) -> Fix:
+        """Return the fix with this number. Raises KschedxError if there is none."""
+        return fix_by_number(self.fixes, number)
+
+    @property
+    def condition(self) -> str:
+        """A phrase that says when the rollout gets stuck, such as "in some orders of events".
+
+        It is used for rollouts that may or may not complete.
+        """
+        if self.needs_recovery:
+            return "if its pods do not recover"
+        if self.new_pod is None:
+            return "in some orders of events"
+        return self.new_pod.condition(self.workload.namespace)
+
+    @property
+    def ending(self) -> tuple[str, ...]:
+        """Sentences that describe how the rollout ends if events happen in the worst order."""
+        run = self.worst
+        lines = [wait.message for wait in run.waits]
+        if run.undo is not None and (not run.undo.helps or run.outcome is RolloutOutcome.DEADLOCK):
+            lines.append(run.undo.message)
+        lines += run.notes
+        if run.displaced:
+            verb = agree(len(run.displaced), "is", "are")
+            lines.append(f"{join_names(run.displaced)} {verb} Pending at the end")
+        return tuple(lines)
+
+    @property
+    def alternative(self) -> str:
+        """The heading for the timeline in which the rollout is not blocked."""
+        if self.needs_recovery:
+            return "Nothing stops the rollout if its pods become Ready:"
+        if self.new_pod is not None:
+            return "Nothing stops the rollout without the new pod:"
+        return "Another order of events does not stop it:"
+
+    def difference(self) -> Sequence[TimelineEntry]:
+        """Return the part of the best-case timeline that differs from the worst-case timeline.
+
+        The list of events starts just before the first difference.
+        """
+        if self.best is None:
+            return ()
+        best, worst = self.best.timeline, self.worst.timeline
+        same = next((i for i, (a, b) in enumerate(zip(best, worst, strict=False)) if a != b), 0)
+        return best[max(same - 1, 0) :]
+
+    @property
+    def search_summary(self) -> str:
+        """A phrase that says how many orders of events were simulated."""
+        if self.best is None:
+            return self.search.message
+        return f"{self.search.orders}, until both outcomes were found"
+
+
+class RolloutSummary(Record):
+    """The result of one workload's rollout, in a list of several."""
+
+    workload: ObjectName
+    outcome: RolloutOutcome
+    proved: bool
+    """Whether the rollout was shown to complete without simulating it.
+
+    That is possible if there is spare capacity at every step of the rollout.
+    """
+    step: int = 0
+    """The number of the step at which the rollout gets stuck."""
+    steps: int = 0
+    reason: str = ""
+    thieves: tuple[str, ...] = ()
+    """Other pods that take up the node capacity freed by the rollout's old pods."""
+    missing: str = ""
+    """The additional capacity that would unblock the rollout, such as "3 cpu"."""
+    cause: str = ""
+    """A short phrase on why the rollout gets stuck, or on its worst risk if it completes."""
+    controller_basis: Basis = Basis.SOURCE
+    """How kschedx knows what the workload's controller does."""
+    strategy_step: StrategyStep | None = None
+    """The step that an Argo Rollout reaches, and the peak that it needs; null for other kinds."""
+    rows: Hidden[tuple[Row, ...]] = ()
+    """The harm and the doubts of this rollout, if the workloads change together."""
+    effects: tuple[Effect, ...] = ()
+    """What happens to the Ready pods of each workload that this rollout touches."""
+    assessment: Assessment = Assessment()
+
+    @published
+    def harmed(self) -> tuple[LastingLoss, ...]:
+        """The other workloads that lose Ready pods for good."""
+        return lasting_losses(self.effects)
+
+    @property
+    def is_plain(self) -> bool:
+        """Whether the rollout completes, and nothing more is to be said."""
+        return self.outcome is RolloutOutcome.COMPLETES and not (self.cause or self.rows)
+
+    @published
+    def message(self) -> str:
+        """The reason for the rollout's outcome, in a few words."""
+        return self.cause or self.details
+
+    @property
+    def details(self) -> str:
+        """The full reason for the rollout's outcome.
+
+        It names any pods that took the freed capacity.
+        """
+        if self.proved:
+            return "every step has room to spare"
+        if self.thieves:
+            return f"{self.reason}; room taken by {join_names(self.thieves)}"
+        return self.reason
+
+
+class RolloutList(Report, kw_only=True):
+    """The results of the simulated rollouts of several workloads."""
+
+    rollouts: tuple[RolloutSummary, ...]
+    """The result for each workload, the worst first."""
+    room: Mapping[str, int] = field(default_factory=dict)
+    """The number of stuck rollouts that would complete if one node were added.
+
+    There is one entry for each size of node that could be added.
+    """
+    together: bool = False
+    """Whether the workloads change at the same time. If not, each is restarted on its own."""
+    rows: tuple[Row, ...] = ()
+    """The harm and the doubts that concern all rollouts."""
+    assumptions: tuple[str, ...] = ()
+    not_checked: tuple[ObjectName, ...] = ()
+    """The objects in the manifests that are not simulated.
+
+    These are hooks (such as Helm hooks), new Jobs and custom resources.
+    """
+    why_not_checked: Hidden[str] = CANNOT_SIMULATE
+
+    @published
+    def outcome(self) -> RolloutOutcome:
+        """The worst outcome among the rollouts."""
+        outcomes = [rollout.outcome for rollout in self.rollouts]
+        none = RolloutOutcome.NOT_CHECKED if self.not_checked else RolloutOutcome.COMPLETES
+        return min(outcomes, key=list(RolloutOutcome).index, default=none)
+
+    @published
+    def effects(self) -> tuple[Effect, ...]:
+        """The worst effect on each workload in any of the rollouts that were simulated."""
+        return worst_of_each(effect for each in self.rollouts for effect in each.effects)
+
+    @published
+    def harmed(self) -> tuple[LastingLoss, ...]:
+        """The workloads that lose Ready pods for good. `--fail-on harm` fails for them."""
+        return lasting_losses(self.effects)
+
+    @published
+    def assessment(self) -> Assessment:
+        """The risks and doubts of all rollouts."""
+        why = "" if self.together else self.why_not_checked
+        left_out = Assessment(doubts=unchecked_objects(self.not_checked, why))
+        return Assessment.across([*(each.assessment for each in self.rollouts), left_out])
+
+    @published
+    def message(self) -> str:
+        """The worst verdict, and the number of rollouts with each."""
+        if not self.rollouts:
+            return self.assessment.text("there is no workload to roll out")
+        verdicts = [each.assessment.verdict for each in self.rollouts]
+        if self.together:
+            return self.assessment.text(f"all {len(verdicts)} rollouts would complete")
+        verdicts += (Verdict.NOT_CHECKED for _ in self.not_checked)
+        return f"{self.assessment.verdict.word}: {counted_verdicts(verdicts, 'rollout')}."
+
+    @published
+    def warnings(self) -> tuple[str, ...]:
+        """The rows on the rollouts' side effects and on doubts, as plain lines."""
+        own = (row for rollout in self.rollouts for row in rollout.rows)
+        return warnings_in(dict.fromkeys((*own, *self.rows)))
+
+    @published
+    def story(self) -> tuple[str, ...]:
+        """A sentence that says whether the workloads were simulated together or one at a time."""
+        if not self.rollouts:
+            return ()
+        if self.together:
+            return ("The workloads change at the same time, in the order of the manifests.",)
+        return ("Each workload is restarted on its own, in the cluster as it is now.",)
+
+    @property
+    def shown_rows(self) -> tuple[Row, ...]:
+        """The rows, and one on the objects that are not simulated."""
+        why = "" if self.together else self.why_not_checked
+        doubts = unchecked_objects(self.not_checked if self.rollouts else (), why)
+        return (*self.rows, *(Row(Label.UNSURE, doubt.message) for doubt in doubts))
+
+    @property
+    def caveats(self) -> tuple[str, ...]:
+        return tuple(dict.fromkeys((*self.warnings, *warnings_in(self.shown_rows))))
+
+    @property
+    def footer(self) -> str:
+        """The report's last line, which names the scheduler and the untested controllers."""
+        if not self.rollouts:
+            return "Nothing was simulated."
+        sentences = [f"Simulated with {self.scheduler_name}."]
+        for basis in Basis:
+            kinds = {each.workload.kind for each in self.rollouts if each.controller_basis is basis}
+            sentences += basis.caveats(sorted(kinds))
+        return " ".join(sentences)
+
+
+def unchecked_objects(objects: Sequence[ObjectName], why: str = "") -> tuple[Doubt, ...]:
+    """Return the doubt about the objects of a change that are not simulated, if it has any."""
+    clause = f"{few_names(list(map(str, objects)))} {agree(len(objects), 'is', 'are')} not checked"
+    return (
+        (Doubt(f"{clause}: {why}" if why else clause, is_about_outcome=False),) if objects else ()
+    )

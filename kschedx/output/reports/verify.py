@@ -1,0 +1,127 @@
+"""The report of `kschedx verify`, which compares the replay with the cluster's scheduler."""
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+from kschedx.base.published import published
+from kschedx.base.record import Record, field
+from kschedx.base.words import Paragraph, agree, format_count
+from kschedx.diagnosis.explain.rejections.blockers import ReportedCause
+from kschedx.diagnosis.explain.reported.agreement import AgreementStatus
+from kschedx.model.cluster.references import PodReference
+from kschedx.output.reports.report import Report
+
+_MAX_REASONS: Final = 20
+
+
+class Disagreement(Record):
+    """A Pending pod whose recorded scheduler message differs from the replayed one."""
+
+    pod: PodReference
+    difference: str
+    """The first difference between the two messages."""
+    recorded: str
+    """The message that the cluster's scheduler wrote into the pod's PodScheduled condition."""
+    recorded_at: str
+    """The time at which the pod's PodScheduled condition last changed its status.
+
+    The message in the condition may be newer than that.
+    """
+    replayed: str
+    """The message of the replay; empty if the pod fits a node."""
+
+
+class Drift(Record):
+    """A scheduled pod that would no longer fit its node."""
+
+    pod: PodReference
+    node: str
+    causes: tuple[ReportedCause, ...]
+
+
+class SkippedPod(Record):
+    """A pod that could not be compared."""
+
+    pod: PodReference
+    message: str
+    """The reason why the pod could not be compared."""
+
+
+class VerifyReport(Report, kw_only=True):
+    """A comparison of the replay with the cluster's own scheduler."""
+
+    pending: Mapping[AgreementStatus, int] = field(default_factory=dict)
+    """Number of Pending pods for each result of the comparison, such as agreement.
+
+    The comparison is between the message that the cluster's scheduler recorded and the message of
+    the replay.
+    """
+    disagreements: tuple[Disagreement, ...] = ()
+    not_compared: tuple[SkippedPod, ...] = ()
+    """Pending pods whose message cannot be compared."""
+    placed: int = 0
+    """Number of scheduled pods that were checked to see if they still fit their node."""
+    drifted: tuple[Drift, ...] = ()
+    not_checked: tuple[SkippedPod, ...] = ()
+    """Pods that could not be checked against their own node."""
+    not_modelled: tuple[str, ...] = ()
+    """Scheduler plugins and features that affect the pods but are not simulated by kschedx."""
+    notes: tuple[str, ...] = ()
+
+    @published
+    def finding(self) -> bool:
+        """Whether any replayed message differs from the one that the cluster's scheduler recorded.
+
+        Scheduled pods that no longer fit their node do not make this true. They only show that the
+        cluster has changed.
+        """
+        return bool(self.disagreements)
+
+    @published
+    def message(self) -> str:
+        """One sentence that says how many messages agree."""
+        agreeing = self.pending.get(AgreementStatus.AGREES, 0)
+        compared = agreeing + self.pending.get(AgreementStatus.DIFFERS, 0)
+        if not compared and self.not_compared:
+            return "No Pending pod could be compared with its scheduler's message"
+        if not compared:
+            return "No Pending pod has a message to compare with"
+        pods = f"{agreeing} of {format_count(compared, 'Pending pod')}"
+        return f"Same message as the cluster's scheduler for {pods} ({agreeing / compared:.1%})"
+
+    @published
+    def drift_message(self) -> str:
+        """One sentence that says how many pods no longer fit their node."""
+        if not self.placed:
+            return "Drift: no pod was checked against its node"
+        if not self.drifted:
+            return f"Drift: none, {format_count(self.placed, 'pod')} checked"
+        verb = agree(len(self.drifted), "fits its node", "fit their node")
+        pods = f"{len(self.drifted)} of {format_count(self.placed, 'pod')}"
+        return f"Drift: {pods} no longer {verb}"
+
+    def skipped_pending(self) -> Iterator[Paragraph]:
+        """Yield paragraphs on Pending pods whose message is missing or cannot be compared."""
+        silent = self.pending.get(AgreementStatus.NONE_RECORDED, 0)
+        if silent:
+            yield "No message", f"{format_count(silent, 'Pending pod')} without a recorded message"
+        for reason, count in _reasons(self.not_compared):
+            yield "Not compared", f"{format_count(count, 'Pending pod')}: {reason}"
+
+    def skipped_placed(self) -> Iterator[Paragraph]:
+        """Yield paragraphs on the scheduled pods that could not be checked against their node.
+
+        Further paragraphs list the plugins that are not replayed, and the report's notes.
+        """
+        for reason, count in _reasons(self.not_checked):
+            yield "Not checked", f"{format_count(count, 'pod')}: {reason}"
+        if self.not_modelled:
+            yield "Not replayed", ", ".join(self.not_modelled)
+        for note in self.notes:
+            yield "Note", note
+
+
+def _reasons(skipped: Sequence[SkippedPod]) -> list[tuple[str, int]]:
+    counts = Counter(pod.message for pod in skipped)
+    return sorted(counts.items(), key=lambda item: (-item[1], item[0]))[:_MAX_REASONS]

@@ -1,0 +1,85 @@
+"""SchemaCheck: finds the unknown fields and the wrong types in one object."""
+
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+from kschedx.base.similar import meant_name
+from kschedx.model.api.numbers import MAX_INT32
+from kschedx.model.api.quantity import is_quantity
+from kschedx.model.api.schema import ANY, Schema, Value, schema_of
+from kschedx.model.snapshot.files.convert import BOOLEAN_WORDS
+from kschedx.replay.apiserver.rules import Problem, Steps
+
+_METADATA: Final = schema_of("v1", "Pod").of("metadata")
+_TYPES: Final[Mapping[str, tuple[str, tuple[type, ...]]]] = {
+    "string": ("a string", (str,)),
+    "byte": ("a string", (str,)),
+    "boolean": ("true or false", (bool,)),
+    "int32": ("a whole number", (int,)),
+    "int64": ("a whole number", (int,)),
+    "number": ("a number", (int, float)),
+    "quantity": ("a quantity", (str, int, float)),
+    "integer-or-string": ("a whole number or a string", (str, int)),
+    "[]": ("a list", (list, tuple)),
+}
+_HIGHEST: Final = {"int32": MAX_INT32, "integer-or-string": MAX_INT32, "int64": 2**63 - 1}
+_BASE64: Final = r"([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?"
+
+
+class SchemaCheck:
+    """The comparison of one object with its schema. Of a custom kind, only metadata has one."""
+
+    def __init__(self, document: Value, schema: Schema) -> None:
+        self.unknown: list[Problem] = []
+        """The fields that the schema lacks."""
+        self.wrong: list[Problem] = []
+        """The values that have another type."""
+        self.pruned: Value = dict(self._members(document, schema, ()))
+        """The object without those fields and values."""
+
+    def _members(self, value: Value, schema: Schema, steps: Steps) -> Iterator[tuple[str, Any]]:
+        for key, member in value.items():
+            path = *steps, str(key)
+            if schema is ANY:
+                yield key, self._check(member, _METADATA if key == "metadata" else ANY, path)
+            elif schema.is_map or key in schema.fields:
+                yield key, self._check(member, schema.of(key), path)
+            else:
+                meant = meant_name(str(key), schema.fields)
+                why = f"is an unknown field{meant and f', and {meant} was probably meant'}"
+                self.unknown.append(Problem(path, why, key))
+
+    def _check(self, value: Any, schema: Schema, steps: Steps) -> Any:
+        if value is None or schema.type == ANY.type:
+            return value
+        if schema.type == "boolean" and isinstance(value, str):
+            value = BOOLEAN_WORDS.get(value, value)
+        if why := _wrong_type(value, schema):
+            self.wrong.append(Problem(steps, why, value))
+            return value if schema.type == "byte" and isinstance(value, str) else None
+        if schema.is_list:
+            return [self._check(each, schema.item, (*steps, n)) for n, each in enumerate(value)]
+        return dict(self._members(value, schema, steps)) if isinstance(value, dict) else value
+
+
+def _wrong_type(value: Any, schema: Schema) -> str:
+    name = "[]" if schema.is_list else schema.type
+    words, accepted = _TYPES.get(name) or ("an object", (dict,))
+    actual = int if isinstance(value, float) and value.is_integer() else type(value)
+    if actual not in accepted:
+        if str in accepted and actual in (bool, float, int):
+            return f"must be {words}, so it needs quotes"
+        return f"must be {words}{' without quotes' if _is_quoted(value, accepted) else ''}"
+    if actual is int and name in _HIGHEST and not -_HIGHEST[name] - 1 <= value <= _HIGHEST[name]:
+        return f"must be at most {_HIGHEST[name]}" if value > 0 else "is too far below 0"
+    if name == "quantity" and not is_quantity(value):
+        return "must be a quantity, such as 500m or 2Gi"
+    if name == "byte" and not re.fullmatch(_BASE64, re.sub("[\r\n]", "", value)):
+        return "must be encoded in base64"
+    return ""
+
+
+def _is_quoted(value: Any, accepted: tuple[type, ...]) -> bool:
+    is_word = isinstance(value, str) and re.fullmatch("true|false|-?[0-9]+", value)
+    return bool(is_word) and not {bool, int}.isdisjoint(accepted)

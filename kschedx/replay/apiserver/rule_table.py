@@ -1,0 +1,494 @@
+"""The rules of the API server that its schemas do not state, by the type that has the fields.
+
+A real server has confirmed each row: `python -m tests.judges.slips`. A rule that depends on a
+feature gate or on the server's options is left out, because a false refusal is worse than a missed
+one. The rules for a workload's strategy are in its file in api/workloads.
+
+Upstream: pkg/apis/{apps,autoscaling,batch,core,networking,policy,rbac}/validation (v1.35.4).
+"""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from kschedx.model.api.numbers import MAX_INT32
+from kschedx.model.api.schema import schema_of
+from kschedx.replay.apiserver import formats, relations
+from kschedx.replay.apiserver.formats import DNS_LABEL, DNS_SUBDOMAIN, LABEL_KEY, LABEL_VALUE
+from kschedx.replay.apiserver.rules import (
+    Amount,
+    Between,
+    Choice,
+    Forbidden,
+    Keys,
+    Length,
+    OneOf,
+    Relation,
+    Required,
+    Rule,
+    Text,
+    Unique,
+)
+
+Rules = tuple[Rule, ...]
+_MAX_PORT: Final = 65535
+_MAX_MODE: Final = 0o777
+_VOLUME: Final = schema_of("v1", "Pod").of("spec").of("volumes").item
+_SECURITY: Final = r"metadata.labels.pod-security\.kubernetes\.io"
+
+
+def _labels(path: str, **options: Any) -> Rules:
+    return Keys(path, LABEL_KEY, **options), Text(f"{path}.*", LABEL_VALUE, **options)
+
+
+def _port(path: str, lowest: int = 1) -> Rules:
+    return Between(path, lowest, _MAX_PORT), Text(path, formats.NAMED_PORT)
+
+
+def _not_negative(names: str) -> Rules:
+    return tuple(map(Between, names.split()))
+
+
+def _counts(name: str, share: formats.Format = formats.PERCENTAGE) -> Rules:
+    return Between(name), Text(name, share)
+
+
+def _ids(names: str) -> Rules:
+    return tuple(Between(name, 0, MAX_INT32) for name in names.split())
+
+
+_MARKS: Final[Rules] = (
+    *_labels("metadata.labels"),
+    Keys("metadata.annotations", formats.ANNOTATION_KEY),
+)
+OF_EVERY_OBJECT: Final[Rules] = (
+    *_MARKS,
+    Relation(relations.size_of_annotations),
+    Text("metadata.finalizers.*", LABEL_KEY),
+)
+NOT_VALIDATED: Final = frozenset({("autoscaling.v2.MetricIdentifier", "selector")})
+"""The fields in which the server looks only at the types."""
+
+_VALUES_OF_OPERATOR: Final[Rules] = (
+    Required("values", when="operator=In|NotIn"),
+    Forbidden("values", when="operator=Exists|DoesNotExist"),
+)
+_KEY_OF_DATA: Final[Rules] = (
+    Required("name"),
+    Text("name", DNS_SUBDOMAIN),
+    Text("key", formats.DATA_KEY),
+)
+_WHOLE_DATA: Final[Rules] = Required("name"), Text("name", formats.NAME_PREFIX)
+_NO_OWN_PROFILE: Final = Forbidden("localhostProfile", when="type=RuntimeDefault|Unconfined")
+_HAS_SPEC: Final = Required("spec")
+
+_CONTAINERS: Final[Mapping[str, Rules]] = {
+    "Container": (
+        Text("name", DNS_LABEL),
+        Required("image"),
+        Choice("restartPolicy", ("Always", "Never", "OnFailure")),
+        Unique("ports"),
+        Unique("volumeMounts", "mountPath"),
+        Between("livenessProbe.successThreshold", 0, 1),
+        Between("startupProbe.successThreshold", 0, 1),
+        Forbidden("readinessProbe.terminationGracePeriodSeconds"),
+    ),
+    "ContainerPort": (
+        Text("name", formats.PORT_NAME),
+        Between("containerPort", 1, _MAX_PORT),
+        Between("hostPort", 0, _MAX_PORT),
+    ),
+    "ResourceRequirements": (
+        Keys("limits", formats.RESOURCE_NAME),
+        Keys("requests", formats.RESOURCE_NAME),
+        Amount("limits.*"),
+        Amount("requests.*"),
+        Relation(relations.whole_devices),
+    ),
+    "EnvVar": (
+        Text("name", formats.VARIABLE_NAME),
+        Text("name", formats.OLD_VARIABLE_NAME, until=31),
+        OneOf("value valueFrom", is_optional=True),
+    ),
+    "EnvVarSource": (
+        OneOf("configMapKeyRef fieldRef fileKeyRef resourceFieldRef secretKeyRef"),
+        Text("fieldRef.fieldPath", formats.FIELD_OF_VARIABLE),
+    ),
+    "ObjectFieldSelector": (Choice("apiVersion", ("", "v1")),),
+    "ResourceFieldSelector": (Required("resource"), Text("resource", formats.RESOURCE_FIELD)),
+    "ConfigMapKeySelector": _KEY_OF_DATA,
+    "SecretKeySelector": _KEY_OF_DATA,
+    "EnvFromSource": (OneOf("configMapRef secretRef"),),
+    "ConfigMapEnvSource": _WHOLE_DATA,
+    "SecretEnvSource": _WHOLE_DATA,
+    "Probe": (
+        OneOf("exec grpc httpGet tcpSocket"),
+        *_not_negative("failureThreshold initialDelaySeconds periodSeconds"),
+        *_not_negative("successThreshold timeoutSeconds"),
+        Between("terminationGracePeriodSeconds", 1),
+    ),
+    "LifecycleHandler": (OneOf("exec httpGet sleep tcpSocket"),),
+    "ExecAction": (Required("command"),),
+    "GRPCAction": (Between("port", 1, _MAX_PORT),),
+    "HTTPGetAction": _port("port"),
+    "HTTPHeader": (Text("name", formats.HEADER_NAME),),
+    "SleepAction": (Between("seconds"),),
+    "TCPSocketAction": _port("port"),
+    "SecurityContext": (
+        *_ids("runAsGroup runAsUser"),
+        Forbidden("privileged", when="allowPrivilegeEscalation=false"),
+    ),
+    "AppArmorProfile": (_NO_OWN_PROFILE, Required("localhostProfile", when="type=Localhost")),
+    "SeccompProfile": (_NO_OWN_PROFILE, Text("localhostProfile", formats.RELATIVE_PATH)),
+    "VolumeMount": (
+        Text("subPath", formats.RELATIVE_PATH),
+        Text("subPathExpr", formats.RELATIVE_PATH),
+        OneOf("subPath subPathExpr", is_optional=True),
+    ),
+}
+_VOLUMES: Final[Mapping[str, Rules]] = {
+    "Volume": (
+        Text("name", DNS_LABEL),
+        OneOf(" ".join(sorted(_VOLUME.fields.keys() - {"name"})), is_optional=True),
+    ),
+    "ConfigMapVolumeSource": (Required("name"), Between("defaultMode", 0, _MAX_MODE)),
+    "SecretVolumeSource": (Required("secretName"), Between("defaultMode", 0, _MAX_MODE)),
+    "ProjectedVolumeSource": (Between("defaultMode", 0, _MAX_MODE),),
+    "VolumeProjection": (
+        OneOf("configMap downwardAPI secret serviceAccountToken", is_optional=True),
+        Required("configMap.name"),
+        Required("secret.name"),
+    ),
+    "KeyToPath": (Text("path", formats.RELATIVE_PATH), Between("mode", 0, _MAX_MODE)),
+    "DownwardAPIVolumeFile": (
+        Text("path", formats.RELATIVE_PATH),
+        OneOf("fieldRef resourceFieldRef"),
+        Text("fieldRef.fieldPath", formats.FIELD_OF_FILE),
+        Required("resourceFieldRef.containerName"),
+    ),
+    "ServiceAccountTokenProjection": (
+        Between("expirationSeconds", 600),
+        Text("path", formats.RELATIVE_PATH),
+    ),
+    "EmptyDirVolumeSource": (Amount("sizeLimit"),),
+    "EphemeralVolumeSource": (Required("volumeClaimTemplate"),),
+    "HostPathVolumeSource": (
+        Text("path", formats.PATH_WITHOUT_PARENT),
+        Choice(
+            "type",
+            (
+                "",
+                "BlockDevice",
+                "CharDevice",
+                "Directory",
+                "DirectoryOrCreate",
+                "File",
+                "FileOrCreate",
+                "Socket",
+            ),
+        ),
+    ),
+    "NFSVolumeSource": (Text("path", formats.ABSOLUTE_PATH),),
+    "v1/PersistentVolumeClaim": (_HAS_SPEC,),
+    "PersistentVolumeClaimSpec": (
+        Required("accessModes"),
+        Required("resources"),
+        Required("resources.requests"),
+        Required("resources.requests.storage"),
+        Amount("resources.requests.storage", allows_zero=False),
+        Text("storageClassName", DNS_SUBDOMAIN),
+    ),
+}
+_PODS: Final[Mapping[str, Rules]] = {
+    "v1/Pod": (
+        _HAS_SPEC,
+        Relation(relations.mounts_of_pod),
+        Text("spec.containers.*.image", formats.TRIMMED),
+        Text("spec.initContainers.*.image", formats.TRIMMED),
+    ),
+    "PodTemplateSpec": (*_MARKS, _HAS_SPEC, Forbidden("spec.ephemeralContainers")),
+    "PodSpec": (
+        Relation(relations.container_names),
+        Relation(relations.host_ports),
+        Relation(relations.sleeps),
+        Relation(relations.init_containers),
+        Forbidden("containers.*.restartPolicy", until=33),
+        Unique("volumes"),
+        Unique("topologySpreadConstraints", "topologyKey whenUnsatisfiable"),
+        Between("activeDeadlineSeconds", 1),
+        *_labels("nodeSelector"),
+        Text("hostname", DNS_LABEL),
+        Text("subdomain", DNS_LABEL),
+        Text("nodeName", DNS_SUBDOMAIN),
+        Text("priorityClassName", DNS_SUBDOMAIN),
+        Text("runtimeClassName", DNS_SUBDOMAIN),
+        Text("serviceAccountName", DNS_SUBDOMAIN),
+        Text("serviceAccount", DNS_SUBDOMAIN, when="!serviceAccountName"),
+        Text("readinessGates.*.conditionType", LABEL_KEY),
+        Required("dnsConfig", when="dnsPolicy=None"),
+        Required("dnsConfig.nameservers", when="dnsPolicy=None"),
+        Forbidden("hostPID", when="shareProcessNamespace=true"),
+    ),
+    "PodDNSConfig": (
+        Length("nameservers", 3),
+        Text("nameservers.*", formats.IP_ADDRESS),
+        Required("options.*.name"),
+    ),
+    "HostAlias": (Text("ip", formats.IP_ADDRESS), Text("hostnames.*", DNS_SUBDOMAIN)),
+    "PodSecurityContext": (
+        *_ids("fsGroup runAsGroup runAsUser supplementalGroups.*"),
+        Text("sysctls.*.name", formats.SYSCTL),
+        Unique("sysctls"),
+    ),
+    "Toleration": (
+        Text("key", LABEL_KEY),
+        Required("key", when="operator=|Equal"),
+        Text("value", LABEL_VALUE, when="operator=|Equal"),
+        Forbidden("value", when="operator=Exists"),
+        Forbidden("tolerationSeconds", when="!effect=NoExecute"),
+    ),
+    "NodeSelectorTerm": (
+        Text("matchExpressions.*.key", LABEL_KEY),
+        Choice("matchFields.*.key", ("metadata.name",)),
+        Choice("matchFields.*.operator", ("In", "NotIn")),
+        Length("matchFields.*.values", 1),
+        Text("matchFields.*.values.*", DNS_SUBDOMAIN),
+    ),
+    "NodeSelectorRequirement": (
+        Choice("operator", ("In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt")),
+        *_VALUES_OF_OPERATOR,
+        Required("values", when="operator=Gt|Lt"),
+        Length("values", 1, when="operator=Gt|Lt"),
+    ),
+    "NodeAffinity": (
+        Text(
+            "requiredDuringSchedulingIgnoredDuringExecution"
+            ".nodeSelectorTerms.*.matchExpressions.*.values.*",
+            LABEL_VALUE,
+            since=33,
+        ),
+    ),
+    "PreferredSchedulingTerm": (Between("weight", 1, 100),),
+    "WeightedPodAffinityTerm": (Between("weight", 1, 100),),
+    "PodAffinityTerm": (Text("topologyKey", LABEL_KEY), Text("namespaces.*", DNS_LABEL)),
+    "TopologySpreadConstraint": (
+        Between("maxSkew", 1),
+        Between("minDomains", 1),
+        Forbidden("minDomains", when="whenUnsatisfiable=ScheduleAnyway"),
+    ),
+    "meta.v1.LabelSelector": _labels("matchLabels"),
+    "meta.v1.LabelSelectorRequirement": (
+        Required("key"),
+        Required("operator"),
+        Text("key", LABEL_KEY),
+        Choice("operator", ("In", "NotIn", "Exists", "DoesNotExist")),
+        Text("values.*", LABEL_VALUE),
+        *_VALUES_OF_OPERATOR,
+    ),
+}
+_KEEPS_PODS: Final[Rules] = (
+    Relation(relations.selects_some),
+    Relation(relations.mounts_of_template),
+    Between("minReadySeconds"),
+    Forbidden("template.spec.activeDeadlineSeconds"),
+)
+_WORKLOADS: Final[Mapping[str, Rules]] = {
+    "apps/v1/DaemonSet": (_HAS_SPEC,),
+    "apps/v1/Deployment": (_HAS_SPEC,),
+    "apps/v1/StatefulSet": (_HAS_SPEC,),
+    "apps.v1.DeploymentSpec": (*_KEEPS_PODS, Between("revisionHistoryLimit")),
+    "apps.v1.RollingUpdateDeployment": (*_counts("maxSurge"), *_counts("maxUnavailable")),
+    "apps.v1.DaemonSetSpec": (*_KEEPS_PODS, Between("revisionHistoryLimit")),
+    "apps.v1.RollingUpdateDaemonSet": (*_counts("maxSurge"), *_counts("maxUnavailable")),
+    "apps.v1.StatefulSetSpec": (
+        *_KEEPS_PODS,
+        Text("serviceName", DNS_LABEL, since=33),
+        *_not_negative("ordinals.start updateStrategy.rollingUpdate.partition"),
+        Choice("persistentVolumeClaimRetentionPolicy.whenDeleted", ("", "Delete", "Retain")),
+        Choice("persistentVolumeClaimRetentionPolicy.whenScaled", ("", "Delete", "Retain")),
+    ),
+    "batch/v1/Job": (_HAS_SPEC, Length("metadata.name", 63, when="!spec.manualSelector=true")),
+    "batch.v1.JobSpec": (
+        Relation(relations.mounts_of_template),
+        Required("template.spec.restartPolicy"),
+        Choice("template.spec.restartPolicy", ("OnFailure", "Never")),
+        Choice("template.spec.restartPolicy", ("Never",), when="podFailurePolicy"),
+        *_not_negative("activeDeadlineSeconds backoffLimit backoffLimitPerIndex completions"),
+        *_not_negative("parallelism ttlSecondsAfterFinished"),
+        Forbidden("backoffLimitPerIndex", when="!completionMode=Indexed"),
+    ),
+    "batch/v1/CronJob": (_HAS_SPEC, Required("spec.jobTemplate.spec"), Length("metadata.name", 52)),
+    "batch.v1.CronJobSpec": (
+        Text("schedule", formats.SCHEDULE),
+        Text("timeZone", formats.TIME_ZONE),
+        *_not_negative("failedJobsHistoryLimit startingDeadlineSeconds successfulJobsHistoryLimit"),
+    ),
+    "policy.v1.PodDisruptionBudgetSpec": (
+        *_counts("maxUnavailable", formats.SHARE),
+        *_counts("minAvailable", formats.SHARE),
+    ),
+}
+_SOURCES_OF_METRICS: Final = ("ContainerResource", "External", "Object", "Pods", "Resource")
+_IS_IN_GROUP: Final = "!scaleTargetRef.kind=ReplicationController"
+_REPLICAS: Final[Rules] = (
+    Between("minReplicas"),
+    Between("maxReplicas", 1),
+    Relation(relations.replica_limits),
+    Text("scaleTargetRef.kind", formats.PATH_SEGMENT),
+    Text("scaleTargetRef.name", formats.PATH_SEGMENT),
+    Required("scaleTargetRef.apiVersion", when=_IS_IN_GROUP, since=34),
+    Text("scaleTargetRef.apiVersion", formats.WITH_GROUP, when=_IS_IN_GROUP, since=34),
+)
+_USE_OF_RESOURCE: Final[Rules] = (
+    Required("target.averageValue", when="!target.averageUtilization"),
+    Forbidden("target.averageValue", when="target.averageUtilization"),
+)
+_AUTOSCALERS: Final[Mapping[str, Rules]] = {
+    "autoscaling.v1.HorizontalPodAutoscalerSpec": (
+        *_REPLICAS,
+        Between("targetCPUUtilizationPercentage", 1),
+    ),
+    "autoscaling.v2.HorizontalPodAutoscalerSpec": _REPLICAS,
+    "autoscaling.v2.MetricSpec": (
+        Choice("type", _SOURCES_OF_METRICS),
+        OneOf("containerResource external object pods resource", is_optional=True),
+        *(Required(f"{s[0].lower()}{s[1:]}", when=f"type={s}") for s in _SOURCES_OF_METRICS),
+        Required("pods.target.averageValue"),
+    ),
+    "autoscaling.v2.ResourceMetricSource": _USE_OF_RESOURCE,
+    "autoscaling.v2.ContainerResourceMetricSource": (
+        *_USE_OF_RESOURCE,
+        Text("container", DNS_LABEL),
+        Text("name", formats.RESOURCE_NAME),
+    ),
+    "autoscaling.v2.ExternalMetricSource": (
+        Required("target.value", when="!target.averageValue"),
+        Forbidden("target.value", when="target.averageValue"),
+    ),
+    "autoscaling.v2.ObjectMetricSource": (Required("target.value", when="!target.averageValue"),),
+    "autoscaling.v2.MetricIdentifier": (Text("name", formats.PATH_SEGMENT),),
+    "autoscaling.v2.MetricTarget": (
+        Choice("type", ("AverageValue", "Utilization", "Value")),
+        Between("averageUtilization", 1),
+        Amount("averageValue", allows_zero=False),
+        Amount("value", allows_zero=False),
+    ),
+    "autoscaling.v2.HPAScalingRules": (
+        Between("stabilizationWindowSeconds", 0, 3600),
+        Choice("selectPolicy", ("Disabled", "Max", "Min")),
+    ),
+    "autoscaling.v2.HPAScalingPolicy": (
+        Choice("type", ("Percent", "Pods")),
+        Between("value", 1),
+        Between("periodSeconds", 1, 1800),
+    ),
+}
+_NETWORKS: Final[Mapping[str, Rules]] = {
+    "ServiceSpec": (
+        *_labels("selector"),
+        Text("clusterIP", formats.CLUSTER_IP),
+        Choice("externalTrafficPolicy", ("", "Cluster", "Local")),
+        Text("externalIPs.*", formats.IP_ADDRESS),
+        Text("loadBalancerSourceRanges.*", formats.NETWORK),
+        Required("externalName", when="type=ExternalName"),
+        Text("externalName", formats.EXTERNAL_NAME, when="type=ExternalName"),
+    ),
+    "ServicePort": (
+        Text("name", DNS_LABEL),
+        Between("port", 1, _MAX_PORT),
+        *_port("targetPort", 0),
+        Between("nodePort", -MAX_INT32 - 1, _MAX_PORT),
+        Text("appProtocol", LABEL_KEY),
+    ),
+    "networking.k8s.io/v1/Ingress": (_HAS_SPEC,),
+    "networking.v1.IngressSpec": (
+        Required("rules", when="!defaultBackend"),
+        Text("ingressClassName", DNS_SUBDOMAIN),
+        Text("rules.*.host", formats.HOST),
+    ),
+    "networking.v1.IngressTLS": (Text("hosts.*", formats.HOST), Text("secretName", DNS_SUBDOMAIN)),
+    "networking.v1.HTTPIngressPath": (
+        Required("backend"),
+        Required("path", when="pathType=Exact|Prefix"),
+        Text("path", formats.ABSOLUTE_PATH),
+    ),
+    "networking.v1.IngressBackend": (OneOf("resource service"),),
+    "networking.v1.IngressServiceBackend": (
+        Required("name"),
+        Text("name", DNS_LABEL),
+        Required("port"),
+    ),
+    "networking.v1.ServiceBackendPort": (
+        OneOf("name number"),
+        Text("name", formats.PORT_NAME),
+        Between("number", 0, _MAX_PORT),
+    ),
+    "networking.v1.NetworkPolicyPort": _port("port"),
+    "networking.v1.NetworkPolicyPeer": (OneOf("ipBlock podSelector", when="!namespaceSelector"),),
+    "networking.v1.IPBlock": (Text("cidr", formats.NETWORK), Text("except.*", formats.NETWORK)),
+}
+_RBAC: Final = "rbac.authorization.k8s.io"
+_OTHERS: Final[Mapping[str, Rules]] = {
+    "v1/ConfigMap": (
+        Keys("data", formats.DATA_KEY),
+        Keys("binaryData", formats.DATA_KEY),
+        Relation(relations.size_of_data),
+    ),
+    "v1/Secret": (
+        Keys("data", formats.DATA_KEY),
+        Keys("stringData", formats.DATA_KEY),
+        Relation(relations.keys_of_type),
+    ),
+    "v1/Namespace": (
+        *(
+            Choice(f"{_SECURITY}/{mode}", ("baseline", "privileged", "restricted"))
+            for mode in ("audit", "enforce", "warn")
+        ),
+        *(
+            Text(f"{_SECURITY}/{mode}-version", formats.SECURITY_VERSION)
+            for mode in ("audit", "enforce", "warn")
+        ),
+    ),
+    "NodeSpec": (Unique("taints", "key effect"),),
+    "Taint": (Text("key", LABEL_KEY), Text("value", LABEL_VALUE)),
+    "TypedLocalObjectReference": (Required("kind"), Required("name")),
+    "ResourceQuotaSpec": (Amount("hard.*"),),
+    "scheduling.k8s.io/v1/PriorityClass": (
+        Between(
+            "value",
+            -MAX_INT32 - 1,
+            1_000_000_000,
+            when="!metadata.name=system-cluster-critical|system-node-critical",
+        ),
+    ),
+    f"{_RBAC}/v1/ClusterRoleBinding": (
+        Choice("roleRef.kind", ("ClusterRole",)),
+        Relation(relations.accounts_have_namespaces),
+    ),
+    f"{_RBAC}/v1/Role": (Forbidden("rules.*.nonResourceURLs"),),
+    "rbac.v1.PolicyRule": (
+        Required("apiGroups", when="!nonResourceURLs"),
+        Required("resources", when="!nonResourceURLs"),
+        Forbidden("resources", when="nonResourceURLs"),
+        Forbidden("apiGroups", when="nonResourceURLs"),
+    ),
+    "rbac.v1.RoleRef": (
+        Choice("apiGroup", ("", _RBAC)),
+        Choice("kind", ("ClusterRole", "Role")),
+        Text("name", formats.PATH_SEGMENT),
+    ),
+    "rbac.v1.Subject": (
+        Choice("kind", ("Group", "ServiceAccount", "User")),
+        Text("name", DNS_SUBDOMAIN, when="kind=ServiceAccount"),
+        Forbidden("apiGroup", when="kind=ServiceAccount"),
+        Choice("apiGroup", ("", _RBAC), when="kind=Group|User"),
+    ),
+}
+RULES: Final[Mapping[str, Rules]] = {
+    **_CONTAINERS,
+    **_VOLUMES,
+    **_PODS,
+    **_WORKLOADS,
+    **_AUTOSCALERS,
+    **_NETWORKS,
+    **_OTHERS,
+}

@@ -1,0 +1,79 @@
+"""`--with` and `--without`: objects that are put into a snapshot or taken out as they are."""
+
+from collections.abc import Sequence
+
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import replace
+from kschedx.base.similar import closest_names, did_you_mean
+from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object
+from kschedx.model.api.release import Release
+from kschedx.model.api.workloads.daemonset import DaemonSet
+from kschedx.model.api.workloads.deployment import Deployment
+from kschedx.model.api.workloads.statefulset import StatefulSet
+from kschedx.model.snapshot.bare_names import full_name
+from kschedx.model.snapshot.files.limits import DEFAULT_MAX_BYTES
+from kschedx.model.snapshot.files.load import read_files
+from kschedx.model.snapshot.files.sources import Document, OnRead
+from kschedx.model.snapshot.snapshot import Snapshot
+
+ObjectName = tuple[type[Object], str]
+"""An object's type and its key in a Snapshot."""
+
+
+def apply_what_if(  # noqa: PLR0913 - each is an option
+    snapshot: Snapshot,
+    with_sources: Sequence[str | Document] = (),
+    without: Sequence[ObjectName] = (),
+    max_bytes: int = DEFAULT_MAX_BYTES,
+    on_read: OnRead = lambda _: None,
+    *,
+    namespace: str = DEFAULT_NAMESPACE,
+) -> Snapshot:
+    """Return the snapshot with objects added and removed, as `--with` and `--without` ask.
+
+    `with_sources` are the files to add, and `without` names the objects to remove. Call this before
+    applying server defaults, so that the added objects get them too. Raises KschedxError if an
+    object to remove does not exist.
+    """
+    if with_sources:
+        added = read_files(with_sources, max_bytes=max_bytes, added_to=namespace, on_read=on_read)
+        _require_templates(added)
+        snapshot = _with_added(snapshot, added)
+    for kind, key in without:
+        if snapshot.get(kind, key) is None:
+            similar = closest_names(key, snapshot.all(kind), 1)
+            similar = [full_name(snapshot.all(kind)[each]) for each in similar]
+            raise KschedxError(
+                "no-such-object",
+                f"cannot remove {kind.kind_name} {key}: not found",
+                hint=did_you_mean(similar) or None,
+            )
+        snapshot = snapshot.without_object(kind, key)
+    return replace(
+        snapshot, has_what_if_changes=snapshot.has_what_if_changes or bool(with_sources or without)
+    )
+
+
+def _with_added(snapshot: Snapshot, added: Snapshot) -> Snapshot:
+    from kschedx.replay.apiserver.server import Server  # most answers write nothing
+
+    server = Server(snapshot, Release())
+    server.put(added)
+    return replace(
+        server.snapshot,
+        notes=(*snapshot.notes, *added.notes),
+        minor_notes=snapshot.minor_notes | added.minor_notes,
+        warnings=(*snapshot.warnings, *added.warnings),
+    )
+
+
+def _require_templates(added: Snapshot) -> None:
+    """Raise KschedxError for a patch, whose empty pods would fit anywhere."""
+    for kind in (Deployment, StatefulSet, DaemonSet):
+        for key, item in added.all(kind).items():
+            if not item.template.spec.containers:
+                raise KschedxError(
+                    "incomplete-manifest",
+                    f"{added.sources[kind, key]}: {kind.kind_name} {key} has no containers",
+                    hint="--with replaces the whole object, so give all of it",
+                )

@@ -1,0 +1,213 @@
+"""The catalogue of known instance types that Karpenter can choose from."""
+
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from functools import lru_cache
+from typing import Final
+
+from kschedx.base.record import Record, replace
+from kschedx.model.api.karpenter import Amounts, EC2NodeClass, InstanceType, NodePool, Offering
+from kschedx.model.api.node import Node
+from kschedx.model.api.quantity import CPU, whole
+from kschedx.model.api.selectors import EXISTS, IN, NodeSelectorRequirement
+from kschedx.model.ecosystem.karpenter import (
+    AWS,
+    CAPACITY_TYPE,
+    CORE,
+    INITIALIZED,
+    INSTANCE_TYPE,
+    INSTANCE_TYPE_LABELS,
+    NODE_POOL,
+    PROVIDERS,
+    ZONE,
+    Ec2Types,
+    Provider,
+)
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.autoscalers.karpenter.machines import ParsedInstanceType, parse_instance_type
+from kschedx.replay.autoscalers.reasons import Why
+
+_OFFERED: Final = frozenset({CAPACITY_TYPE, ZONE, INSTANCE_TYPE, NODE_POOL})
+
+
+class Catalogue(Record):
+    """The instance types available to Karpenter, and the source of that information."""
+
+    machines: tuple[ParsedInstanceType, ...]
+    source: Why
+    """The note that says where the instance types came from."""
+    partial: frozenset[str] = frozenset()
+    """Names of the NodePools whose list of instance types is incomplete.
+
+    If no listed type suits a pod, Karpenter may still know one that does.
+    """
+
+
+def catalogue(
+    snapshot: Snapshot,
+    ec2: Callable[[], Iterable[InstanceType]],
+    given: Sequence[InstanceType] = (),
+) -> Catalogue:
+    """Build the catalogue of instance types that Karpenter can choose from.
+
+    `given` is the user's own list, which is used if it is not empty. Otherwise, NodePools on AWS
+    use the table of EC2 instance types that the function `ec2` returns. Other NodePools use the
+    types of existing nodes. The capacity that an existing node reports overrides the capacity in
+    the table.
+    """
+    node_pools = snapshot.all(NodePool).values()
+    on_ec2: dict[tuple[Ec2Types, tuple[str, ...]], list[str]] = {}
+    for pool in node_pools:
+        sold = PROVIDERS.get(pool.provider, Provider()).ec2
+        if sold is not None and not snapshot.redacted:
+            on_ec2.setdefault((sold, _zones(pool, snapshot)), []).append(pool.name)
+    if given:
+        domains = {sold.domain for sold, _ in on_ec2}
+        return Catalogue(
+            tuple(
+                parse_instance_type(_with_label_domains(instance_type, domains))
+                for instance_type in given
+            ),
+            Why.TYPES_FROM_FILE,
+        )
+    used = _types_in_use(snapshot)
+    others = {node_pool.name for node_pool in node_pools}.difference(*on_ec2.values())
+    types = [
+        replace(
+            _parse_offered(
+                _with_reported_capacity(instance_type, used[instance_type.name]), sold, zones
+            )
+            if instance_type.name in used
+            else _offered_types(ec2, sold, zones)[instance_type.name],
+            node_pools=tuple(names),
+        )
+        for instance_type in (ec2() if on_ec2 else ())
+        for (sold, zones), names in on_ec2.items()
+        if instance_type.name in _offered_types(ec2, sold, zones)
+    ]
+    if others:
+        pools = tuple(sorted(others))
+        types += (
+            parse_instance_type(replace(instance_type, node_pools=pools))
+            for instance_type in used.values()
+        )
+    source = Why.TYPES_FROM_EC2 if on_ec2 else Why.TYPES_FROM_NODES
+    return Catalogue(tuple(types), source, frozenset(others))
+
+
+@lru_cache(maxsize=16)  # `watch` and `mcp` read the same cluster again and again
+def _offered_types(
+    ec2: Callable[[], Iterable[InstanceType]], sold: Ec2Types, zones: tuple[str, ...]
+) -> Mapping[str, ParsedInstanceType]:
+    return {
+        instance_type.name: _parse_offered(instance_type, sold, zones)
+        for instance_type in ec2()
+        if _is_offered(instance_type, sold)
+    }
+
+
+def _parse_offered(item: InstanceType, sold: Ec2Types, zones: Sequence[str]) -> ParsedInstanceType:
+    offerings = (
+        replace(offering, zone=zone) for offering in item.offerings for zone in zones or ("",)
+    )
+    item = replace(_with_provider_settings(item, sold), offerings=tuple(offerings))
+    return parse_instance_type(item)
+
+
+def node_class_of(node_pool: NodePool, snapshot: Snapshot) -> EC2NodeClass | None:
+    """Return the NodePool's EC2NodeClass; None if it was not read or the provider is not AWS."""
+    name = node_pool.spec.template.spec.node_class_ref.name
+    return snapshot.get(EC2NodeClass, name) if node_pool.provider == AWS else None
+
+
+def _zones(node_pool: NodePool, snapshot: Snapshot) -> tuple[str, ...]:
+    """Return the zones of the NodePool's subnets.
+
+    If these are unknown, return the zones of the cluster's nodes.
+    """
+    node_class = node_class_of(node_pool, snapshot)
+    zones = (
+        {subnet.zone for subnet in node_class.status.subnets} if node_class is not None else set()
+    )
+    if not zones:
+        zones = {node.labels.get(ZONE, "") for node in snapshot.all(Node).values()}
+    return tuple(sorted(filter(None, zones)))
+
+
+def _is_offered(item: InstanceType, sold: Ec2Types) -> bool:
+    size = item.name.partition(".")[2]
+    return size not in sold.left_out_sizes and whole(item.capacity[CPU]) >= sold.min_cpu
+
+
+def _with_provider_settings(item: InstanceType, sold: Ec2Types) -> InstanceType:
+    """Adapt an instance type to the Karpenter provider whose settings are in `sold`.
+
+    In label keys, the provider's own prefix replaces "karpenter.k8s.aws". The type's allocatable
+    pods are capped at the provider's maximum.
+    """
+    if sold.max_pods is not None and item.allocatable is not None:
+        pods = min(whole(item.allocatable.get("pods", sold.max_pods)), sold.max_pods)
+        item = replace(item, allocatable={**item.allocatable, "pods": pods})
+    return _with_label_domains(item, {sold.domain})
+
+
+def _with_label_domains(item: InstanceType, domains: Collection[str]) -> InstanceType:
+    """Return a copy of the instance type with other prefixes in its label keys.
+
+    A label such as "karpenter.k8s.aws/instance-cpu" becomes "<domain>/instance-cpu", once for each
+    domain in `domains`.
+    """
+    if set(domains) <= {AWS}:
+        return item
+    requirements = (
+        replace(requirement, key=requirement.key.replace(AWS, domain))
+        for requirement in item.requirements
+        for domain in sorted(domains)
+    )
+    return replace(item, requirements=tuple(dict.fromkeys(requirements)))
+
+
+def _with_reported_capacity(item: InstanceType, reported: InstanceType) -> InstanceType:
+    return replace(item, capacity=reported.capacity, allocatable=reported.allocatable)
+
+
+def _types_in_use(snapshot: Snapshot) -> dict[str, InstanceType]:
+    """Return the instance types of the nodes that Karpenter created, keyed by type name.
+
+    Each type is assumed to be available in all zones in which these nodes run. The same goes for
+    their capacity types, such as "spot".
+    """
+    nodes = [
+        node
+        for node in snapshot.all(Node).values()
+        if node.labels.get(NODE_POOL) and node.labels.get(INITIALIZED)
+    ]
+    bought = sorted({(n.labels.get(ZONE, ""), n.labels.get(CAPACITY_TYPE, "")) for n in nodes})
+    offerings = tuple(Offering(zone=zone, capacity_type=kind) for zone, kind in bought)
+    types: dict[str, InstanceType] = {}
+    for node in nodes:
+        name = node.labels.get(INSTANCE_TYPE, "")
+        if name and name not in types:
+            types[name] = InstanceType(
+                name=name,
+                requirements=tuple(_labels(node)),
+                capacity=_without_attach_limits(node.status.capacity),
+                allocatable=_without_attach_limits(node.status.allocatable),
+                offerings=offerings,
+            )
+    return types
+
+
+def _labels(node: Node) -> Iterable[NodeSelectorRequirement]:
+    """Yield the labels that describe a node's instance type, as requirements.
+
+    Optional labels that the node lacks, such as those for GPUs, are left out.
+    """
+    for label in sorted(INSTANCE_TYPE_LABELS - _OFFERED):
+        if label in node.labels:
+            yield NodeSelectorRequirement(label, IN, (node.labels[label],))
+        elif label in CORE:
+            yield NodeSelectorRequirement(label, EXISTS)
+
+
+def _without_attach_limits(amounts: Amounts) -> Amounts:
+    return {name: value for name, value in amounts.items() if not name.startswith("attachable-")}

@@ -1,0 +1,72 @@
+"""The model for a cluster that runs both Karpenter and Cluster Autoscaler."""
+
+from collections.abc import Callable, Iterator, Sequence
+
+from kschedx.base.record import cached_property, replace
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.autoscalers.autoscaler import AddedNode, Autoscaler
+from kschedx.replay.autoscalers.scale_up import ScaleUp
+from kschedx.replay.autoscalers.shortfalls import NodePoolShortfall
+
+
+class TwoAutoscalers(Autoscaler):
+    """A model of two autoscalers in one cluster.
+
+    For each pod, it asks both and returns the answer that comes closer to adding a node.
+    """
+
+    def __init__(
+        self,
+        first: Callable[[ClusterView], Autoscaler],
+        second: Callable[[ClusterView], Autoscaler],
+        cluster: ClusterView,
+    ) -> None:
+        self._first = first(cluster)
+        self._second = second
+        self._cluster = cluster
+
+    @cached_property
+    def _second_model(self) -> Autoscaler:
+        return self._second(self._cluster)
+
+    def answer(self, pod: Pod) -> ScaleUp:
+        answer = self._first.answer(pod)
+        if answer.adds:
+            return answer
+        other = self._second_model.answer(pod)
+        if _closeness(other) > _closeness(answer):
+            answer, other = other, answer
+        return answer if answer.adds else replace(answer, other=other)
+
+    def shortfalls(self, pod: Pod) -> Iterator[NodePoolShortfall]:
+        return self._first.shortfalls(pod)
+
+    def plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
+        """Return all nodes that the two autoscalers would add for these pods.
+
+        The second autoscaler gets only the pods for which the first adds no node.
+        """
+        ordered = self._first.plans(pods)[0]  # Karpenter leaves nothing to chance
+        served = {key for added in ordered for key in added.pods}
+        left = [pod for pod in pods if pod.key not in served]
+        if not left:
+            return [ordered]
+        larger = self._cluster.with_objects([added.node for added in ordered])
+        return [[*ordered, *plan] for plan in self._second(larger).plans(left)]
+
+    def manages(self, node: Node) -> bool:
+        return self._first.manages(node) or self._second_model.manages(node)
+
+    def may_add_for(self, pod: Pod) -> bool:
+        return self._first.may_add_for(pod) or self._second_model.may_add_for(pod)
+
+
+def _closeness(answer: ScaleUp) -> tuple[bool, bool, bool]:
+    """Return a sort key that ranks an autoscaler's answer by how close it is to adding a node.
+
+    "Adds a node" ranks highest, then "may add a node", then "adds no node". In a tie, an answer
+    ranks higher if only a limit or a fault prevents the new node.
+    """
+    return answer.adds is True, answer.adds is None, answer.obstacle is not None

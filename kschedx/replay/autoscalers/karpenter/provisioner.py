@@ -1,0 +1,470 @@
+"""One pass of Karpenter's provisioner, which assigns pending pods to existing or new nodes.
+
+Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/provisioner.go,
+pkg/controllers/provisioning/scheduling/{scheduler,queue}.go (v1.15.0).
+Differences: upstream may try planned nodes in another order if they have the same number of pods.
+This happens only with more than 12 planned nodes.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from itertools import count
+from typing import Final
+
+from kschedx.base.caching import cached_for_last, cached_for_recent
+from kschedx.base.record import Record, cached_property, field, replace
+from kschedx.base.work import Units, charge
+from kschedx.model.api.core import Namespace
+from kschedx.model.api.karpenter import NodeClaim, NodePool
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.quantity import CPU, MEMORY
+from kschedx.model.cluster.accounting import thousandths
+from kschedx.model.ecosystem.karpenter import NODE_POOL
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.autoscalers.karpenter import candidates, room
+from kschedx.replay.autoscalers.karpenter import upstream_messages as messages
+from kschedx.replay.autoscalers.karpenter.census import Censuses
+from kschedx.replay.autoscalers.karpenter.cluster_state import ClusterState, StateNodes
+from kschedx.replay.autoscalers.karpenter.daemons import daemon_pods_of
+from kschedx.replay.autoscalers.karpenter.existing import ExistingNodes, SharedByExisting
+from kschedx.replay.autoscalers.karpenter.machines import (
+    InstanceTypeFilter,
+    ParsedInstanceType,
+    sort_by_price,
+    unmet_min_values,
+)
+from kschedx.replay.autoscalers.karpenter.planned import (
+    Fit,
+    PlannedNode,
+    Reservations,
+    SharedPassState,
+    Template,
+)
+from kschedx.replay.autoscalers.karpenter.refusals import (
+    Deferred,
+    LimitReached,
+    MinValuesNotMet,
+    NodePoolRefusal,
+    NodePoolRefusals,
+    NoInstanceType,
+)
+from kschedx.replay.autoscalers.karpenter.request import PodToProvision, relax, without_topology
+from kschedx.replay.autoscalers.karpenter.requirements import of_pod
+from kschedx.replay.autoscalers.karpenter.room import ResourceAmounts
+from kschedx.replay.autoscalers.karpenter.state import StateNode
+from kschedx.replay.autoscalers.karpenter.templates import Templates
+from kschedx.replay.autoscalers.karpenter.topology import Topology
+from kschedx.replay.autoscalers.karpenter.volumes import claims_by_driver, topology_alternatives
+
+MAX_INSTANCE_TYPES: Final = 600
+"""The maximum number of instance types that Karpenter sends to the cloud provider for a node."""
+_MAX_CACHED_TEMPLATES: Final = 32
+
+
+class KarpenterSettings(Record):
+    """The flags of Karpenter's controller that affect provisioning."""
+
+    respect_preferences: bool = True
+    """Whether --preference-policy is Respect, so that pods' preferences are considered."""
+    strict_min_values: bool = True
+    """Whether --min-values-policy is Strict, so that minValues has to be met."""
+
+
+class Plan(Record, dict=True):
+    """The result of one provisioning pass of Karpenter."""
+
+    node_pools: tuple[str, ...] = ()
+    """Names of the usable NodePools, in the order in which they are tried."""
+    skipped: Mapping[str, str] = field(default_factory=dict)
+    """The reason why each unusable NodePool is skipped, by NodePool name."""
+    rejected: Mapping[str, str] = field(default_factory=dict)
+    """Karpenter's reason for ignoring each invalid pending pod, keyed by "namespace/name"."""
+    not_considered: tuple[str, ...] = ()
+    """The "namespace/name" of each pending pod for which Karpenter does not try to add a node.
+
+    These are DaemonSet pods, static pods, pods with a nominated node, and pods that are not marked
+    Unschedulable.
+    """
+    waits_for_launch: bool = False
+    """Whether some NodeClaim has not been launched yet.
+
+    Karpenter starts no new provisioning pass until all NodeClaims are launched.
+    """
+    waiting: Sequence[Pod] = ()
+    """The pods for which the pass seeks a node."""
+    existing: Mapping[str, tuple[Pod, ...]] = field(default_factory=dict)
+    """The pending pods that fit on existing or starting nodes, by node name."""
+    starting: tuple[StateNode, ...] = ()
+    """The nodes and launched NodeClaims that are not initialized yet."""
+    new: tuple[PlannedNode, ...] = ()
+    refused: Mapping[str, NodePoolRefusals] = field(default_factory=dict)
+    templates: Mapping[str, Template] = field(default_factory=dict)
+    """The usable NodePools with the instance types that they allow, by name."""
+    left: Mapping[str, ResourceAmounts] = field(default_factory=dict)
+    """What the limits of each usable NodePool allow before the pass."""
+    too_few_values: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    """The labels whose minValues is not met, for each NodePool that is skipped for that."""
+
+    def new_node_for(self, pod: Pod) -> PlannedNode | None:
+        return self._new_by_pod.get(pod.key)
+
+    @cached_property
+    def _new_by_pod(self) -> Mapping[str, PlannedNode]:
+        return {pod.key: node for node in self.new for pod in node.pods}
+
+    def refusals_of(self, pod: Pod) -> Mapping[str, NodePoolRefusal]:
+        """Return why each NodePool adds no node for the pod, by NodePool name."""
+        return self.refused[pod.key].by_pool if pod.key in self.refused else {}
+
+
+class Provisioner:
+    """Karpenter with its instance types. A pass reuses what earlier passes have left unchanged."""
+
+    def __init__(
+        self,
+        machines: Sequence[ParsedInstanceType],
+        settings: KarpenterSettings = KarpenterSettings(),  # noqa: B008 - immutable
+    ) -> None:
+        self.settings = settings
+        self.market = InstanceTypeFilter(machines)
+        self._state = ClusterState()
+        self._empty_nodes = ClusterState().nodes
+        self._censuses = Censuses()
+        self._without_pods = cached_for_last(self._make_input_without_pods)
+        self._first: tuple[Snapshot, Plan] | None = None
+        self._templates = cached_for_recent(self._make_templates, _MAX_CACHED_TEMPLATES)
+
+    def _make_templates(self, inputs: tuple[list[NodePool], list[Pod]]) -> Templates:
+        relax_min_values = not self.settings.strict_min_values
+        return Templates(self.market, *inputs, relax_min_values=relax_min_values)
+
+    def plan(
+        self,
+        snapshot: Snapshot,
+        on_progress: Callable[[int, int], None] = lambda done, total: None,
+    ) -> Plan:
+        """Simulate one provisioning pass over all pending pods."""
+        # The diagnosis and each simulation begin with the same pass.
+        if self._first is not None and self._first[0].objects == snapshot.objects:
+            return self._first[1]
+        plan = self._plan(snapshot, on_progress)
+        self._first = self._first or (snapshot, plan)
+        return plan
+
+    def _plan(self, snapshot: Snapshot, on_progress: Callable[[int, int], None]) -> Plan:
+        nodes = self._state.nodes(snapshot, snapshot.all(Pod))
+        rejected: dict[str, str] = {}
+        waiting: list[Pod] = []
+        passed_over: list[str] = []
+        for pod in self._state.pods_without_node:
+            if candidates.is_provisionable(pod):
+                why = messages.rejection(pod, snapshot)
+                if why:
+                    rejected[pod.key] = why
+                else:
+                    waiting.append(pod)
+            elif not pod.terminal:
+                passed_over.append(pod.key)
+        waiting += [
+            pod
+            for node in nodes.by_name(nodes.being_deleted)
+            for pod in node.pods
+            if candidates.is_reschedulable(pod, snapshot)
+        ]
+        pools = snapshot.all(NodePool).values()
+        skipped = {
+            pool.name: why
+            for pool in pools
+            if (why := candidates.skip_reason(pool))
+            and (waiting or why != messages.NOT_READY)  # it asks only if there is a pod to place
+        }
+        node_pools = candidates.sort_node_pools(pool for pool in pools if pool.name not in skipped)
+        claims = snapshot.all(NodeClaim).values()
+        unplanned = Plan(
+            tuple(pool.name for pool in node_pools),
+            skipped,
+            rejected,
+            tuple(sorted(passed_over)),
+            waits_for_launch=any(not claim.status.provider_id for claim in claims),
+            waiting=waiting,
+        )
+        if not node_pools or not waiting:
+            refused = {pod.key: NodePoolRefusals(overall=messages.NO_NODE_POOLS) for pod in waiting}
+            return replace(unplanned, refused=refused)
+        templates = self._templates((_unlimited(node_pools), daemon_pods_of(snapshot)))
+        limits = _limits_left(node_pools, nodes)
+        start = _PassInput(snapshot, nodes, templates, waiting, limits, self._censuses)
+        run = _Pass(start, self.market, self.settings)
+        refused = run.solve(waiting, on_progress)
+        return replace(
+            unplanned,
+            node_pools=tuple(template.name for template in templates.usable),
+            skipped=skipped | templates.skipped,
+            too_few_values=templates.too_few_values,
+            existing=run.existing.pods,
+            starting=tuple(nodes.by_name(nodes.starting)),
+            new=tuple(run.planned),
+            refused=refused,
+            left=start.limits,
+            templates={template.name: template for template in templates.usable},
+        )
+
+    def may_add_for(self, pod: Pod, snapshot: Snapshot) -> bool:
+        """Return whether the pod could get a node that is new or still starting.
+
+        It is tried alone, without DaemonSets and without its rules about other pods. These can only
+        stand in its way, so False holds wherever the cluster's pods are.
+        """
+        if messages.rejection(pod, snapshot):
+            return False
+        alone = without_topology(pod)
+        start = replace(self._without_pods(snapshot), waiting=[alone])
+        request = request_of(alone, snapshot, self.settings)
+        refusal = _Pass(start, self.market, self.settings).try_pod(request)
+        return refusal is None or _is_deferred(refusal)
+
+    def _make_input_without_pods(self, snapshot: Snapshot) -> _PassInput:
+        pools = snapshot.all(NodePool).values()
+        node_pools = candidates.sort_node_pools(p for p in pools if not candidates.skip_reason(p))
+        nodes = self._empty_nodes(snapshot, {})
+        starting = StateNodes({key: nodes.by_id[key] for key in nodes.starting})
+        templates = self._templates((_unlimited(node_pools), []))
+        return _PassInput(snapshot, starting, templates, (), _limits_left(node_pools, nodes))
+
+
+def _unlimited(node_pools: Iterable[NodePool]) -> list[NodePool]:
+    """Return the NodePools without limits, so that a search for a limit reuses its templates."""
+    return [node_pool.with_limits({}) for node_pool in node_pools]
+
+
+def _limits_left(node_pools: Iterable[NodePool], nodes: StateNodes) -> dict[str, ResourceAmounts]:
+    """Return what the limits of each NodePool allow beside its nodes."""
+    left: dict[str, ResourceAmounts] = {
+        pool.name: thousandths(pool.spec.limits) for pool in node_pools
+    }
+    for (name, capacity), ids in nodes.grouped(_pool_and_capacity).items():
+        if left.get(name):
+            total = {resource: each * len(ids) for resource, each in capacity}
+            left[name] = room.subtract(left[name], total)
+    return left
+
+
+def _pool_and_capacity(node: StateNode) -> list[tuple[str, tuple[tuple[str, int], ...]]]:
+    name = node.labels.get(NODE_POOL)
+    return [(name, tuple(node.capacity.items()))] if name and not node.is_being_deleted else []
+
+
+def _host(node: StateNode) -> list[str]:
+    return [] if node.is_being_deleted else [node.host]
+
+
+def _is_deferred(reason: NodePoolRefusals) -> bool:
+    return any(isinstance(refusal, Deferred) for refusal in reason.by_pool.values())
+
+
+class _PassInput(Record):
+    """The input of a provisioning pass: the nodes, the NodePools and the pending pods."""
+
+    snapshot: Snapshot
+    nodes: StateNodes
+    templates: Templates
+    waiting: Sequence[Pod]
+    limits: Mapping[str, ResourceAmounts]
+    censuses: Censuses = field(default_factory=Censuses)
+
+
+class _Pass:
+    """The mutable state of one provisioning pass."""
+
+    def __init__(
+        self, start: _PassInput, market: InstanceTypeFilter, settings: KarpenterSettings
+    ) -> None:
+        snapshot, templates = start.snapshot, start.templates
+        self.planned: list[PlannedNode] = []
+        self._snapshot = snapshot
+        self._settings = settings
+        self._templates = templates
+        self._limits = dict(start.limits)
+        self._topology = Topology(
+            templates.domains,
+            start.censuses,
+            start.nodes,
+            start.waiting,
+            snapshot.all(Namespace),
+            preferences=settings.respect_preferences,
+        )
+        reservations = Reservations(templates.with_reservations)
+        self._shared = SharedPassState(self._topology, reservations, market)
+        self._topology.register_hosts(start.nodes.grouped(_host))
+        shared = SharedByExisting(
+            snapshot, market, templates.daemon_pods, self._topology, start.limits.keys()
+        )
+        self.existing = ExistingNodes(start.nodes, shared)
+        self._hosts = count(1)
+        self._refusal_cache: dict[tuple[str, str, int], NodePoolRefusal] = {}
+        """A cache of the reasons why a NodePool rejected a pod.
+
+        The key is (the pod's `equivalence_key`, NodePool name, number of allowed instance types).
+        """
+
+    def solve(
+        self, waiting: Sequence[Pod], on_progress: Callable[[int, int], None]
+    ) -> dict[str, NodePoolRefusals]:
+        """Place all pods, and return the reasons for those that get no node.
+
+        Pods that fail are retried as long as other pods succeed.
+        """
+        requests = [request_of(pod, self._snapshot, self._settings) for pod in waiting]
+        requests.sort(key=_largest_first)
+        queue = deque(requests)
+        length_when_pushed: dict[str, int] = {}
+        refused: dict[str, NodePoolRefusals] = {}
+        of_alike: dict[Hashable, NodePoolRefusals] = {}  # since the last pod was placed
+        while queue and length_when_pushed.get(queue[0].pod.key) != len(queue):
+            request = queue.popleft()
+            on_progress(len(waiting) - len(queue), len(waiting))
+            reason = of_alike.get(request.replica_key) or self.try_pod(request)
+            if reason is None:
+                refused.pop(request.pod.key, None)
+                of_alike.clear()
+                continue
+            refused[request.pod.key] = of_alike[request.replica_key] = reason
+            self._topology.update(request.pod)
+            queue.append(request)
+            length_when_pushed[request.pod.key] = len(queue)
+        self._finish(refused)
+        return refused
+
+    def try_pod(self, request: PodToProvision) -> NodePoolRefusals | None:
+        """Place the pod on a node, dropping its preferences one by one until it fits.
+
+        If it never fits, return the reason why the last try failed.
+        """
+        while True:
+            reason = self._place(request)
+            if reason is None or reason.overall is messages.DEVICE_CLAIMS or _is_deferred(reason):
+                return reason
+            relaxed = relax(request.pod, tolerate_preferences=self._templates.tolerate_preferences)
+            if relaxed is None:
+                return reason
+            self._topology.update(relaxed)
+            request = request.with_relaxed_pod(
+                relaxed, preferences=self._settings.respect_preferences
+            )
+
+    def _place(self, request: PodToProvision) -> NodePoolRefusals | None:
+        if request.pod.spec.resource_claims:
+            return NodePoolRefusals(overall=messages.DEVICE_CLAIMS)
+        nodes = self.existing.candidates(request)
+        charge(Units.POD_PROVISIONED + Units.NODE_OR_POD_PASSED * len(nodes))
+        cacheable = not self._topology.concerns(request.pod)
+        for existing in nodes:
+            if cacheable and request.equivalence_key in existing.rejected_keys:
+                continue
+            if existing.try_add(request):
+                return None
+            existing.rejected_keys.add(request.equivalence_key)
+        self.planned.sort(key=lambda node: len(node.pods))
+        for node in self.planned:
+            is_known = cacheable and request.equivalence_key in node.rejected_keys
+            if is_known or node.evidently_rejects(request):
+                continue
+            fit = node.fit(request, relax_min_values=False)
+            if isinstance(fit, Fit):
+                node.add(request, fit)
+                return None
+            if not isinstance(fit, Deferred):
+                node.rejected_keys.add(request.equivalence_key)
+        if not self._templates.usable:
+            return NodePoolRefusals(overall=messages.NO_USABLE_POOL)
+        return self._make_node(request, cacheable=cacheable)
+
+    def _make_node(self, request: PodToProvision, *, cacheable: bool) -> NodePoolRefusals | None:
+        reasons: dict[str, NodePoolRefusal] = {}
+        for template in self._templates.usable:
+            machines = self._within_limits(template)
+            if isinstance(machines, NodePoolRefusal):
+                reasons[template.name] = machines
+                continue
+            cache_key = request.equivalence_key, template.name, len(machines)
+            if cacheable and cache_key in self._refusal_cache:
+                reasons[template.name] = self._refusal_cache[cache_key]
+                continue
+            host = f"hostname-placeholder-{next(self._hosts):04}"
+            node = PlannedNode(template, machines, host, self._shared)
+            fit = node.fit(request, relax_min_values=not self._settings.strict_min_values)
+            if isinstance(fit, Fit):
+                self._add(node, request, fit)
+                return None
+            if isinstance(fit, NoInstanceType) and len(machines) < len(template.machines):
+                fit = replace(fit, left=self._limits[template.name])
+            reasons[template.name] = fit
+            if isinstance(fit, Deferred):
+                break
+            self._refusal_cache[cache_key] = fit
+        return NodePoolRefusals(reasons)
+
+    def _add(self, node: PlannedNode, request: PodToProvision, fit: Fit) -> None:
+        """Add a new node with its first pod to the plan.
+
+        The node counts against the NodePool's limits. Its instance type is not chosen yet, so the
+        largest possible capacity is counted.
+        """
+        node.min_values_relaxed = any(
+            requirement.min_values is not None
+            and (fit.requirements[key].min_values or 0) < requirement.min_values
+            for key, requirement in node.requirements.items()
+        )
+        node.add(request, fit)
+        self.planned.append(node)
+        name = node.template.name
+        used = self._shared.market.largest_capacity(node.machines)
+        self._limits[name] = room.subtract(self._limits[name], used)
+
+    def _within_limits(self, template: Template) -> frozenset[ParsedInstanceType] | LimitReached:
+        left = self._limits[template.name]
+        if left.get(room.NODES, 1) == 0:
+            return LimitReached(template.name, left, nodes=True)
+        return template.machines_within(left) or LimitReached(template.name, left)
+
+    def _finish(self, refused: dict[str, NodePoolRefusals]) -> None:
+        """Finalize the planned nodes, and keep only the cheapest instance types for each.
+
+        The cloud provider accepts at most MAX_INSTANCE_TYPES types for a node. The kept types may
+        be too few for the NodePool's `minValues`. If `minValues` is enforced, that node is dropped
+        and its pods are added to `refused`.
+        """
+        kept = []
+        for node in self.planned:
+            node.finish()
+            if len(node.machines) > MAX_INSTANCE_TYPES:
+                cheapest = sort_by_price(node.machines, node.requirements)[:MAX_INSTANCE_TYPES]
+                node.machines = frozenset(cheapest)
+            choice = unmet_min_values(node.machines, node.requirements)
+            if choice and self._settings.strict_min_values:
+                reason = MinValuesNotMet(node.template.name, tuple(sorted(choice)))
+                refused |= {pod.key: NodePoolRefusals(overall=reason) for pod in node.pods}
+            else:
+                kept.append(node)
+        self.planned = kept
+
+
+def request_of(pod: Pod, snapshot: Snapshot, settings: KarpenterSettings) -> PodToProvision:
+    """Compute a pod's requests and requirements, before any preference is relaxed."""
+    return PodToProvision(
+        pod,
+        room.requests_of(pod),
+        of_pod(pod, preferences=settings.respect_preferences),
+        of_pod(pod, preferences=False),
+        claims_by_driver(pod, snapshot),
+        topology_alternatives(pod, snapshot) or ({},),
+    )
+
+
+def _largest_first(request: PodToProvision) -> tuple[int, int, str, str]:
+    metadata = request.pod.metadata
+    needs = request.needs
+    created = metadata.creation_timestamp or ""
+    return -needs.get(CPU, 0), -needs.get(MEMORY, 0), created, metadata.uid or request.pod.key

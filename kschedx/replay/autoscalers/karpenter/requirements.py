@@ -1,0 +1,215 @@
+"""Karpenter's requirements on node labels, which are intersected as pods are added to a node.
+
+Upstream: sigs.k8s.io/karpenter pkg/scheduling/{requirement,requirements}.go (v1.15.0).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from functools import lru_cache
+from typing import Final
+
+from kschedx.base.record import Record, replace
+from kschedx.model.api.karpenter import FlexibleRequirement
+from kschedx.model.api.numbers import MAX_INT64, parse_integer
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.selectors import (
+    DOES_NOT_EXIST,
+    EXISTS,
+    GREATER_THAN,
+    IN,
+    LESS_THAN,
+    NOT_IN,
+    NodeSelectorRequirement,
+)
+from kschedx.model.ecosystem.karpenter import ALIASES, AZURE_DISK_ZONE, AZURE_NO_ZONE
+
+_AT_LEAST: Final = "Gte"
+AT_MOST: Final = "Lte"
+
+
+class KarpenterRequirement(Record):
+    """The set of values that one node label may have."""
+
+    key: str
+    values: frozenset[str] = frozenset()
+    complement: bool = False
+    """Whether `values` lists the forbidden values instead of the allowed ones."""
+    at_least: int | None = None
+    at_most: int | None = None
+    min_values: int | None = None
+    """The minimum number of distinct values that have to remain available (minValues)."""
+
+    def allows(self, value: str) -> bool:
+        return (value in self.values) is not self.complement and _within(
+            value, self.at_least, self.at_most
+        )
+
+    def intersect(self, other: KarpenterRequirement) -> KarpenterRequirement:
+        low, high = _tighter(self, other)
+        min_values = max(
+            (n for n in (self.min_values, other.min_values) if n is not None), default=None
+        )
+        if low is not None and high is not None and low > high:
+            return KarpenterRequirement(self.key, min_values=min_values)
+        others = self.complement and other.complement
+        if others:
+            values = self.values | other.values
+        elif self.complement:
+            values = other.values - self.values
+        elif other.complement:
+            values = self.values - other.values
+        else:
+            values = self.values & other.values
+        if low is not None or high is not None:
+            values = frozenset(value for value in values if _within(value, low, high))
+        if not others:
+            low = high = None
+        return KarpenterRequirement(self.key, values, others, low, high, min_values)
+
+    def intersects(self, other: KarpenterRequirement) -> bool:
+        low, high = _tighter(self, other)
+        if low is not None and high is not None and low > high:
+            return False
+        if self.complement and other.complement:
+            return True
+        if self.complement or other.complement:
+            listed, excluded = (other, self) if self.complement else (self, other)
+            values = listed.values - excluded.values
+        else:
+            values = self.values & other.values
+        if low is None and high is None:
+            return bool(values)
+        return any(_within(value, low, high) for value in values)
+
+    @property
+    def operator(self) -> str:
+        """The requirement's operator: In, NotIn, Exists or DoesNotExist.
+
+        A requirement that has only a numeric bound, such as Gt, counts as Exists.
+        """
+        if self.complement:
+            return NOT_IN if self.values else EXISTS
+        return IN if self.values else DOES_NOT_EXIST
+
+
+Requirements = Mapping[str, KarpenterRequirement]
+"""Requirements on a node's labels, by label key."""
+
+
+def _tighter(
+    one: KarpenterRequirement, other: KarpenterRequirement
+) -> tuple[int | None, int | None]:
+    low, high = one.at_least, one.at_most
+    if low is None or (other.at_least is not None and other.at_least > low):
+        low = other.at_least
+    if high is None or (other.at_most is not None and other.at_most < high):
+        high = other.at_most
+    return low, high
+
+
+def _within(value: str, low: int | None, high: int | None) -> bool:
+    if low is None and high is None:
+        return True
+    number = parse_integer(value)
+    return (
+        number is not None and (low is None or number >= low) and (high is None or number <= high)
+    )
+
+
+@lru_cache(maxsize=65536)
+def exactly(key: str, *values: str) -> KarpenterRequirement:
+    """Return a requirement that allows only the given values for the label `key`.
+
+    If no values are given, the label must be absent.
+    """
+    return KarpenterRequirement(ALIASES.get(key, key), _normalize_values(key, values))
+
+
+def _normalize_values(key: str, values: Iterable[str]) -> frozenset[str]:
+    return (
+        frozenset(value or AZURE_NO_ZONE for value in values)
+        if key == AZURE_DISK_ZONE
+        else frozenset(values)
+    )
+
+
+@lru_cache
+def anything(key: str) -> KarpenterRequirement:
+    """Return a requirement that allows any value for the label."""
+    return KarpenterRequirement(key, complement=True)
+
+
+@lru_cache(maxsize=65536)
+def requirement_of(item: NodeSelectorRequirement) -> KarpenterRequirement:
+    """Convert a node selector requirement of a pod, NodePool or instance type."""
+    key = ALIASES.get(item.key, item.key)
+    min_values = item.min_values if isinstance(item, FlexibleRequirement) else None
+    if item.operator in (IN, DOES_NOT_EXIST):
+        values = _normalize_values(item.key, item.values if item.operator == IN else ())
+        return KarpenterRequirement(key, values, min_values=min_values)
+    if item.operator in (GREATER_THAN, LESS_THAN, _AT_LEAST, AT_MOST):
+        return _bound_requirement(
+            key, item.operator, parse_integer(item.values[0]) or 0, min_values
+        )
+    values = _normalize_values(item.key, item.values if item.operator == NOT_IN else ())
+    return KarpenterRequirement(key, values, complement=True, min_values=min_values)
+
+
+def _bound_requirement(
+    key: str, operator: str, bound: int, min_values: int | None
+) -> KarpenterRequirement:
+    if operator == GREATER_THAN:
+        if bound == MAX_INT64:
+            return KarpenterRequirement(key)
+        bound += 1
+    if operator == LESS_THAN:
+        bound -= 1
+    requirement = KarpenterRequirement(key, complement=True, min_values=min_values)
+    if operator in (GREATER_THAN, _AT_LEAST):
+        return replace(requirement, at_least=bound)
+    return replace(requirement, at_most=bound)
+
+
+def intersect_requirements(
+    base: Requirements, more: Iterable[KarpenterRequirement]
+) -> dict[str, KarpenterRequirement]:
+    """Return the base requirements intersected with the additional ones."""
+    result = dict(base)
+    for requirement in more:
+        existing = result.setdefault(requirement.key, requirement)
+        if existing is not requirement:
+            result[requirement.key] = requirement.intersect(existing)
+    return result
+
+
+def of_selector(items: Iterable[NodeSelectorRequirement]) -> dict[str, KarpenterRequirement]:
+    """Convert node selector requirements, intersecting those that have the same key."""
+    return intersect_requirements({}, map(requirement_of, items))
+
+
+def of_labels(labels: Mapping[str, str]) -> dict[str, KarpenterRequirement]:
+    """Return requirements that allow exactly these label values."""
+    return intersect_requirements({}, (exactly(key, value) for key, value in labels.items()))
+
+
+def of_pod(pod: Pod, *, preferences: bool) -> dict[str, KarpenterRequirement]:
+    """Return a pod's requirements on node labels.
+
+    They come from its `nodeSelector` and the first term of its required node affinity. If
+    `preferences` is set, the preferred term with the highest weight is included. The other terms
+    are ignored here. Karpenter tries them later if the pod does not fit.
+    """
+    result = of_labels(pod.spec.node_selector)
+    affinity = pod.spec.node_affinity
+    if affinity is None:
+        return result
+    if preferences and affinity.preferred:
+        heaviest = max(affinity.preferred, key=lambda term: term.weight)
+        result = intersect_requirements(
+            result, of_selector(heaviest.preference.match_expressions).values()
+        )
+    if affinity.required is not None and affinity.required.node_selector_terms:
+        first = affinity.required.node_selector_terms[0]
+        result = intersect_requirements(result, of_selector(first.match_expressions).values())
+    return result

@@ -1,0 +1,145 @@
+"""Why an autoscaler adds no node. `kschedx.diagnosis.explain.autoscaling.reasons` has the words."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Mapping
+from enum import auto
+
+from kschedx.base.record import Record, field
+from kschedx.replay.engine.causes.cause import Cause
+
+
+class Why(enum.Enum):
+    """The kinds of reasons. The words for each name the values that it needs."""
+
+    QUOTED = auto()
+    CAUSE = auto()
+
+    # The pod
+    DAEMON_POD = auto()
+    AWAITS_PREEMPTION = auto()
+    AVOIDS_KARPENTER = auto()
+    INVALID_POD = auto()
+    EXPECTED_ON = auto()
+    EXPENDABLE = auto()
+    ROOM_OF_EXPENDABLE = auto()
+
+    # Cluster Autoscaler as a whole
+    CLUSTER_UNHEALTHY = auto()
+    INITIALIZING = auto()
+    STILL_INITIALIZING = auto()
+
+    # What is not known
+    POOL_NOT_READ = auto()
+    KIND_NOT_READ = auto()
+    ZONES_NOT_READ = auto()
+    LABEL_NOT_KNOWN = auto()
+    OTHER_PROVIDER = auto()
+    STATUS_NOT_READ = auto()
+    GROUPS_ON_DEMAND = auto()
+    MAY_BE_UNMANAGED = auto()
+    NODES_DIFFER = auto()
+    ZONE_BY_CHANCE = auto()
+    MAY_TAKE_STARTING = auto()
+    WINNER_UNKNOWN = auto()
+
+    # A node group without a node to copy
+    NO_NODES = auto()
+    NO_READY_NODE = auto()
+    NODES_NOT_MATCHED = auto()
+    FIRST_NODES_STARTING = auto()
+    IN_OTHER_ZONE = auto()
+    OTHER_POOL_SELECTED = auto()
+    TAINT_IN_EVENTS = auto()
+
+    # A node group that Cluster Autoscaler skips
+    UNMANAGED = auto()
+    UNHEALTHY = auto()
+    AT_MAXIMUM = auto()
+    BACKOFF_FOR_TIMEOUT = auto()
+    BACKOFF_FOR_QUOTA = auto()
+    BACKOFF_FOR_STOCK = auto()
+    BACKOFF_FOR_FAULT = auto()
+    SKIPPED_BUT_SUITS = auto()
+
+    # A node group whose new nodes do not take the pod
+    NEW_NODE_REJECTS = auto()
+    REJECTS_AFTER_OTHERS = auto()
+    FILLED_BY_OTHERS = auto()
+
+    # A NodePool that Karpenter skips
+    STATIC = auto()
+    BEING_DELETED = auto()
+    NO_KNOWN_TYPES = auto()
+    ALL_TYPES_FILTERED_OUT = auto()
+    NO_SUBNET = auto()
+    TOO_FEW_VALUES = auto()
+    NOT_READY = auto()
+    CONDITION = auto()
+    ONCE_READY = auto()
+
+    # A NodePool that rejects the pod
+    UNTOLERATED = auto()
+    POD_LABEL_UNDEFINED = auto()
+    VOLUME_LABEL_UNDEFINED = auto()
+    POD_LABEL_CLASH = auto()
+    VOLUME_LABEL_CLASH = auto()
+    VALUES = auto()
+    IN = auto()
+    NOT_IN = auto()
+    NODE_LIMIT = auto()
+    LIMIT_OF_ZERO = auto()
+    LIMIT = auto()
+    LIMIT_FOR_POD = auto()
+    LIMITS = auto()
+    TOO_MANY_VOLUMES = auto()
+    NO_DOMAIN = auto()
+    DOMAIN_HAS = auto()
+    NO_PLACE = auto()
+    RESERVATION_HELD = auto()
+    HOST_PORT = auto()
+    NO_TYPE_HAS = auto()
+    NO_TYPE_HAS_ALL = auto()
+    NOT_FOR_SALE = auto()
+    RESOURCE_UNKNOWN = auto()
+    TOO_LARGE = auto()
+    TOO_LARGE_TOGETHER = auto()
+
+    # A new node that does not help
+    SOLD_OUT = auto()
+    LAUNCHES_FAILED = auto()
+    NEVER_JOINED = auto()
+    SCHEDULER_REJECTS = auto()
+    TAKEN_BY_OTHERS = auto()
+    NODE_IS_LATE = auto()
+    NONE_HAS_JOINED = auto()
+    BROKEN = auto()
+
+    # Remedies that no edit can make
+    GROUP_PER_ZONE = auto()
+    DESCRIBE_NODE = auto()
+
+    # Notes
+    TYPES_FROM_FILE = auto()
+    TYPES_FROM_EC2 = auto()
+    TYPES_FROM_NODES = auto()
+    AWAITS_LAUNCH = auto()
+    MISLEADING_EVENT = auto()
+
+    def of(self, **values: _Value) -> Reason:
+        """Return a reason of this kind, such as `Why.IN_OTHER_ZONE.of(zone="a")`."""
+        return Reason(self, values)
+
+
+class Reason(Record):
+    """A kind of reason, with the names and amounts that it is about."""
+
+    why: Why
+    values: Mapping[str, _Value] = field(default_factory=dict)
+
+    def __hash__(self) -> int:
+        return hash((self.why, *self.values.items()))
+
+
+_Value = str | int | Cause | Reason | tuple[str | Reason, ...]

@@ -1,0 +1,39 @@
+"""The fallback for a cluster that has Karpenter nodes, but whose NodePools were not read."""
+
+from collections.abc import Sequence
+
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.ownership import is_one_per_node
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.ecosystem.karpenter import NODE_POOL
+from kschedx.model.ecosystem.node_groups import KARPENTER
+from kschedx.replay.autoscalers.autoscaler import AddedNode, Autoscaler
+from kschedx.replay.autoscalers.reasons import Reason, Why
+from kschedx.replay.autoscalers.scale_up import IGNORES_DAEMON_PODS, GroupAnswer, ScaleUp
+
+
+class UnreadNodePools(Autoscaler):
+    """A stand-in for the Karpenter model, used if the NodePools were not read.
+
+    It answers "unknown" for every pod and plans no nodes.
+    """
+
+    def __init__(self, cluster: ClusterView) -> None:
+        labels = (node.labels for node in cluster.nodes.values())
+        self._names = sorted(
+            {node_labels[NODE_POOL] for node_labels in labels if NODE_POOL in node_labels}
+        )
+
+    def answer(self, pod: Pod) -> ScaleUp:
+        if is_one_per_node(pod):
+            return ScaleUp(KARPENTER, reason=IGNORES_DAEMON_PODS)
+        answers = (
+            GroupAnswer(name, Reason(Why.POOL_NOT_READ), decided=False) for name in self._names
+        )
+        return ScaleUp(KARPENTER, answers=tuple(answers))
+
+    def plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
+        return [()]
+
+    def may_add_for(self, pod: Pod) -> bool:
+        return False

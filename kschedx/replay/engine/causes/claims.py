@@ -1,0 +1,318 @@
+"""Causes related to a pod's PersistentVolumeClaims, their volumes and their StorageClasses."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Self
+
+from kschedx.base.published import Hidden
+from kschedx.model.api.quantity import STORAGE, show_bytes, show_each
+from kschedx.model.api.selectors import NodeSelectorTerm, NodeTerm, show_node_term
+from kschedx.replay.engine.causes.cause import AnyClaimCause, Cause
+
+
+class ClaimCause(AnyClaimCause):
+    """Base class of the causes that concern one PersistentVolumeClaim of the pod."""
+
+    claim_kind = "PersistentVolumeClaim"
+
+
+class ClaimNotFound(ClaimCause):
+    """The pod refers to a PersistentVolumeClaim that does not exist."""
+
+    code = "claim-not-found"
+    fixed_sentence = "{claim} does not exist"
+
+
+class EphemeralClaimPending(ClaimCause):
+    """The claim of a generic ephemeral volume has not been created yet."""
+
+    code = "ephemeral-claim-pending"
+    fixed_sentence = "{claim} of an ephemeral volume does not exist yet"
+
+
+class ClaimOfAnotherPod(ClaimCause):
+    """The claim for the pod's ephemeral volume already exists, but the pod does not own it."""
+
+    code = "claim-of-another-pod"
+    fixed_sentence = "{claim} exists but was not created for pod {pod}"
+    pod: str
+    """The pending pod's "namespace/name"."""
+
+
+class ClaimLost(ClaimCause):
+    """The claim is in phase Lost, because its PersistentVolume no longer exists."""
+
+    code = "claim-lost"
+    fixed_sentence = "{claim} is Lost: its PersistentVolume {volume} does not exist"
+    volume: str
+
+
+class ClaimBeingDeleted(ClaimCause):
+    """The claim has a deletion timestamp."""
+
+    code = "claim-being-deleted"
+    fixed_sentence = "{claim} is being deleted"
+
+
+class ClaimNotBound(ClaimCause):
+    """The claim is not bound yet, and it does not use WaitForFirstConsumer binding."""
+
+    code = "claim-not-bound"
+    storage_class: str
+    """The name of the claim's StorageClass; empty if it has none."""
+    class_exists: bool
+    volume: str = ""
+    """The PersistentVolume that the claim names in `spec.volumeName`, if any."""
+
+    def describe(self, claim: str) -> str:
+        if self.volume:
+            return f"{claim} requests PersistentVolume {self.volume} but is not bound to it yet"
+        if not self.storage_class:
+            return f"{claim} is not bound and has no StorageClass"
+        if not self.class_exists:
+            return f"{claim} is not bound: StorageClass {self.storage_class} does not exist"
+        return (
+            f"{claim} is not bound yet, although StorageClass {self.storage_class} "
+            "binds immediately"
+        )
+
+    def shared_sentence(self) -> str:
+        if self.storage_class and not self.class_exists:
+            return f"StorageClass {self.storage_class} does not exist"
+        return self.sentence()
+
+    def subject(self) -> str:
+        return f"claim {self.claim} is not bound"
+
+
+def _any_of(terms: Sequence[str]) -> str:
+    return " or ".join(terms) or "no node"
+
+
+def _node_has(labels: Sequence[str]) -> str:
+    return f"the node has {', '.join(labels) or 'none of these labels'}"
+
+
+class VolumeOutOfReach(ClaimCause):
+    """The node cannot access the PersistentVolume that is bound to the pod's claim."""
+
+    code = "volume-out-of-reach"
+    volume: str
+    wanted: tuple[str, ...]
+    """The node affinity terms of the volume; a node has to match one of them."""
+    has: tuple[str, ...]
+    """The node's labels that the volume's node affinity names, each as "key=value"."""
+    terms: Hidden[tuple[NodeSelectorTerm, ...]] = ()
+    """The terms that `wanted` shows. Under CSI migration, they name the driver's zone label."""
+
+    @classmethod
+    def from_node(
+        cls, claim: str, volume: str, terms: Sequence[NodeTerm], labels: Mapping[str, str]
+    ) -> Self:
+        """Create the cause for a node whose labels match none of the volume's affinity terms."""
+        keys = {e.key for term in terms for e in term.term.match_expressions}
+        return cls(
+            claim,
+            volume,
+            tuple(show_node_term(term.term) for term in terms),
+            tuple(f"{key}={labels[key]}" for key in sorted(keys) if key in labels),
+            tuple(term.term for term in terms),
+        )
+
+    def facts(self) -> dict[str, Any]:
+        return {name: value for name, value in super().facts().items() if name != "terms"}
+
+    def sentence(self) -> str:
+        return f"{self.subject()}, {_node_has(self.has)}"
+
+    def subject(self) -> str:
+        return f"volume of claim {self.claim} is only accessible from {_any_of(self.wanted)}"
+
+    def detail(self) -> str:
+        return _node_has(self.has)
+
+
+class BoundVolumeMissing(ClaimCause):
+    """A claim is bound to a volume that does not exist."""
+
+    code = "bound-volume-missing"
+    volume: str
+
+    def sentence(self) -> str:
+        return f"PersistentVolume {self.volume} of claim {self.claim} does not exist"
+
+    def subject(self) -> str:
+        return f"volume of claim {self.claim} does not exist"
+
+    def detail(self) -> str:
+        return f"PersistentVolume {self.volume}"
+
+
+class ProvisionedElsewhere(ClaimCause):
+    """The claim's volume is being provisioned for another node."""
+
+    code = "provisioned-elsewhere"
+    fixed_sentence = "the volume of {claim} is being provisioned for node {node}"
+    node: str
+
+    def subject(self) -> str:
+        return f"volume of claim {self.claim} is being provisioned for another node"
+
+    def detail(self) -> str:
+        return f"for node {self.node}"
+
+
+class NoVolumeToBind(ClaimCause):
+    """No PersistentVolume is available for the claim on this node.
+
+    No existing volume is suitable, and the claim's StorageClass cannot provision a new one.
+    """
+
+    code = "no-volume-to-bind"
+    storage_class: str
+    size_bytes: int
+    volumes: int
+    """The number of PersistentVolumes of the claim's StorageClass."""
+    suitable: int
+    """The number of free PersistentVolumes that match the claim, on any node."""
+    reserved: str = ""
+    """The volume that is reserved for the claim, if any."""
+
+    def describe(self, claim: str) -> str:
+        needs = (
+            f"{claim} needs a volume with {show_bytes(self.size_bytes)} "
+            f"of class {self.storage_class}"
+        )
+        if self.reserved:
+            return f"{needs}, but the node cannot access its PersistentVolume {self.reserved}"
+        if self.suitable:
+            return f"{needs}, 0 of {self.suitable} matching volumes are available on the node"
+        if self.volumes:
+            return f"{needs}, 0 of {self.volumes} match and are free"
+        return f"{needs}, which has no volumes"
+
+    def subject(self) -> str:
+        return f"no volume for claim {self.claim}"
+
+
+class TopologyNotAllowed(ClaimCause):
+    """The node is outside the allowed topologies of the claim's StorageClass."""
+
+    code = "storage-topology-not-allowed"
+    storage_class: str
+    wanted: tuple[str, ...]
+    """The allowed topologies of the StorageClass; a node has to match one of them."""
+    has: tuple[str, ...]
+    """The node's labels that `allowedTopologies` names, each as "key=value"."""
+
+    def sentence(self) -> str:
+        return (
+            f"StorageClass {self.storage_class} of claim {self.claim} provisions volumes only for "
+            f"{_any_of(self.wanted)}, {_node_has(self.has)}"
+        )
+
+    def subject(self) -> str:
+        return f"class {self.storage_class} provisions volumes only for {_any_of(self.wanted)}"
+
+    def detail(self) -> str:
+        return f"claim {self.claim}, {_node_has(self.has)}"
+
+
+class StorageExhausted(ClaimCause):
+    """There is not enough storage capacity to provision the claim's volume for this node."""
+
+    code = "storage-exhausted"
+    storage_class: str
+    size_bytes: int
+    largest_bytes: int
+    """The size of the largest volume that can still be provisioned for the node."""
+    capacities: int
+    """The number of CSIStorageCapacity objects that apply to the node."""
+
+    def describe(self, claim: str) -> str:
+        need, largest = show_each(STORAGE, self.size_bytes, self.largest_bytes)
+        available = f"at most {largest} can be provisioned for the node"
+        if not self.capacities:
+            available = "no CSIStorageCapacity applies to the node"
+        return f"{claim} needs {need} of class {self.storage_class}, {available}"
+
+    def subject(self) -> str:
+        return f"not enough storage of class {self.storage_class}"
+
+    def short_by(self) -> int:
+        return self.size_bytes - self.largest_bytes
+
+
+class ClaimWithoutName(Cause):
+    """A volume of the pod refers to a PersistentVolumeClaim with an empty name."""
+
+    code = "claim-without-name"
+    fixed_sentence = "a volume of the pod refers to a claim without a name"
+
+
+class ClaimWithoutClass(ClaimCause):
+    """The claim is not bound and has no StorageClass that could provision a volume."""
+
+    code = "claim-without-class"
+    fixed_sentence = "{claim} has neither a volume nor a StorageClass"
+
+
+class StorageClassNotFound(ClaimCause):
+    """The claim's StorageClass does not exist."""
+
+    code = "storage-class-not-found"
+    fixed_sentence = "{claim} needs StorageClass {storage_class}, which does not exist"
+    storage_class: str
+
+    def shared_sentence(self) -> str:
+        return f"StorageClass {self.storage_class} does not exist"
+
+
+class BindingModeNotSet(Cause):
+    """The claim's StorageClass has no volumeBindingMode."""
+
+    code = "binding-mode-not-set"
+    fixed_sentence = "StorageClass {storage_class} has no volumeBindingMode"
+    storage_class: str
+
+
+class ClaimWithoutVolume(ClaimCause):
+    """The PersistentVolumeClaim has no volume yet."""
+
+    code = "claim-without-volume"
+    fixed_sentence = "{claim} has no volume yet"
+
+
+class VolumeNotFound(ClaimCause):
+    """The PersistentVolume that the claim refers to does not exist."""
+
+    code = "volume-not-found"
+    fixed_sentence = "{claim} is bound to PersistentVolume {volume}, which does not exist"
+    volume: str
+
+
+class VolumeInOtherZone(ClaimCause):
+    """The node does not match a zone or region label of the claim's volume."""
+
+    code = "volume-in-other-zone"
+    volume: str
+    label: str
+    wanted: tuple[str, ...]
+    """The zones or regions that the volume's label allows, sorted."""
+    has: str | None
+    """The node's value for the zone or region label; None if the node lacks the label."""
+
+    def sentence(self) -> str:
+        return (
+            f"PersistentVolume {self.volume} of claim {self.claim} requires {self.label} "
+            f"{_any_of(self.wanted)}, {self._node_has}"
+        )
+
+    @property
+    def _node_has(self) -> str:
+        return "the node has no such label" if self.has is None else f"the node has {self.has}"
+
+    def subject(self) -> str:
+        return f"volume of claim {self.claim} requires {self.label} {_any_of(self.wanted)}"
+
+    def detail(self) -> str:
+        return f"PersistentVolume {self.volume}, {self._node_has}"

@@ -1,0 +1,89 @@
+"""Causes that stop a batch scheduler from evicting a running pod for a pending PodGroup."""
+
+from kschedx.base.words import format_count
+from kschedx.replay.engine.causes.cause import Cause
+
+
+class ActionNotConfigured(Cause):
+    """The running pod cannot be evicted, because the Volcano action for that is not enabled."""
+
+    code = "action-not-configured"
+    fixed_sentence = "action {action} is not in Volcano's configuration"
+    action: str
+
+
+class NotPreemptable(Cause):
+    """The running pod opts out of eviction by setting volcano.sh/preemptable to false."""
+
+    code = "not-preemptable"
+    fixed_sentence = "volcano.sh/preemptable is false"
+
+
+class QueueNotReclaimable(Cause):
+    """The running pod's queue sets `reclaimable: false`, so other queues cannot evict its pods."""
+
+    code = "queue-not-reclaimable"
+    fixed_sentence = "queue {queue} has reclaimable: false"
+    queue: str
+
+
+class QueueWithinShare(Cause):
+    """The running pod's queue does not use more than its deserved share."""
+
+    code = "queue-within-share"
+    fixed_sentence = "queue {queue} has no more than it deserves"
+    queue: str
+
+
+class SystemPod(Cause):
+    """The running pod is a system pod, which Volcano's conformance plugin protects from eviction.
+
+    System pods are those in kube-system and those with a system PriorityClass.
+    """
+
+    code = "system-pod"
+    fixed_sentence = "pods of the system are never evicted"
+
+
+class PriorityNotLower(Cause):
+    """The running pod's PodGroup does not have a lower priority than the pending PodGroup."""
+
+    code = "priority-not-lower"
+    fixed_sentence = "priority {priority} is not below {waiting}"
+    priority: int
+    """The priority of the running pod's PodGroup."""
+    waiting: int
+    """The priority of the pending PodGroup."""
+
+
+class GroupAtMinimum(Cause):
+    """Evicting the pod would take its PodGroup below minMember."""
+
+    code = "group-at-minimum"
+    group: str
+    min_member: int
+
+    def sentence(self) -> str:
+        return f"PodGroup {self.group} needs {format_count(self.min_member, 'pod')} and has no more"
+
+    def shared_sentence(self) -> str:
+        return "their PodGroups have no more pods than they need"
+
+
+class NoRoomForQueue(Cause):
+    """The pending PodGroup may not take resources from other queues.
+
+    Its own queue would then exceed its fair share.
+    """
+
+    code = "no-room-for-queue"
+    fixed_sentence = "queue {queue} may not take room from others: it would exceed its share"
+    queue: str
+
+
+class PluginRefuses(Cause):
+    """A Volcano plugin protects the running pod from eviction."""
+
+    code = "plugin-refuses"
+    fixed_sentence = "plugin {plugin} protects it"
+    plugin: str

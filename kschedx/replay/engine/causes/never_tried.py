@@ -1,0 +1,27 @@
+"""Causes that keep a pod out of the scheduling queue."""
+
+from kschedx.base.words import agree
+from kschedx.replay.engine.causes.cause import Cause
+
+
+class SchedulingGated(Cause):
+    """The pod still has scheduling gates."""
+
+    code = "scheduling-gated"
+    gates: tuple[str, ...]
+
+    def sentence(self) -> str:
+        gates = agree(len(self.gates), "gate", "gates")
+        return f"waits for scheduling {gates} {', '.join(self.gates)}"
+
+
+class SchedulerNotServed(Cause):
+    """No scheduler profile has the pod's schedulerName."""
+
+    code = "scheduler-not-served"
+    scheduler_name: str
+    served: tuple[str, ...]
+
+    def sentence(self) -> str:
+        served = ", ".join(self.served)
+        return f"schedulerName is {self.scheduler_name}, but this scheduler only serves {served}"

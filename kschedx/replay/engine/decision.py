@@ -1,0 +1,99 @@
+"""A summary of a scheduling attempt, reduced to what a simulation needs."""
+
+from collections import Counter
+from collections.abc import Mapping
+
+from kschedx.base.record import Record, field
+from kschedx.base.words import format_count
+from kschedx.replay.engine.attempt import Attempt, Preemption
+from kschedx.replay.engine.causes.cause import FilterResult
+
+
+class Decision(Record):
+    """The outcome of one scheduling attempt, without the details for each node."""
+
+    winners: tuple[str, ...] = ()
+    rejected_by: frozenset[str] = frozenset()
+    """Names of the plugins that rejected the pod. Upstream: Diagnosis.UnschedulablePlugins."""
+    causes: Mapping[str, int] = field(default_factory=dict)
+    """The number of nodes that reject the pod for each cause, largest number first.
+
+    The key is the text of the cause, such as "insufficient cpu".
+    """
+    node_count: int = 0
+    preemption: Preemption | None = None
+    unknown_reason: str = ""
+    """The reason why the scheduler's decision is unknown; empty if it is known."""
+
+
+def decision_of(attempt: Attempt) -> Decision:
+    """Reduce a scheduling attempt to the summary that a simulation needs."""
+    return Decision(
+        attempt.winners,
+        rejecting_plugins(attempt),
+        node_counts_by_cause(attempt),
+        attempt.node_count,
+        attempt.preemption,
+        _unknown_reason(attempt),
+    )
+
+
+def rejecting_plugins(attempt: Attempt) -> frozenset[str]:
+    """Return the names of the plugins that rejected the pod.
+
+    Upstream: Diagnosis.UnschedulablePlugins.
+    """
+    if attempt.prefilter is not None:
+        prefilter_plugin = {attempt.prefilter.plugin} - {""}
+        return frozenset({*prefilter_plugin, *attempt.narrowed_by})
+    first = (group.like.first for group in attempt.grouped.alike)
+    return frozenset({*(v.plugin for v in first if v is not None), *attempt.narrowed_by})
+
+
+def node_counts_by_cause(attempt: Attempt) -> dict[str, int]:
+    """Count the nodes that each cause rules out, keyed by the cause's text."""
+    if attempt.prefilter is not None:
+        sentences = (cause.sentence() for cause in attempt.prefilter.causes)
+        return dict.fromkeys(sentences, attempt.node_count)
+    counts = Counter[str]()
+    for group in attempt.grouped.alike:
+        if first := group.like.first:
+            counts.update({cause.subject(): len(group.causes) for cause in first.causes})
+    return sort_by_count(counts)
+
+
+def sort_by_count(counts: Mapping[str, int]) -> dict[str, int]:
+    """Return `counts` sorted by descending count and then by key.
+
+    Entries with a count of 0 or less are dropped.
+    """
+    counted = [(subject, count) for subject, count in counts.items() if count > 0]
+    return dict(sorted(counted, key=lambda item: (-item[1], item[0])))
+
+
+def format_rejection(causes: Mapping[str, int], nodes: int) -> str:
+    """Format the causes of a failed attempt, such as "0 of 3 nodes: 3 insufficient cpu"."""
+    counts = ", ".join(f"{count} {subject}" for subject, count in causes.items())
+    return f"0 of {format_count(nodes, 'node')}" + (f": {counts}" if counts else "")
+
+
+def _unknown_reason(attempt: Attempt) -> str:
+    """Return the reason why the result of the scheduling attempt is unknown.
+
+    Return "" if it is known. If several filter rules could not be checked, only one is reported. It
+    is the one that appears earliest in a node's filter results. Ties are broken alphabetically.
+    """
+    if attempt.error:
+        return attempt.error
+    if attempt.preemption is not None:
+        return attempt.preemption.unknown_reason
+    if attempt.winners or attempt.outcome is not FilterResult.NOT_CHECKED:
+        return ""
+    unchecked = (
+        (position, cause.sentence())
+        for trace in attempt.traces.values()
+        for position, verdict in enumerate(trace.verdicts)
+        for cause in verdict.causes
+        if cause.outcome is FilterResult.NOT_CHECKED
+    )
+    return min(unchecked, default=(0, "no rule could be decided"))[1]

@@ -1,0 +1,297 @@
+"""Parsing of a KubeSchedulerConfiguration with its profiles, plugins and extenders.
+
+Upstream: kube-scheduler config/v1/types.go, types_pluginargs.go; component-base
+config/v1alpha1/types.go; api core/v1/types.go (v0.34.4 to v0.37.2).
+Differences: a field that exists in any of these versions is accepted in all of them. Settings that
+do not affect scheduling, such as leader election, are ignored, but a misspelled field name in them
+is still an error.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final, TypeAlias
+
+from kschedx.base.record import Record, field
+from kschedx.base.similar import closest_names
+from kschedx.base.words import agree
+from kschedx.model.ecosystem.schedulers import KubeBased
+from kschedx.replay.schedulers.shared.configuration import (
+    Extender,
+    UnreadableError,
+    as_mapping,
+    as_name,
+    mappings_in,
+)
+
+API_VERSION: Final = "kubescheduler.config.k8s.io/v1"
+KIND: Final = "KubeSchedulerConfiguration"
+_EXPECTED: Final = f"expected a {KIND} of {API_VERSION}"
+DEFAULT_SCHEDULER: Final = "default-scheduler"
+
+
+class PluginSet(Record):
+    """The plugins enabled and disabled at one extension point. A weight of 0 means not set."""
+
+    enabled: tuple[tuple[str, int], ...] = ()
+    disabled: tuple[str, ...] = ()
+
+
+class ProfileSpec(Record):
+    """One profile as the configuration defines it."""
+
+    scheduler_name: str = DEFAULT_SCHEDULER
+    points: Mapping[str, PluginSet] = field(default_factory=dict)
+    args: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
+    percentage_of_nodes_to_score: int | None = None
+
+    def point(self, name: str) -> PluginSet:
+        return self.points.get(name, PluginSet())
+
+
+class KubeBasedName(Record):
+    """The `schedulerName` of a kube-scheduler with an unknown configuration."""
+
+    name: str
+    known: KubeBased
+    runs: bool
+    """Whether the snapshot contains evidence that this scheduler is running in the cluster."""
+
+
+class KubeConfiguration(Record):
+    """The profiles and extenders of one scheduler."""
+
+    profiles: tuple[ProfileSpec, ...] = (ProfileSpec(),)
+    extenders: tuple[Extender, ...] = ()
+
+    @property
+    def texts(self) -> frozenset[str]:
+        """The strings in the configuration that redacting a snapshot must leave unchanged.
+
+        These are the scheduler names of the profiles and all strings in plugin arguments. The
+        arguments may refer to node labels.
+        """
+        texts = {profile.scheduler_name for profile in self.profiles}
+        return frozenset(texts.union(*(_texts(profile.args) for profile in self.profiles)))
+
+
+def _texts(value: Any) -> Iterator[str]:
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, Mapping):
+        for key, part in value.items():
+            yield from (*_texts(key), *_texts(part))
+    elif isinstance(value, Sequence):
+        for part in value:
+            yield from _texts(part)
+
+
+FieldSchema: TypeAlias = "Mapping[str, FieldSchema] | tuple[FieldSchema] | None"
+"""The schema of a value in the scheduler configuration.
+
+A mapping describes an object and lists its allowed fields. A tuple describes a list and holds the
+schema of its items. None allows any value.
+"""
+
+
+def _values(names: str) -> dict[str, FieldSchema]:
+    return dict.fromkeys(names.split())
+
+
+_PLUGIN: Final = (_values("name weight"),)
+_PLUGIN_SET: Final[FieldSchema] = {"enabled": _PLUGIN, "disabled": _PLUGIN}
+_POINTS: Final = (
+    "preEnqueue queueSort preFilter filter postFilter preScore score reserve permit preBind bind "
+    "postBind multiPoint placementGenerate placementScore podGroupPostFilter"
+)
+_PLUGIN_CONFIG: Final = _values("name args")
+_EXTENDER: Final = _values(
+    "urlPrefix filterVerb preemptVerb prioritizeVerb weight bindVerb enableHTTPS httpTimeout "
+    "nodeCacheCapable ignorable"
+) | {
+    "tlsConfig": _values(
+        "insecure serverName certFile keyFile caFile certData keyData caData",
+    ),
+    "managedResources": (_values("name ignoredByScheduler"),),
+}
+_CONFIGURATION: Final = _values(
+    "apiVersion kind parallelism enableProfiling enableContentionProfiling "
+    "percentageOfNodesToScore podInitialBackoffSeconds podMaxBackoffSeconds delayCacheUntilActive"
+) | {
+    "leaderElection": _values(
+        "leaderElect leaseDuration renewDeadline retryPeriod resourceLock resourceName "
+        "resourceNamespace"
+    ),
+    "clientConnection": _values("kubeconfig acceptContentTypes contentType qps burst"),
+    "profiles": (
+        {
+            "schedulerName": None,
+            "percentageOfNodesToScore": None,
+            "plugins": dict.fromkeys(_POINTS.split(), _PLUGIN_SET),
+            "pluginConfig": (_PLUGIN_CONFIG,),
+        },
+    ),
+    "extenders": (_EXTENDER,),
+}
+
+_EXPRESSIONS: Final = (_values("key operator values"),)
+_TERM: Final[FieldSchema] = {"matchExpressions": _EXPRESSIONS, "matchFields": _EXPRESSIONS}
+_NODE_AFFINITY: Final[FieldSchema] = {
+    "requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": (_TERM,)},
+    "preferredDuringSchedulingIgnoredDuringExecution": ({"weight": None, "preference": _TERM},),
+}
+_SPREAD_CONSTRAINT: Final = _values(
+    "maxSkew topologyKey whenUnsatisfiable minDomains nodeAffinityPolicy nodeTaintsPolicy "
+    "matchLabelKeys"
+) | {"labelSelector": {"matchLabels": None, "matchExpressions": _EXPRESSIONS}}
+_RESOURCES: Final = (_values("name weight"),)
+_UTILIZATION: Final = (_values("utilization score"),)
+_OBJECT: Final = _values("apiVersion kind")
+_ARGS: Final[Mapping[str, FieldSchema]] = {
+    "DefaultPreemption": _OBJECT | _values("minCandidateNodesPercentage minCandidateNodesAbsolute"),
+    "DynamicResources": _OBJECT | _values("filterTimeout bindingTimeout"),
+    "InterPodAffinity": _OBJECT
+    | _values("hardPodAffinityWeight ignorePreferredTermsOfExistingPods"),
+    "NodeAffinity": _OBJECT | {"addedAffinity": _NODE_AFFINITY},
+    "NodeResourcesBalancedAllocation": _OBJECT | {"resources": _RESOURCES},
+    "NodeResourcesFit": _OBJECT
+    | _values("ignoredResources ignoredResourceGroups")
+    | {
+        "scoringStrategy": {
+            "type": None,
+            "resources": _RESOURCES,
+            "requestedToCapacityRatio": {"shape": _UTILIZATION},
+        }
+    },
+    "PodTopologySpread": _OBJECT
+    | {"defaultConstraints": (_SPREAD_CONSTRAINT,), "defaultingType": None},
+    "VolumeBinding": _OBJECT | {"bindTimeoutSeconds": None, "shape": _UTILIZATION},
+}
+"""The schema of the arguments of each known plugin.
+
+For a plugin that is not listed here, upstream accepts any arguments.
+"""
+
+
+def unknown_fields(configuration: Mapping[str, Any]) -> Iterator[tuple[str, Sequence[str]]]:
+    """Yield the path of each unknown field in order, with the similar valid names."""
+    return _unknown(configuration, _CONFIGURATION, "")
+
+
+def _unknown(value: object, shape: FieldSchema, place: str) -> Iterator[tuple[str, Sequence[str]]]:
+    if isinstance(shape, tuple) and isinstance(value, list):
+        for index, entry in enumerate(value):
+            yield from _unknown(entry, shape[0], f"{place}[{index}]")
+    elif isinstance(shape, Mapping) and isinstance(value, Mapping):
+        if shape is _PLUGIN_CONFIG:
+            shape = shape | {"args": _ARGS.get(value.get("name", ""))}
+        for name, inside in value.items():
+            path = f"{place}.{name}" if place else name
+            if name in shape:
+                yield from _unknown(inside, shape[name], path)
+            else:
+                yield path, closest_names(name, shape)
+
+
+def _integer(value: object, place: str) -> int | None:
+    if value is None:
+        return None
+    if isinstance(value, bool) or not isinstance(value, int):
+        raise UnreadableError(f"{place}: expected a whole number, found {value!r}")
+    return value
+
+
+def _plugin_set(value: object, place: str) -> PluginSet:
+    item = as_mapping(value, place)
+    enabled = []
+    for plugin, where in mappings_in(item.get("enabled"), f"{place}.enabled"):
+        weight = _integer(plugin.get("weight"), f"{where}.weight") or 0
+        enabled.append((as_name(plugin.get("name"), where), weight))
+    where = f"{place}.disabled"
+    disabled = (
+        as_name(entry.get("name"), where) for entry, _ in mappings_in(item.get("disabled"), where)
+    )
+    return PluginSet(tuple(enabled), tuple(disabled))
+
+
+def _profile(item: Mapping[str, Any], place: str, percentage: int | None) -> ProfileSpec:
+    points = {
+        point: _plugin_set(plugins, f"{place}.plugins.{point}")
+        for point, plugins in as_mapping(item.get("plugins"), f"{place}.plugins").items()
+    }
+    args: dict[str, Mapping[str, Any]] = {}
+    for plugin, where in mappings_in(item.get("pluginConfig"), f"{place}.pluginConfig"):
+        name = as_name(plugin.get("name"), where)
+        if name in args:
+            raise UnreadableError(f"{where}: plugin {name} is configured twice")
+        args[name] = as_mapping(plugin.get("args"), f"{where}.args")
+    of_profile = _integer(item.get("percentageOfNodesToScore"), f"{place}.percentageOfNodesToScore")
+    return ProfileSpec(
+        scheduler_name=item.get("schedulerName") or DEFAULT_SCHEDULER,
+        points=points,
+        args=args,
+        percentage_of_nodes_to_score=percentage if of_profile is None else of_profile,
+    )
+
+
+def _extender(item: Mapping[str, Any], place: str) -> Extender:
+    ignored = tuple(
+        as_name(resource.get("name"), where)
+        for resource, where in mappings_in(
+            item.get("managedResources"), f"{place}.managedResources"
+        )
+        if resource.get("ignoredByScheduler") is True
+    )
+    return Extender(
+        as_name(item.get("urlPrefix"), place),
+        filters=bool(item.get("filterVerb")),
+        scores=bool(item.get("prioritizeVerb")),
+        preempts=bool(item.get("preemptVerb")),
+        ignored_resources=ignored,
+    )
+
+
+def parse_configuration(
+    value: object, source: str = "scheduler configuration"
+) -> KubeConfiguration:
+    """Build a KubeConfiguration from parsed YAML or JSON. `source` names the file in errors.
+
+    Raises KschedxError for an invalid value or an unknown field. The error says where it is.
+    """
+    try:
+        return _configuration(value)
+    except UnreadableError as error:
+        raise error.in_file(source, _EXPECTED) from error
+
+
+def _configuration(value: object) -> KubeConfiguration:
+    item = as_mapping(value, "top level")
+    if item.get("kind") == "Policy":
+        raise UnreadableError(
+            "top level: a Policy, which kube-scheduler reads until 1.22 only",
+            hint="--scheduler legacy replays kube-scheduler 1.11 with it",
+        )
+    if item.get("apiVersion") != API_VERSION or item.get("kind") != KIND:
+        raise UnreadableError(
+            f"top level: found {item.get('kind')!r} of {item.get('apiVersion')!r}"
+        )
+    _reject_unknown_fields(item)
+    percentage = _integer(item.get("percentageOfNodesToScore"), "percentageOfNodesToScore")
+    entries = mappings_in(item.get("profiles"), "profiles")
+    profiles = tuple(_profile(entry, place, percentage) for entry, place in entries)
+    names = [profile.scheduler_name for profile in profiles]
+    for name in names:
+        if names.count(name) > 1:
+            raise UnreadableError(f"profiles: schedulerName {name!r} is used twice")
+    entries = mappings_in(item.get("extenders"), "extenders")
+    extenders = tuple(_extender(entry, place) for entry, place in entries)
+    default = (ProfileSpec(percentage_of_nodes_to_score=percentage),)
+    return KubeConfiguration(profiles or default, extenders)
+
+
+def _reject_unknown_fields(item: Mapping[str, Any]) -> None:
+    """Raise an error for unknown fields, so that a misspelled field is not silently ignored."""
+    unknown = list(unknown_fields(item))
+    if unknown:
+        paths = ", ".join(path for path, _ in unknown)
+        what = agree(len(unknown), "unknown field", "unknown fields")
+        near = ", ".join(name for _, names in unknown for name in names)
+        raise UnreadableError(f"{paths}: {what}", f"near names: {near}" if near else "")

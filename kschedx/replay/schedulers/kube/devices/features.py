@@ -1,0 +1,132 @@
+"""The features and behaviours of the DRA allocator in each release.
+
+Upstream: dynamic-resource-allocation structured/internal/incubating (v0.34.4, v0.35.4, v0.35.12,
+v0.36.8, v0.37.3, v0.38.0-rc.0).
+Differences: in 1.35, upstream switches to another allocator if DRAConsumableCapacity or
+DRADeviceBindingConditions is enabled. kschedx uses the same allocator in both cases.
+"""
+
+from kschedx.base.record import Record
+from kschedx.model.api.release import Release
+
+
+class Features(Record):
+    """The DRA allocator's feature gates, and its behaviours that differ between releases."""
+
+    admin_access: bool
+    alternatives: bool
+    """Whether requests can use firstAvailable. Upstream: DRAPrioritizedList."""
+    partitions: bool
+    taints: bool
+    taint_rules: bool
+    binding_conditions: bool
+    shares: bool
+    """Whether several claims can share a device, each requesting part of its capacity.
+
+    Upstream: DRAConsumableCapacity.
+    """
+    optional_operations: bool
+    """Whether a device that sets `skipNodeOperations` needs a node that declares support for it.
+
+    Upstream: DRAOptionalNodeOperations.
+    """
+    allocates_optional_operations: bool | None
+    """Whether such a device can be allocated; None if the search does not look at the field."""
+    lists: bool
+    """Whether an attribute can be a list. Upstream: DRAListTypeAttributes."""
+    thousandths: bool
+    """Whether capacity is counted in thousandths. Upstream: DRAFractionalCapacityRange."""
+    node_resources: bool
+    """Whether devices can consume node resources. Upstream: DRANodeAllocatableResources."""
+    returns_counters: bool
+    """Whether the search gives back a device's shared counters when it rejects the device.
+
+    The search reserves the counters before it checks the device's taints and constraints. If false,
+    a device that fails those checks keeps the counters reserved.
+    """
+    shares_keep_counters: bool
+    """Whether a shared device counts as using its pool's counters as soon as any claim holds it.
+
+    A device uses the counters only once, so further claims on it then need none. If false, the
+    first claim must also consume some of the device's capacity for this to apply.
+    """
+    counts_strictly: bool
+    """Whether a capacity that is negative or overflows 64 bits aborts the attempt."""
+    distinct: bool
+    combinations: bool
+    """Whether the device search tries each set of devices only once, not in every order.
+
+    If false (before 1.36), the subrequests of one `firstAvailable` list can also get each other's
+    cached selector results.
+    """
+    only_complete: bool
+    """Whether the allocator skips pools that are incomplete or invalid."""
+    separate_counters: bool
+    """Whether a ResourceSlice holds either devices or shared counters, but never both."""
+    counters_apply_to_all_nodes: bool
+    """Whether a ResourceSlice with shared counters also applies to nodes it does not select."""
+    ignores_groups: bool
+    """Whether the allocator ignores ResourceSlices that use compatibility groups.
+
+    The pool of an ignored slice then counts as incomplete.
+    """
+    admin_access_not_exclusive: bool
+    """Whether a device allocated with admin access stays free for the pod's other claims."""
+    admin_access_is_free: bool
+    """Whether admin access consumes neither the capacity of a device nor shared counters."""
+    shares_block_whole: bool
+    """Whether a device that can no longer be shared is in use while a claim has a share of it."""
+    capacity_by_domain: bool
+    """Whether a capacity's name means the same with and without the driver's name as its domain."""
+    pools_fail_node_only: bool
+    """Whether an unusable pool fails `allocationMode: All` on its nodes, not the whole attempt."""
+    distinct_compares_all: bool
+    """Whether `distinctAttribute` compares a new device with all devices chosen for a request.
+
+    Otherwise it compares the new device only with the last one chosen.
+    """
+    limit_by_request: bool
+    """Whether the error for a claim with too many devices says which request exceeds the limit."""
+    whole_capacity: bool
+    """Whether `allocationMode: All` looks at a device's total capacity, not at what is left.
+
+    If true, a request can select a device that is already too full, and then fails.
+    """
+
+
+def features_of(release: Release) -> Features:
+    """Return the allocator's features for a release and its feature gates."""
+    on, minor = release.enabled, release.minor
+    optional = on("DRAOptionalNodeOperations")
+    return Features(
+        admin_access=on("DRAAdminAccess"),
+        alternatives=on("DRAPrioritizedList"),
+        partitions=on("DRAPartitionableDevices"),
+        taints=on("DRADeviceTaints"),
+        taint_rules=on("DRADeviceTaintRules"),
+        binding_conditions=on("DRADeviceBindingConditions") and on("DRAResourceClaimDeviceStatus"),
+        shares=on("DRAConsumableCapacity"),
+        optional_operations=minor >= 37,
+        allocates_optional_operations=optional if optional or minor >= 38 else None,
+        lists=minor >= 38,
+        thousandths=on("DRAFractionalCapacityRange"),
+        node_resources=minor >= 37 and on("DRANodeAllocatableResources"),
+        returns_counters=minor >= 36,
+        shares_keep_counters=minor >= 37,
+        counts_strictly=minor >= 37,
+        distinct=minor >= 36,
+        combinations=minor >= 36,
+        only_complete=minor >= 35,
+        separate_counters=minor >= 35,
+        counters_apply_to_all_nodes=minor in (35, 36),
+        ignores_groups=minor >= 37,
+        admin_access_not_exclusive=minor >= 38
+        or (minor in (35, 36) and release.since(minor, {35: 12, 36: 8}[minor])),
+        admin_access_is_free=minor >= 38,
+        shares_block_whole=minor >= 38,
+        capacity_by_domain=minor >= 38,
+        pools_fail_node_only=minor >= 38,
+        distinct_compares_all=minor >= 37,
+        limit_by_request=release.since(35, 12) and (minor != 36 or release.since(36, 8)),
+        whole_capacity=minor >= 37,
+    )

@@ -1,0 +1,284 @@
+"""The device requests in a pod's claims, and the matching of their selectors and tolerations.
+
+Upstream: dynamic-resource-allocation structured/internal/incubating/allocator_incubating.go
+(v0.37.3), requestAccessor, isSelectable, selectorsMatch; resourceclaim/devicetoleration.go
+(v0.37.2), ToleratesTaint.
+Differences: none.
+"""
+
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+from kschedx.base.record import Record, cached_property, field
+from kschedx.model.api.devices import (
+    ALL_DEVICES,
+    DeviceCapacity,
+    DeviceClass,
+    DeviceConstraint,
+    DeviceRequest,
+    DeviceSelector,
+    DeviceSubRequest,
+    DeviceTaint,
+    DeviceToleration,
+    ExactDeviceRequest,
+    ResourceClaim,
+)
+from kschedx.model.api.node import NO_EXECUTE, NO_SCHEDULE
+from kschedx.model.api.quantity import Quantity
+from kschedx.model.cel.errors import CompileError, EvaluationError, NotEvaluatedError
+from kschedx.model.cel.selector import compile_selector
+from kschedx.replay.engine.causes.cause import Cause, NotModelled
+from kschedx.replay.engine.causes.devices import SelectorFailed
+from kschedx.replay.schedulers.kube.devices.capacity import Share, shares
+from kschedx.replay.schedulers.kube.devices.features import Features
+from kschedx.replay.schedulers.kube.devices.published import PublishedDevice
+
+
+class AbortedError(Exception):
+    """An error that makes the scheduler abort the whole scheduling attempt."""
+
+    def __init__(self, cause: Cause) -> None:
+        super().__init__(cause.code)
+        self.cause = cause
+
+
+class WantedRequest(Record, eq=False, dict=True):
+    """A device request or one of its subrequests, with a cache of the devices that match."""
+
+    claim: str
+    """The key of the request's claim, "namespace/name"."""
+    name: str
+    parent: str
+    """The name of the parent request if this is a subrequest, otherwise empty."""
+    spec: ExactDeviceRequest | DeviceSubRequest
+    device_class: DeviceClass | None
+    minor: int
+    """The scheduler's minor version, which decides the CEL features that selectors can use."""
+    resource: str = ""
+    """The extended resource, such as "example.com/gpu", that this request stands for.
+
+    Empty for an ordinary device request.
+    """
+    _matches: dict[PublishedDevice, bool | AbortedError] = field(default_factory=dict)
+    _shares: dict[PublishedDevice, dict[str, Share] | None] = field(default_factory=dict)
+
+    @property
+    def full_name(self) -> str:
+        return f"{self.parent}/{self.name}" if self.parent else self.name
+
+    @property
+    def names(self) -> tuple[str, str]:
+        """The names by which a claim's constraints refer to this request.
+
+        The pair is (parent name, own name) for a subrequest, and (own name, "") otherwise.
+        """
+        return (self.parent, self.name) if self.parent else (self.name, "")
+
+    @property
+    def takes_all(self) -> bool:
+        return self.spec.allocation_mode == ALL_DEVICES
+
+    @property
+    def count(self) -> int:
+        """The number of devices requested. It does not apply to a request for all devices."""
+        return self.spec.count or 1
+
+    @property
+    def asks_admin_access(self) -> bool:
+        """Whether the request sets the adminAccess field, to either true or false."""
+        return isinstance(self.spec, ExactDeviceRequest) and self.spec.admin_access is not None
+
+    @cached_property
+    def admin_access(self) -> bool:
+        return isinstance(self.spec, ExactDeviceRequest) and bool(self.spec.admin_access)
+
+    @property
+    def tolerations(self) -> tuple[DeviceToleration, ...]:
+        return self.spec.tolerations
+
+    @property
+    def capacity(self) -> Mapping[str, Quantity]:
+        """The amount of each capacity that the request needs from every device."""
+        return {} if self.spec.capacity is None else self.spec.capacity.requests
+
+    def selectors(self) -> Iterator[tuple[str, int, DeviceSelector]]:
+        """Yield the selectors of the DeviceClass and of the request as (class, index, selector).
+
+        The class name is "" for the request's own selectors.
+        """
+        if self.device_class is not None:
+            for index, selector in enumerate(self.device_class.spec.selectors):
+                yield self.device_class.name, index, selector
+        for index, selector in enumerate(self.spec.selectors):
+            yield "", index, selector
+
+    def shares(self, device: PublishedDevice, features: Features) -> dict[str, Share] | None:
+        """Return how much the request consumes of each capacity of the device, such as its memory.
+
+        Returns None if the request asks for a capacity that the device does not have. Raises
+        NotCountableError if an amount cannot be computed.
+        """
+        if device not in self._shares:
+            amounts, capacities = self.capacity_on(device, features), device.spec.capacity
+            if self.is_free(features):  # it needs no more than the device has, under no policy
+                named = capacities.keys() & amounts.keys()
+                capacities = {
+                    name: DeviceCapacity(capacities[name].value) for name in sorted(named)
+                }
+            self._shares[device] = shares(amounts, capacities, features)
+        return self._shares[device]
+
+    def capacity_on(self, device: PublishedDevice, features: Features) -> Mapping[str, Quantity]:
+        """Return `capacity`, with the names as the device spells them. Raises AbortedError."""
+        if not features.capacity_by_domain:
+            return self.capacity
+        amounts = {
+            next(
+                (spelling for spelling in device.spellings(name) if spelling in device.capacities),
+                name,
+            ): amount
+            for name, amount in self.capacity.items()
+        }
+        if len(amounts) < len(self.capacity):
+            raise AbortedError(NotModelled(f"request {self.name} with two names for one capacity"))
+        return amounts
+
+    def is_free(self, features: Features) -> bool:
+        """Return whether the request consumes neither capacity nor shared counters."""
+        return self.admin_access and features.admin_access_is_free
+
+    def matches(self, device: PublishedDevice) -> bool:
+        """Return whether all selectors match the device.
+
+        Raises AbortedError on a selector error.
+        """
+        known = self._matches.get(device)
+        if known is None:
+            try:
+                known = self._select(device)
+            except AbortedError as error:
+                known = error
+            self._matches[device] = known
+        if isinstance(known, AbortedError):
+            raise known
+        return known
+
+    def _select(self, device: PublishedDevice) -> bool:
+        for owner, index, selector in self.selectors():
+            expression = selector.cel.expression if selector.cel is not None else ""
+            claim = "" if owner else self.claim
+            try:
+                if not device.matches(compile_selector(expression, self.minor)):
+                    return False
+            except CompileError as error:
+                failed = SelectorFailed(claim, owner, index, expression, str(error))
+                raise AbortedError(failed) from error
+            except NotEvaluatedError as error:
+                raise AbortedError(
+                    NotModelled(f"device selector {expression!r} ({error})")
+                ) from error
+            except EvaluationError as error:
+                decision = compile_selector(expression, self.minor).decided_by(device.selectable)
+                lacks = (each.source for each in decision.readings if each.value is None)
+                failed = SelectorFailed(
+                    claim,
+                    owner,
+                    index,
+                    expression,
+                    str(error),
+                    str(device),
+                    self.full_name,
+                    next(lacks, ""),
+                )
+                raise AbortedError(failed) from error
+        return True
+
+
+class WantedClaim(Record, eq=False):
+    """A ResourceClaim that is not allocated yet."""
+
+    key: str
+    """The claim's key, "namespace/name"."""
+    requests: tuple[tuple[WantedRequest, ...], ...]
+    """The claim's device requests. Each is a tuple of options, the most preferred first.
+
+    The options are the subrequests in `firstAvailable`. A request without that field has exactly
+    one option.
+    """
+    constraints: tuple[DeviceConstraint, ...] = ()
+
+
+def wanted_claim(
+    claim: ResourceClaim,
+    classes: Mapping[str, DeviceClass],
+    minor: int,
+    resources: Mapping[str, str] | None = None,
+) -> WantedClaim:
+    """Prepare an unallocated ResourceClaim for the device search.
+
+    Some device requests stand for an extended resource, such as "example.com/gpu". `resources` maps
+    the names of those requests to their extended resources.
+    """
+    key = f"{claim.namespace}/{claim.name}"
+    requests = tuple(
+        tuple(
+            WantedRequest(
+                key,
+                name,
+                parent,
+                spec,
+                classes.get(spec.device_class_name),
+                minor,
+                (resources or {}).get(name, ""),
+            )
+            for name, parent, spec in _alternatives(request)
+        )
+        for request in claim.spec.devices.requests
+    )
+    return WantedClaim(key, requests, claim.spec.devices.constraints)
+
+
+def _alternatives(
+    request: DeviceRequest,
+) -> Iterator[tuple[str, str, ExactDeviceRequest | DeviceSubRequest]]:
+    if request.exactly is not None:
+        yield request.name, "", request.exactly
+        return
+    for alternative in request.first_available:
+        yield alternative.name, request.name, alternative
+
+
+_BLOCKING: Final = (NO_SCHEDULE, NO_EXECUTE)
+EXISTS: Final = "Exists"
+EQUAL: Final = "Equal"
+
+
+def tolerates(toleration: DeviceToleration, taint: DeviceTaint) -> bool:
+    """Return whether a toleration matches a device taint.
+
+    A toleration with an empty key matches every key. Likewise, an empty effect matches every
+    effect.
+    """
+    return (
+        toleration.effect in ("", taint.effect)
+        and toleration.key in ("", taint.key)
+        and (
+            toleration.operator == EXISTS
+            or (toleration.operator in ("", EQUAL) and toleration.value == taint.value)
+        )
+    )
+
+
+def untolerated_taint(
+    device: PublishedDevice, request: WantedRequest
+) -> tuple[DeviceTaint, str] | None:
+    """Return the first taint that keeps the request from using the device, or None.
+
+    The result is (taint, name of the DeviceTaintRule that adds the taint).
+    """
+    for taint, rule in device.taints:
+        if taint.effect in _BLOCKING and not any(
+            tolerates(toleration, taint) for toleration in request.tolerations
+        ):
+            return taint, rule
+    return None

@@ -1,0 +1,22 @@
+"""The base class of all modelled kube-scheduler plugins."""
+
+from collections.abc import Mapping
+from typing import Any, ClassVar, Self
+
+from kschedx.base.record import Record
+from kschedx.model.api.release import Release
+
+
+class KubePlugin(Record):
+    """A plugin of one kube-scheduler release. Subclasses add the plugin's arguments as fields."""
+
+    name: ClassVar[str]
+    release: Release
+
+    @classmethod
+    def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
+        """Create the plugin from its pluginConfig arguments.
+
+        Raises KschedxError for arguments that the scheduler would reject.
+        """
+        return cls(release)

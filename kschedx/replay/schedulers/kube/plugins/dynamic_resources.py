@@ -1,0 +1,161 @@
+"""DynamicResources: the scheduler allocates devices for the pod's claims.
+
+Upstream: plugins/dynamicresources/dynamicresources.go, extendeddynamicresources.go (v1.35.4,
+v1.36.3, v1.37.2, v1.38.0-rc.0), PreEnqueue, PreFilter, Filter, PostFilter, Score.
+Differences: claims of a PodGroup are not modelled.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, ClassVar, Final, Self
+
+from kschedx.base.record import cached_property
+from kschedx.model.api.optional import DEVICE_CLASS
+from kschedx.model.api.plugin_args import DynamicResourcesArgs, read_args, seconds, unusable_args
+from kschedx.model.api.release import Release
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.causes.cause import Cause, FilterResult, NotModelled
+from kschedx.replay.engine.plugin import (
+    SKIP,
+    CycleError,
+    FilterPlugin,
+    PreEnqueuePlugin,
+    Prepared,
+    Reads,
+    ScorePlugin,
+    default_normalize,
+)
+from kschedx.replay.schedulers.kube.device_resources import is_served, serving_classes
+from kschedx.replay.schedulers.kube.plugin import KubePlugin
+
+if TYPE_CHECKING:
+    from kschedx.replay.schedulers.kube.devices.allocator import Allocator
+    from kschedx.replay.schedulers.kube.devices.pod_devices import PodDevices
+
+_MAX_ALTERNATIVES: Final = 8
+"""Maximum number of subrequests in a request. Upstream: FirstAvailableDeviceRequestMaxSize."""
+
+
+class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, dict=True):
+    """The plugin that allocates DRA devices for a pod's ResourceClaims."""
+
+    name: ClassVar[str] = "DynamicResources"
+    has_prefilter: ClassVar[bool] = True
+    needs_prefilter: ClassVar[bool] = True
+    score_since: ClassVar[int] = 35
+    filter_seconds: float = 10
+    """Timeout of the device search on one node, in seconds; 0 for no timeout."""
+    binding_seconds: float = 600
+    """Seconds that allocated devices may take to become ready."""
+
+    @classmethod
+    def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
+        read = read_args(DynamicResourcesArgs, cls.name, args)
+        if "filterTimeout" in args and not release.enabled("DRASchedulerFilterTimeout"):
+            raise unusable_args(cls.name, "filterTimeout needs DRASchedulerFilterTimeout")
+        if "bindingTimeout" in args:
+            from kschedx.replay.schedulers.kube.devices.features import features_of
+
+            if not features_of(release).binding_conditions:
+                raise unusable_args(cls.name, "bindingTimeout needs DRADeviceBindingConditions")
+        if seconds(read.binding_timeout) < 1:
+            raise unusable_args(cls.name, "bindingTimeout is less than a second")
+        return cls(release, seconds(read.filter_timeout), seconds(read.binding_timeout))
+
+    def reads(self, pod: PodView) -> Reads:
+        return Reads.NAME if pod.pod.spec.resource_claims else Reads.SPEC
+
+    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
+        if pod.pod.spec.resource_claims:
+            return True
+        # The devices behind an extended resource are counted in claims too, and not on the node.
+        return not serving_classes(cluster).keys().isdisjoint(pod.spec_requests)
+
+    def hold(self, pod: PodView, cluster: ClusterView) -> Iterator[Cause]:
+        if pod.pod.spec.resource_claims and self.release.enabled("DynamicResourceAllocation"):
+            from kschedx.replay.schedulers.kube.devices.pod_claims import UnusableError, claims_of
+
+            try:
+                claims_of(pod.pod, cluster.snapshot)
+            except UnusableError as error:
+                if error.cause.outcome > FilterResult.NOT_CHECKED:
+                    yield error.cause
+
+    def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
+        if not self.release.enabled("DynamicResourceAllocation"):
+            return SKIP
+        is_backed = cluster.snapshot.all(DEVICE_CLASS.if_loaded) and any(
+            map(is_served, pod.spec_requests)
+        )
+        if not (pod.pod.spec.resource_claims or is_backed):
+            return SKIP  # without loading the code for devices
+        from kschedx.replay.schedulers.kube.devices.pod_claims import UnusableError, claims_of
+
+        try:
+            claims = claims_of(pod.pod, cluster.snapshot)
+        except UnusableError as error:
+            return Prepared(rejects=(error.cause,))
+        if not (claims or is_backed):
+            return SKIP
+        if gates := self.release.unreplayed_device_gates:
+            return Prepared(rejects=(NotModelled(f"the feature gate {gates[0]}"),))
+        return self._allocator.prepare(pod, cluster, claims)
+
+    @cached_property
+    def _allocator(self) -> Allocator:
+        # Not at the top: few pods need devices, and the search loads slowly.
+        from kschedx.replay.schedulers.kube.devices.allocator import Allocator
+
+        return Allocator(self.name, self.release, self.filter_seconds, self.binding_seconds)
+
+    def filter(self, state: PodDevices, node: NodeView) -> Sequence[Cause]:
+        return self._allocator.filter(state, node)
+
+    def add_details(
+        self, state: PodDevices, node: NodeView, causes: Sequence[Cause]
+    ) -> Sequence[Cause]:
+        return self._allocator.add_details(state, node, causes)
+
+    def prepare_score(
+        self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
+    ) -> PodDevices | None:
+        """Return the state for scoring, or None if no device request uses `firstAvailable`.
+
+        A node's score depends only on which `firstAvailable` subrequests the pod would get there.
+        """
+        if not self.release.enabled("DRAPrioritizedList"):
+            return None
+        state: PodDevices | None = self.prepare(pod, cluster).state
+        if state is None or not state.wanted:
+            return None
+        if state.placed and not self.release.since(35, 12):
+            raise CycleError(
+                f'running Score plugins: plugin "{self.name}" failed with: number of allocations '
+                f"{len(state.wanted)} is smaller than number of claims"
+            )
+        requests = (r for claim in state.claims for r in claim.spec.devices.requests)
+        return state if any(request.first_available for request in requests) else None
+
+    def score(self, state: PodDevices, node: NodeView) -> int:
+        taken = {
+            (chosen.request.claim, chosen.request.full_name)
+            for claim in self._allocator.result(state, node)[1]
+            for chosen in claim
+        }
+        for placed in state.placed:
+            allocation = placed.claim.status.allocation
+            for device in allocation.devices.results if allocation is not None else ():
+                taken.add((placed.key, device.request))
+        return sum(
+            _MAX_ALTERNATIVES - place
+            for claim in state.claims
+            for request in claim.spec.devices.requests
+            for place, alternative in enumerate(request.first_available)
+            if (f"{claim.namespace}/{claim.name}", f"{request.name}/{alternative.name}") in taken
+        )
+
+    def normalize(self, state: PodDevices, scores: Mapping[str, int]) -> Mapping[str, int]:
+        return default_normalize(scores, reverse=False)

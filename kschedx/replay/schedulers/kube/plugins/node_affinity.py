@@ -1,0 +1,158 @@
+"""NodeAffinity: the node must match the pod's nodeSelector and required node affinity.
+
+Upstream: plugins/nodeaffinity/node_affinity.go (v1.35.4), PreFilter, Filter, PreScore, Score.
+Differences: none.
+"""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any, ClassVar, NamedTuple, Self
+
+from kschedx.base.record import replace
+from kschedx.model.api.label_syntax import join_errors
+from kschedx.model.api.plugin_args import NodeAffinityArgs, read_args, unusable_args
+from kschedx.model.api.pod import NodeAffinity as NodeAffinityRules
+from kschedx.model.api.release import Release
+from kschedx.model.api.selectors import (
+    IN,
+    NodeTerm,
+    PreferredSchedulingTerm,
+    SelectorError,
+    any_term,
+    node_terms,
+    term_errors,
+)
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.placement import RequiredNodeAffinity
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.causes.cause import Cause
+from kschedx.replay.engine.causes.placement import AffinityTermsConflict, EnforcedAffinityMismatch
+from kschedx.replay.engine.plugin import (
+    CycleError,
+    NodeFilter,
+    Prepared,
+    ScorePlugin,
+    default_normalize,
+)
+from kschedx.replay.schedulers.kube.plugin import KubePlugin
+from kschedx.replay.schedulers.shared.filters import NODE_NAME, mismatch, nearest_failure
+
+
+def _named_nodes(required: NodeAffinityRules) -> frozenset[str] | None:
+    """Return the names of the only nodes that the pod's required node affinity allows.
+
+    The names come from `matchFields`. Returns None if any term does not list node names there.
+    """
+    terms = required.required.node_selector_terms if required.required is not None else ()
+    union: frozenset[str] | None = None
+    for term in terms:
+        names: frozenset[str] | None = None
+        for requirement in term.match_fields:
+            if requirement.key == NODE_NAME and requirement.operator == IN:
+                values = frozenset(requirement.values)
+                names = values if names is None else names & values
+        if names is None:
+            return None
+        union = names if union is None else union | names
+    return union
+
+
+class _WeightedTerm(NamedTuple):
+    weight: int
+    term: NodeTerm
+
+
+def _parse_preferred(
+    terms: Sequence[PreferredSchedulingTerm], minor: int
+) -> tuple[_WeightedTerm, ...]:
+    """Parse preferred terms, ignoring empty ones and those with weight 0.
+
+    Raises SelectorError for an invalid term.
+    """
+    weighted, complaints = [], []
+    for index, each in enumerate(terms):
+        if not each.weight:
+            continue
+        term = NodeTerm(each.preference)
+        if term.valid:
+            weighted.append(_WeightedTerm(each.weight, term))
+        else:
+            complaints += [f"[{index}].{text}" for text in term_errors(each.preference, minor)]
+    if complaints:
+        raise SelectorError(join_errors(complaints))
+    return tuple(weighted)
+
+
+class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
+    """The plugin that filters and scores nodes by the pod's nodeSelector and node affinity."""
+
+    name: ClassVar[str] = "NodeAffinity"
+    has_prefilter: ClassVar[bool] = True
+    has_prescore: ClassVar[bool] = True
+    added_required: tuple[NodeTerm, ...] | None = None
+    """The required terms in the profile's `addedAffinity`, which apply to every pod.
+
+    A node must match at least one of them.
+    """
+    added_preferred: tuple[_WeightedTerm, ...] = ()
+
+    @classmethod
+    def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
+        added = read_args(NodeAffinityArgs, cls.name, args).added_affinity or NodeAffinityRules()
+        required = node_terms(added.required) if added.required is not None else None
+        for term in required or ():
+            if not term.valid and (term.term.match_expressions or term.term.match_fields):
+                raise unusable_args(cls.name, "addedAffinity: a term cannot be parsed")
+        try:
+            return cls(release, required, _parse_preferred(added.preferred, release.minor))
+        except SelectorError:
+            raise unusable_args(cls.name, "addedAffinity: a term cannot be parsed") from None
+
+    def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
+        required = RequiredNodeAffinity.of(pod.pod)
+        if required.terms is None and not required.labels and self.added_required is None:
+            return Prepared(required, skip=True)
+        rules = pod.pod.spec.node_affinity
+        nodes = _named_nodes(rules) if rules is not None else None
+        if nodes is not None and not nodes:
+            return Prepared(required, rejects=(AffinityTermsConflict(),))
+        return Prepared(required, nodes=nodes)
+
+    def filter(self, state: RequiredNodeAffinity, node: NodeView) -> Iterator[Cause]:
+        added = self.added_required
+        if added is not None and not any_term(added, node.name, node.labels):
+            yield EnforcedAffinityMismatch(nearest_failure(added, node), len(added))
+        else:
+            yield from mismatch(state, node)
+
+    def deciding_labels(self, state: RequiredNodeAffinity) -> frozenset[str] | None:
+        return replace(state, terms=(*(state.terms or ()), *(self.added_required or ()))).keys
+
+    def alike_nodes(
+        self, state: RequiredNodeAffinity, cluster: ClusterView
+    ) -> Iterable[Sequence[NodeView]]:
+        if not (keys := self.deciding_labels(state)):
+            return cluster.index.singly
+        return cluster.index.by_labels(tuple(sorted(keys))).values()
+
+    def prepare_score(
+        self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
+    ) -> Sequence[_WeightedTerm] | None:
+        """Return the preferred terms of the profile and the pod, or None if there are none.
+
+        Raises CycleError for an invalid term.
+        """
+        rules = pod.pod.spec.node_affinity
+        try:
+            of_pod = (
+                _parse_preferred(rules.preferred, self.release.minor) if rules is not None else ()
+            )
+        except SelectorError as error:
+            raise CycleError(f'running PreScore plugin "{self.name}": {error}') from None
+        return (*self.added_preferred, *of_pod) or None
+
+    def score(self, state: Sequence[_WeightedTerm], node: NodeView) -> int:
+        return sum(weight for weight, term in state if term.matches(node.name, node.labels))
+
+    def normalize(self, state: Any, scores: Mapping[str, int]) -> Mapping[str, int]:
+        return default_normalize(scores, reverse=False)

@@ -1,0 +1,89 @@
+"""NodeResourcesBalancedAllocation: prefer nodes whose resources fill up evenly.
+
+Upstream: plugins/noderesources/balanced_allocation.go (v1.32.13, v1.35.4, v1.36.3), PreScore,
+Score.
+Differences: none.
+"""
+
+import math
+from collections.abc import Mapping, Sequence
+from typing import Any, ClassVar, Self
+
+from kschedx.model.api.plugin_args import (
+    NodeResourcesBalancedAllocationArgs,
+    read_args,
+    unusable_args,
+)
+from kschedx.model.api.release import Release
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.plugin import MAX_NODE_SCORE, Reads, ScorePlugin
+from kschedx.replay.schedulers.kube.plugin import KubePlugin
+from kschedx.replay.schedulers.kube.resource_scoring import (
+    CPU_AND_MEMORY,
+    ScoredResource,
+    scored_resources,
+    usages,
+)
+
+
+def _balance(fractions: Sequence[float]) -> int:
+    """Return a score for how evenly a node's resources are used.
+
+    `fractions` holds the used fraction of each resource. The score ranges from 50 (one resource
+    full, another empty) to 100 (all equally full). The floating point operations follow upstream's
+    order, so that the result is the same integer. sum() would not keep that order.
+    """
+    deviation = 0.0
+    if len(fractions) == 2:  # upstream's short cut for cpu and memory
+        deviation = abs((fractions[0] - fractions[1]) / 2)
+    elif len(fractions) > 2:
+        total = 0.0
+        for fraction in fractions:
+            total += fraction
+        mean = total / len(fractions)
+        squares = 0.0
+        for fraction in fractions:
+            squares += (fraction - mean) * (fraction - mean)
+        deviation = math.sqrt(squares / len(fractions))
+    return int((1 - deviation) * MAX_NODE_SCORE)
+
+
+class NodeResourcesBalancedAllocation(KubePlugin, ScorePlugin):
+    """The plugin that prefers nodes on which all resources would be evenly utilized."""
+
+    name: ClassVar[str] = "NodeResourcesBalancedAllocation"
+    has_prescore: ClassVar[bool] = True
+    score_is_cacheable: ClassVar[bool] = True
+    resources: tuple[ScoredResource, ...] = CPU_AND_MEMORY
+
+    @classmethod
+    def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
+        read = read_args(NodeResourcesBalancedAllocationArgs, cls.name, args)
+        resources = scored_resources(cls.name, read.resources, max_weight=1)
+        if len({resource.name for resource in resources}) < len(resources):
+            raise unusable_args(cls.name, "a resource is named twice")
+        return cls(release, resources)
+
+    def reads(self, pod: PodView) -> Reads:
+        return Reads.SPEC
+
+    def prepare_score(
+        self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
+    ) -> Sequence[int] | None:
+        """Return the pod's request for each scored resource. A missing request counts as 0.
+
+        From 1.33 on, return None if all these requests are 0, because such a pod is not scored.
+        """
+        asked = tuple(pod.requests.get(resource.name, 0) for resource in self.resources)
+        return asked if self.release.minor <= 32 or any(asked) else None
+
+    def score(self, state: Sequence[int], node: NodeView) -> int:
+        found = usages(node, self.resources, state, stand_ins=False)
+        with_pod = _balance([min(1.0, float(u.requested) / float(u.allocatable)) for u in found])
+        if self.release.minor <= 35:
+            return with_pod
+        without_pod = _balance([min(1.0, float(u.used) / float(u.allocatable)) for u in found])
+        half = MAX_NODE_SCORE // 2
+        return half + (half + with_pod - without_pod) // 2

@@ -1,0 +1,116 @@
+"""NodeResourcesFit: the node must have free capacity for the pod's requests, and a free pod slot.
+
+Upstream: plugins/noderesources/fit.go (v1.35.4; v1.33.13, v1.36.3, v1.37.2 for what differs),
+PreFilter, Filter.
+Differences: the feature gate InPlacePodVerticalScalingSchedulerPreemption is not modelled.
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, ClassVar, Self
+
+from kschedx.base.record import Record, field
+from kschedx.model.api.optional import DEVICE_CLASS
+from kschedx.model.api.plugin_args import NodeResourcesFitArgs, read_args
+from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, PODS, wrap_int64
+from kschedx.model.api.release import Release
+from kschedx.model.cluster.accounting import is_extended, is_scalar
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.causes.cause import Cause, SnapshotLacks
+from kschedx.replay.engine.causes.room import InsufficientResource, SidecarsDisabled, TooManyPods
+from kschedx.replay.engine.plugin import NodeFilter, Prepared, ScorePlugin
+from kschedx.replay.schedulers.kube.device_resources import (
+    NO_DEVICES,
+    DeviceResources,
+    device_resources,
+)
+from kschedx.replay.schedulers.kube.plugin import KubePlugin
+from kschedx.replay.schedulers.kube.resource_scoring import (
+    LEAST_ALLOCATED,
+    Strategy,
+    requests_with_stand_ins,
+    strategy,
+    usages,
+)
+
+
+class Requests(Record):
+    """A pod's resource requests, without zero amounts and ignored resources."""
+
+    amounts: tuple[tuple[str, int], ...]
+    devices: DeviceResources = NO_DEVICES
+
+
+class NodeResourcesFit(KubePlugin, NodeFilter, ScorePlugin):
+    """The plugin that rejects nodes without enough free resources and scores by utilization."""
+
+    name: ClassVar[str] = "NodeResourcesFit"
+    has_prefilter: ClassVar[bool] = True
+    needs_prefilter: ClassVar[bool] = True
+    has_prescore: ClassVar[bool] = True
+    score_is_cacheable: ClassVar[bool] = True
+    ignored_resources: frozenset[str] = frozenset()
+    ignored_resource_groups: frozenset[str] = frozenset()
+    """Groups of extended resources to ignore. A group is the part of a name before the slash."""
+    scoring: Strategy = field(default=LEAST_ALLOCATED)
+
+    @classmethod
+    def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
+        read = read_args(NodeResourcesFitArgs, cls.name, args)
+        return cls(
+            release,
+            frozenset(read.ignored_resources),
+            frozenset(read.ignored_resource_groups),
+            strategy(cls.name, read.scoring_strategy),
+        )
+
+    def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
+        if not self.release.enabled("SidecarContainers") and any(
+            container.restartable for container in pod.pod.spec.init_containers
+        ):
+            return Prepared(rejects=(SidecarsDisabled(),))
+        asked = pod.spec_requests
+        names = [name for name in (CPU, MEMORY, EPHEMERAL_STORAGE) if name in asked]
+        names += sorted(name for name in asked if is_scalar(name) and not self._ignored(name))
+        amounts = tuple((name, asked[name]) for name in names if asked[name] > 0)
+        return Prepared(Requests(amounts, device_resources(amounts, cluster, self.release)))
+
+    def _ignored(self, resource: str) -> bool:
+        return is_extended(resource) and (
+            resource in self.ignored_resources
+            or resource.partition("/")[0] in self.ignored_resource_groups
+        )
+
+    def filter(self, state: Requests, node: NodeView) -> Iterable[Cause]:
+        allocatable = node.allocatable
+        used = node.requested
+        causes: list[Cause] = []
+        pods = len(node.pods)
+        if pods + 1 > allocatable.get(PODS, 0):
+            causes.append(TooManyPods(pods, allocatable.get(PODS, 0)))
+        for name, amount in state.amounts:
+            total = allocatable.get(name, 0)
+            taken = used.get(name, 0)
+            free = total - taken
+            if free < 0 and not self.release.since(38):
+                free = wrap_int64(free)  # until 1.37, sums overflow at 64 bits
+            if amount <= free or (total <= 0 and name in state.devices.backed):
+                continue  # devices behind the resource's name provide it
+            if total <= 0 and name in state.devices.unknown:
+                causes.append(SnapshotLacks(DEVICE_CLASS.name, f"for resource {name}"))
+                continue
+            preemptible = self.release.minor < 34 or amount <= total
+            causes.append(InsufficientResource(name, amount, taken, total, preemptible))
+        return causes
+
+    def alike_nodes(self, state: Requests, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
+        return cluster.index.by_load
+
+    def prepare_score(
+        self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
+    ) -> Sequence[int]:
+        return requests_with_stand_ins(pod, self.scoring.resources, self.release)
+
+    def score(self, state: Sequence[int], node: NodeView) -> int:
+        return self.scoring.score(usages(node, self.scoring.resources, state, stand_ins=True))

@@ -1,0 +1,38 @@
+"""NodeUnschedulable: a cordoned node accepts only pods that tolerate the unschedulable taint.
+
+Upstream: plugins/nodeunschedulable/node_unschedulable.go (v1.35.4), Filter.
+Differences: none.
+"""
+
+from collections.abc import Iterable, Sequence
+from typing import ClassVar
+
+from kschedx.model.api.node import UNSCHEDULABLE
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.placement import tolerated
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.causes.cause import Cause
+from kschedx.replay.engine.causes.placement import NodeCordoned
+from kschedx.replay.engine.plugin import NodeFilter, Prepared
+from kschedx.replay.schedulers.kube.plugin import KubePlugin
+
+
+class NodeUnschedulable(KubePlugin, NodeFilter):
+    """The plugin that rejects cordoned nodes, unless the pod tolerates the unschedulable taint."""
+
+    name: ClassVar[str] = "NodeUnschedulable"
+    has_prefilter: ClassVar[bool] = True
+    prefilter_since: ClassVar[int] = 37
+
+    def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
+        return Prepared(skip=tolerated(UNSCHEDULABLE, pod.pod.spec.tolerations))
+
+    def filter(self, state: None, node: NodeView) -> Iterable[Cause]:
+        return (NodeCordoned(),) if node.node.spec.unschedulable else ()
+
+    def deciding_labels(self, state: object) -> frozenset[str]:
+        return frozenset()
+
+    def alike_nodes(self, state: None, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
+        return cluster.index.by_taints

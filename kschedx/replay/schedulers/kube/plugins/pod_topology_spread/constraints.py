@@ -1,0 +1,243 @@
+"""Topology spread constraints, either a pod's own or the profile's defaults.
+
+Upstream: plugins/podtopologyspread/common.go, plugin.go (v1.35.4), filterTopologySpreadConstraints,
+buildDefaultConstraints, matchNodeInclusionPolicies, systemDefaultConstraints; plugins/helper/
+spread.go, DefaultSelector, GetPodServices.
+Differences: none.
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Final
+
+from kschedx.base.record import Record, replace
+from kschedx.model.api.core import Service
+from kschedx.model.api.label_syntax import label_key_error
+from kschedx.model.api.pod import Toleration, TopologySpreadConstraint
+from kschedx.model.api.release import Release
+from kschedx.model.api.selectors import (
+    EVERYTHING,
+    NOTHING,
+    Selector,
+    SelectorError,
+    from_labels,
+    parse,
+    shared,
+)
+from kschedx.model.api.workloads.replicaset import ReplicaSet, ReplicationController
+from kschedx.model.api.workloads.statefulset import StatefulSet
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.ownership import workload_kind
+from kschedx.model.cluster.placement import HOSTNAME, ZONE, RequiredNodeAffinity, untolerated_taints
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.services import services_of
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.snapshot.snapshot import Snapshot
+
+DO_NOT_SCHEDULE: Final = "DoNotSchedule"
+SCHEDULE_ANYWAY: Final = "ScheduleAnyway"
+SYSTEM: Final = "System"
+LIST: Final = "List"
+SYSTEM_DEFAULTS: Final = (
+    TopologySpreadConstraint(max_skew=3, topology_key=HOSTNAME, when_unsatisfiable=SCHEDULE_ANYWAY),
+    TopologySpreadConstraint(max_skew=5, topology_key=ZONE, when_unsatisfiable=SCHEDULE_ANYWAY),
+)
+_HONOR: Final = "Honor"
+_OWNERS: Final[Mapping[tuple[str, str], type[Workload]]] = {
+    ("v1", "ReplicationController"): ReplicationController,
+    ("apps/v1", "ReplicaSet"): ReplicaSet,
+    ("apps/v1", "StatefulSet"): StatefulSet,
+}
+"""Controller types, such as ReplicaSet, by (apiVersion, kind).
+
+The default spread constraints use the selector of a pod's controller if it has one of these types.
+"""
+
+
+class SpreadConstraint(Record):
+    """A parsed topology spread constraint."""
+
+    topology_key: str
+    max_skew: int
+    selector: Selector
+    """The label selector for the pods to count. Only pods in the same namespace count."""
+    min_domains: int = 1
+    """If fewer domains exist, the skew is computed against a global minimum of 0 pods."""
+    honors_affinity: bool = True
+    """Whether only nodes that match the pod's node affinity and nodeSelector are counted."""
+    honors_taints: bool = False
+    """Whether only nodes whose taints the pod tolerates are counted."""
+    slot: int = 0
+    """The index of this constraint in the list that holds the pod counts per domain.
+
+    Before Kubernetes 1.33, constraints with the same topology key share one index.
+    """
+    empty_counts_all: bool = True
+    """Whether an empty selector counts all pods of the namespace.
+
+    Before 1.38, it counts no pods.
+    """
+
+    def counts(
+        self, node: NodeView, tolerations: Sequence[Toleration], required: RequiredNodeAffinity
+    ) -> bool:
+        if self.honors_affinity and not required.matches(node):
+            return False
+        return not (
+            self.honors_taints
+            and node.node.spec.taints
+            and untolerated_taints(node.node.spec.taints, tolerations)
+        )
+
+    def count_matching(self, namespace: str, cluster: ClusterView) -> Mapping[str, int]:
+        """Count the namespace's pods that match the selector, by the name of their node.
+
+        Upstream: countPodsMatchSelector.
+        """
+        if self.selector.empty and not self.empty_counts_all:
+            return {}
+        found = cluster.select(namespace, self.selector)
+        return {name: sum([not pod.terminating for pod in pods]) for name, pods in found.items()}
+
+
+def has_all_keys(node: NodeView, constraints: Iterable[SpreadConstraint]) -> bool:
+    """Return whether the node has a label for the topology key of every constraint."""
+    for constraint in constraints:  # noqa: SIM110  # called for every node: a generator is slower
+        if constraint.topology_key not in node.labels:
+            return False
+    return True
+
+
+def spread_constraints(
+    pod: PodView,
+    defaults: Iterable[TopologySpreadConstraint],
+    action: str,
+    snapshot: Snapshot,
+    release: Release,
+) -> tuple[SpreadConstraint, ...]:
+    """Return the pod's spread constraints whose whenUnsatisfiable equals `action`.
+
+    A pod without any constraints of its own gets the defaults. Raises SelectorError for an invalid
+    selector.
+    """
+    stated = pod.pod.spec.topology_spread_constraints
+    constraints = [
+        _parse_constraint(constraint, pod.labels, release)
+        for constraint in stated or defaults
+        if constraint.when_unsatisfiable == action
+    ]
+    if constraints and not stated:
+        selector = _default_selector(pod, snapshot)
+        if selector.empty:
+            return ()
+        constraints = [replace(constraint, selector=selector) for constraint in constraints]
+    keys = list(dict.fromkeys(constraint.topology_key for constraint in constraints))
+    return tuple(
+        replace(
+            each,
+            selector=shared(each.selector),
+            slot=index if release.minor >= 33 else keys.index(each.topology_key),
+        )
+        for index, each in enumerate(constraints)
+    )
+
+
+def _parse_constraint(
+    constraint: TopologySpreadConstraint, labels: Mapping[str, str], release: Release
+) -> SpreadConstraint:
+    selector = parse(constraint.label_selector)
+    if release.enabled("MatchLabelKeysInPodTopologySpread"):
+        pairs = {key: labels[key] for key in constraint.match_label_keys if key in labels}
+        if pairs:
+            selector = from_labels(pairs).combine(selector)
+    parsed = SpreadConstraint(
+        constraint.topology_key,
+        constraint.max_skew,
+        selector,
+        1 if constraint.min_domains is None else constraint.min_domains,
+        empty_counts_all=release.since(38),
+    )
+    if not release.enabled("NodeInclusionPolicyInPodTopologySpread"):
+        return parsed
+    affinity, taints = constraint.node_affinity_policy, constraint.node_taints_policy
+    return replace(
+        parsed, honors_affinity=affinity in (None, _HONOR), honors_taints=taints == _HONOR
+    )
+
+
+def _owner_kind(pod: PodView) -> type[Workload] | None:
+    owner = pod.pod.metadata.controller
+    return _OWNERS.get((owner.api_version, owner.kind)) if owner is not None else None
+
+
+def _default_selector(pod: PodView, snapshot: Snapshot) -> Selector:
+    """Return the selector for default constraints, built from the pod's Services and controller.
+
+    It is empty if the pod has neither.
+    """
+    pairs: dict[str, str] = {}
+    for service in services_of(pod, snapshot):
+        pairs |= service.spec.selector
+    owner, kind = pod.pod.metadata.controller, _owner_kind(pod)
+    pairs |= workload_kind(owner).member_selector(pod.pod)
+    if owner is None or kind is None:
+        return from_labels(pairs)
+    controller = snapshot.get(kind, f"{pod.namespace}/{owner.name}")
+    if isinstance(controller, ReplicationController):
+        return from_labels(pairs | controller.spec.selector)
+    return from_labels(pairs).combine(_selector_of(controller))
+
+
+def _selector_of(controller: Workload | None) -> Selector:
+    """Return a controller's selector, or EVERYTHING if it is missing, empty or invalid."""
+    if controller is None:
+        return EVERYTHING
+    try:
+        selector = parse(controller.selector)
+    except SelectorError:
+        return EVERYTHING
+    return EVERYTHING if selector is NOTHING else selector
+
+
+def unread_kind(pod: PodView, snapshot: Snapshot) -> str:
+    """Return a kind of object, such as "Service", that is needed but not in the snapshot.
+
+    Default spread constraints need the Services and the pod's controller to build their selector.
+    Returns "" if nothing is missing.
+    """
+    for kind in (Service, _owner_kind(pod)):
+        if kind is not None and not snapshot.read(kind):
+            return kind.kind_name
+    return ""
+
+
+def invalid_defaults(kind: str, constraints: Sequence[TopologySpreadConstraint]) -> str:
+    """Return why the scheduler would reject these PodTopologySpread arguments, or "".
+
+    `kind` is the `defaultingType`, and `constraints` are the `defaultConstraints`.
+    Upstream: ValidatePodTopologySpreadArgs.
+    """
+    if kind not in (SYSTEM, LIST):
+        return f"defaultingType: {kind!r} is neither {SYSTEM} nor {LIST}"
+    if kind == SYSTEM and constraints:
+        return f"defaultingType: {SYSTEM} goes with no defaultConstraints"
+    pairs = [(each.topology_key, each.when_unsatisfiable) for each in constraints]
+    for index, each in enumerate(constraints):
+        problem = _invalid_default(each)
+        if not problem and pairs[index] in pairs[:index]:
+            problem = f"repeats {each.topology_key} with {each.when_unsatisfiable}"
+        if problem:
+            return f"defaultConstraints[{index}]: {problem}"
+    return ""
+
+
+def _invalid_default(constraint: TopologySpreadConstraint) -> str:
+    if constraint.max_skew <= 0:
+        return f"maxSkew: {constraint.max_skew} is not positive"
+    if label_key_error(constraint.topology_key):
+        return f"topologyKey: {constraint.topology_key!r} is not a label key"
+    if constraint.when_unsatisfiable not in (DO_NOT_SCHEDULE, SCHEDULE_ANYWAY):
+        return f"whenUnsatisfiable: neither {DO_NOT_SCHEDULE} nor {SCHEDULE_ANYWAY}"
+    if constraint.label_selector is not None:
+        return "labelSelector: a default constraint takes none"
+    return ""

@@ -1,0 +1,26 @@
+"""SchedulingGates: a pod with gates is not tried until the last of them is removed.
+
+Upstream: plugins/schedulinggates/scheduling_gates.go (v1.35.4), PreEnqueue.
+Differences: none.
+"""
+
+from collections.abc import Iterator
+from typing import ClassVar
+
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.causes.cause import Cause
+from kschedx.replay.engine.causes.never_tried import SchedulingGated
+from kschedx.replay.engine.plugin import PreEnqueuePlugin
+from kschedx.replay.schedulers.kube.plugin import KubePlugin
+
+
+class SchedulingGates(KubePlugin, PreEnqueuePlugin):
+    """The plugin that keeps a pod out of the queue while it has scheduling gates."""
+
+    name: ClassVar[str] = "SchedulingGates"
+
+    def hold(self, pod: PodView, cluster: ClusterView) -> Iterator[Cause]:
+        gates = pod.pod.spec.scheduling_gates
+        if gates:
+            yield SchedulingGated(tuple(gate.name for gate in gates))

@@ -1,0 +1,79 @@
+"""TaintToleration: a pod must tolerate the taints of its node.
+
+Upstream: plugins/tainttoleration/taint_toleration.go (v1.35.4), Filter, PreScore, Score.
+Differences: all untolerated taints are reported; upstream stops at the first.
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+from functools import lru_cache
+from typing import Any, ClassVar
+
+from kschedx.model.api.node import PREFER_NO_SCHEDULE, Taint
+from kschedx.model.api.pod import Toleration
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.placement import COMPARISON_GATE, tolerated, untolerated_taints
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.causes.cause import Cause
+from kschedx.replay.engine.causes.placement import UntoleratedTaint
+from kschedx.replay.engine.plugin import NodeFilter, Prepared, ScorePlugin, default_normalize
+from kschedx.replay.schedulers.kube.plugin import KubePlugin
+
+
+class TaintToleration(KubePlugin, NodeFilter, ScorePlugin):
+    """The plugin that filters and scores nodes by the taints that the pod does not tolerate."""
+
+    name: ClassVar[str] = "TaintToleration"
+    has_prefilter: ClassVar[bool] = True
+    prefilter_since: ClassVar[int] = 37
+    has_prescore: ClassVar[bool] = True
+    needs_prescore: ClassVar[bool] = True
+
+    @property
+    def _comparing(self) -> bool:
+        return self.release.enabled(COMPARISON_GATE)
+
+    def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
+        return Prepared(pod.pod.spec.tolerations)
+
+    def filter(self, state: tuple[Toleration, ...], node: NodeView) -> Iterable[Cause]:
+        taints = node.node.spec.taints
+        return _causes(taints, state, comparing=self._comparing) if taints else ()
+
+    def deciding_labels(self, state: object) -> frozenset[str]:
+        return frozenset()
+
+    def alike_nodes(self, state: Any, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
+        return cluster.index.by_taints
+
+    def prepare_score(
+        self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
+    ) -> Sequence[Toleration]:
+        return [t for t in pod.pod.spec.tolerations if t.effect in ("", PREFER_NO_SCHEDULE)]
+
+    def score(self, state: Sequence[Toleration], node: NodeView) -> int:
+        if not node.node.spec.taints:
+            return 0
+        return sum(
+            taint.effect == PREFER_NO_SCHEDULE
+            and not tolerated(taint, state, comparing=self._comparing)
+            for taint in node.node.spec.taints
+        )
+
+    def normalize(self, state: Any, scores: Mapping[str, int]) -> Mapping[str, int]:
+        return default_normalize(scores, reverse=True)
+
+
+@lru_cache(maxsize=4096)
+def _causes(
+    taints: tuple[Taint, ...], tolerations: tuple[Toleration, ...], *, comparing: bool
+) -> tuple[Cause, ...]:
+    """Return a cause for each untolerated taint.
+
+    The result is cached, because the nodes of a pool have the same taints.
+    """
+    left = untolerated_taints(taints, tolerations, comparing=comparing)
+    return tuple(
+        UntoleratedTaint(taint.key, taint.value, taint.effect, (left[0].key, left[0].value))
+        for taint in left
+    )

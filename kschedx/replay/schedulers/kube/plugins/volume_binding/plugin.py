@@ -1,0 +1,218 @@
+"""VolumeBinding: a node must be able to access bound volumes and to bind the unbound claims.
+
+Upstream: plugins/volumebinding/volume_binding.go, binder.go (v1.35.4), PreFilter, Filter,
+FindPodVolumes; Score and scorer.go of v1.37.2.
+Differences: all claims that fail for the same reason are reported, whereas upstream stops at the
+first. When scoring, a CSIStorageCapacity without a `capacity` counts as full. Upstream crashes in
+that case.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, ClassVar, Final, Self
+
+from kschedx.base.record import Record, field
+from kschedx.model.api.node import Node
+from kschedx.model.api.plugin_args import VolumeBindingArgs, read_args, unusable_args
+from kschedx.model.api.release import Release
+from kschedx.model.api.selectors import SelectorError
+from kschedx.model.api.storage import (
+    WAIT_FOR_FIRST_CONSUMER,
+    CSINode,
+    PersistentVolumeClaim,
+    StorageClass,
+)
+from kschedx.model.cluster.claims import claim_name, class_of, made_for
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.causes.cause import Cause, FilterResult, SnapshotLacks
+from kschedx.replay.engine.causes.claims import (
+    ClaimBeingDeleted,
+    ClaimLost,
+    ClaimNotBound,
+    ClaimNotFound,
+    ClaimOfAnotherPod,
+    EphemeralClaimPending,
+)
+from kschedx.replay.engine.plugin import SKIP, ClaimFilter, CycleError, Prepared, ScorePlugin
+from kschedx.replay.schedulers.kube.csi_migration import TranslationError
+from kschedx.replay.schedulers.kube.plugin import KubePlugin
+from kschedx.replay.schedulers.kube.plugins.volume_binding.claims import (
+    BoundClaim,
+    BoundClaims,
+    ChosenVolumes,
+    WaitingClaim,
+    choose_volumes,
+    is_bound,
+    waiting_claims,
+)
+from kschedx.replay.schedulers.kube.resource_scoring import utilization_shape
+from kschedx.replay.schedulers.shared.utilization import UtilizationShape
+
+_LOST: Final = "Lost"
+DEFAULT_SHAPE: Final = UtilizationShape(((0, 100), (100, 0)))
+"""The default function from storage utilization to score.
+
+It prefers nodes with the most free storage.
+"""
+
+
+class PodClaims(Record):
+    """All PersistentVolumeClaims of a pod. A claim used by two of its volumes appears twice."""
+
+    bound: BoundClaims
+    waiting: tuple[WaitingClaim, ...]
+    results: dict[str, tuple[Node, list[Cause], ChosenVolumes]] = field(default_factory=dict)
+    """Cached results by node name. Dry runs reuse them, as no other pod affects them."""
+
+
+class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
+    """The plugin that rejects nodes where the pod's claims cannot get or access a volume."""
+
+    name: ClassVar[str] = "VolumeBinding"
+    has_prefilter: ClassVar[bool] = True
+    needs_prefilter: ClassVar[bool] = True
+    has_prescore: ClassVar[bool] = True
+    shape: UtilizationShape = DEFAULT_SHAPE
+
+    @classmethod
+    def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
+        read = read_args(VolumeBindingArgs, cls.name, args)
+        if read.bind_timeout_seconds < 0:
+            raise unusable_args(cls.name, "bindTimeoutSeconds is negative")
+        if not read.shape:
+            return cls(release)
+        if not release.enabled("StorageCapacityScoring"):
+            raise unusable_args(cls.name, "shape needs feature gate StorageCapacityScoring")
+        return cls(release, utilization_shape(cls.name, read.shape))
+
+    def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
+        claims: list[PersistentVolumeClaim] = []
+        for volume in pod.pod.spec.volumes:
+            name = claim_name(pod.pod, volume)
+            if name is None:
+                continue
+            key = f"{pod.namespace}/{name}"
+            claim = cluster.snapshot.get(PersistentVolumeClaim, key)
+            ephemeral = volume.persistent_volume_claim is None
+            if claim is None and not cluster.snapshot.read(PersistentVolumeClaim, pod.namespace):
+                lacks = SnapshotLacks.named("PersistentVolumeClaim", key)
+                return Prepared(rejects=(lacks,))
+            if claim is None:
+                missing = EphemeralClaimPending(key) if ephemeral else ClaimNotFound(key)
+                return Prepared(rejects=(missing,))
+            unusable = _unusable(key, claim, pod, ephemeral=ephemeral)
+            if unusable is not None:
+                return Prepared(rejects=(unusable,))
+            claims.append(claim)
+        return self._classify_claims(claims, cluster) if claims else SKIP
+
+    def _classify_claims(
+        self, claims: Sequence[PersistentVolumeClaim], cluster: ClusterView
+    ) -> Prepared:
+        """Split the claims into bound claims and unbound WaitForFirstConsumer claims.
+
+        If a claim is neither, the pod is rejected on all nodes.
+        Upstream: GetPodVolumeClaims.
+        """
+        snapshot = cluster.snapshot
+        bound: list[PersistentVolumeClaim] = []
+        waiting: list[tuple[PersistentVolumeClaim, StorageClass]] = []
+        not_bound: list[Cause] = []
+        for claim in claims:
+            if is_bound(claim):
+                bound.append(claim)
+                continue
+            name = class_of(claim)
+            storage_class = snapshot.get(StorageClass, name) if name else None
+            if storage_class is not None and storage_class.volume_binding_mode is None:
+                raise CycleError(
+                    f'running PreFilter plugin "{self.name}": '
+                    f'VolumeBindingMode not set for StorageClass "{name}"'
+                )
+            requested = claim.spec.volume_name
+            if not requested and not snapshot.read(StorageClass) and (name or claim.takes_default):
+                lacks = SnapshotLacks.named("StorageClass", name or "that is the default")
+                not_bound.append(lacks)
+            elif (
+                storage_class is not None
+                and storage_class.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
+                and not requested
+            ):
+                waiting.append((claim, storage_class))
+            else:
+                key = f"{claim.namespace}/{claim.name}"
+                not_bound.append(ClaimNotBound(key, name, storage_class is not None, requested))
+        if not_bound:
+            certain = [cause for cause in not_bound if cause.outcome > FilterResult.NOT_CHECKED]
+            return Prepared(rejects=tuple(dict.fromkeys(certain or not_bound)))
+        return Prepared(
+            PodClaims(
+                BoundClaims(
+                    tuple(BoundClaim.of(claim, snapshot) for claim in bound),
+                    snapshot.all(CSINode) if snapshot.read(CSINode) else None,
+                    self.release,
+                ),
+                tuple(waiting_claims(waiting, snapshot, self.release.minor)),
+            )
+        )
+
+    def filter(self, state: PodClaims, node: NodeView) -> Iterable[Cause]:
+        causes, _ = self._find_volumes(state, node)
+        return causes
+
+    def _find_volumes(self, state: PodClaims, node: NodeView) -> tuple[list[Cause], ChosenVolumes]:
+        known = state.results.get(node.name)
+        if known is not None and known[0] is node.node:
+            return known[1], known[2]
+        try:
+            problems = list(state.bound.problems(node))
+            more, chosen = choose_volumes(state.waiting, node)
+        except (TranslationError, SelectorError) as error:
+            raise CycleError(f'running "{self.name}" filter plugin: {error}') from None
+        causes = list(dict.fromkeys((*problems, *more)))
+        state.results[node.name] = (node.node, causes, chosen)
+        return causes, chosen
+
+    def prepare_score(
+        self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
+    ) -> PodClaims | None:
+        if not self.release.enabled("StorageCapacityScoring"):
+            return None
+        prepared = self.prepare(pod, cluster)
+        return prepared.state if isinstance(prepared.state, PodClaims) else None
+
+    def score(self, state: PodClaims, node: NodeView) -> int:
+        """Score the node by how much of the available storage the pod's unbound claims would use.
+
+        The result is the mean over the StorageClasses, rounded half up, or 0 if there are no
+        volumes to score. If any claims get existing volumes, their requests are compared with the
+        sizes of those volumes. Otherwise the requests are compared with the capacity left for
+        provisioning.
+        """
+        _, chosen = self._find_volumes(state, node)
+        requested: dict[str, int] = defaultdict(int)
+        capacity: dict[str, int] = defaultdict(int)
+        for claim, volume in chosen.static:
+            requested[volume.storage_class] += claim.size_bytes
+            capacity[volume.storage_class] += volume.capacity_bytes
+        for claim, available in chosen.provisioned if not chosen.static else ():
+            if available is not None:
+                requested[claim.storage_class] += claim.size_bytes
+                capacity[claim.storage_class] = available.total_bytes
+        scores = [self.shape.of(requested[name], capacity[name]) for name in requested]
+        return (2 * sum(scores) + len(scores)) // (2 * len(scores)) if scores else 0
+
+
+def _unusable(
+    key: str, claim: PersistentVolumeClaim, pod: PodView, *, ephemeral: bool
+) -> Cause | None:
+    """Return why the pod cannot use the claim on any node, or None. Upstream: podHasPVCs."""
+    if claim.status.phase == _LOST:
+        return ClaimLost(key, claim.spec.volume_name)
+    if claim.metadata.deletion_timestamp is not None:
+        return ClaimBeingDeleted(key)
+    if ephemeral and not made_for(claim, pod.pod):
+        return ClaimOfAnotherPod(key, pod.key)
+    return None

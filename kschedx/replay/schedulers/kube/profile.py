@@ -1,0 +1,326 @@
+"""Scheduler profiles, which set the plugins that run for a pod, their order and their weights.
+
+Upstream: pkg/scheduler/apis/config/v1/default_plugins.go, framework/runtime/framework.go
+(v1.35.4), expandMultiPointPlugins, getScoreWeights.
+Differences: only the extension points up to PostFilter and Score are replayed. Custom plugins at
+later ones, and at QueueSort, are reported as not replayed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+from kschedx.base.record import Record, field, replace
+from kschedx.model.api.plugin_args import DefaultPreemptionArgs, read_args, unusable_args
+from kschedx.model.api.release import Release
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.replay.engine.attempt import UNKNOWN_SCORING
+from kschedx.replay.engine.plugin import FilterPlugin, PreEnqueuePlugin, Reads, ScorePlugin
+from kschedx.replay.schedulers.kube.configuration import KubeBasedName, PluginSet, ProfileSpec
+from kschedx.replay.schedulers.kube.plugins.dynamic_resources import DynamicResources
+from kschedx.replay.schedulers.kube.plugins.image_locality import ImageLocality
+from kschedx.replay.schedulers.kube.plugins.inter_pod_affinity import InterPodAffinity
+from kschedx.replay.schedulers.kube.plugins.node_affinity import NodeAffinity
+from kschedx.replay.schedulers.kube.plugins.node_declared_features import NodeDeclaredFeatures
+from kschedx.replay.schedulers.kube.plugins.node_name import NodeName
+from kschedx.replay.schedulers.kube.plugins.node_ports import NodePorts
+from kschedx.replay.schedulers.kube.plugins.node_resources_balanced_allocation import (
+    NodeResourcesBalancedAllocation,
+)
+from kschedx.replay.schedulers.kube.plugins.node_resources_fit import NodeResourcesFit
+from kschedx.replay.schedulers.kube.plugins.node_unschedulable import NodeUnschedulable
+from kschedx.replay.schedulers.kube.plugins.node_volume_limits import NodeVolumeLimits
+from kschedx.replay.schedulers.kube.plugins.pod_topology_spread.plugin import PodTopologySpread
+from kschedx.replay.schedulers.kube.plugins.scheduling_gates import SchedulingGates
+from kschedx.replay.schedulers.kube.plugins.taint_toleration import TaintToleration
+from kschedx.replay.schedulers.kube.plugins.volume_binding.plugin import VolumeBinding
+from kschedx.replay.schedulers.kube.plugins.volume_restrictions import VolumeRestrictions
+from kschedx.replay.schedulers.kube.plugins.volume_zone import VolumeZone
+from kschedx.replay.schedulers.shared.configuration import Extender
+
+Plugin = FilterPlugin | ScorePlugin | PreEnqueuePlugin
+
+PLUGINS: Final[tuple[Any, ...]] = (
+    SchedulingGates,
+    NodeUnschedulable,
+    NodeName,
+    TaintToleration,
+    NodeAffinity,
+    NodePorts,
+    NodeResourcesFit,
+    VolumeRestrictions,
+    NodeVolumeLimits,
+    VolumeBinding,
+    VolumeZone,
+    PodTopologySpread,
+    InterPodAffinity,
+    DynamicResources,
+    NodeResourcesBalancedAllocation,
+    ImageLocality,
+    NodeDeclaredFeatures,
+)
+"""Every modelled plugin, in the order of upstream's default profile."""
+
+_BY_NAME: Final[Mapping[str, Any]] = {plugin.name: plugin for plugin in PLUGINS}
+
+PREEMPTION: Final = "DefaultPreemption"
+DYNAMIC_RESOURCES: Final = "DynamicResources"
+FIT: Final = "NodeResourcesFit"
+_WITHOUT_VERDICT: Final = frozenset(
+    {"PrioritySort", "DefaultBinder", "DeferredPodScheduling", PREEMPTION}
+)
+"""Upstream plugins that neither reject nor score a node for a pod that has none yet."""
+
+_REJECTING: Final = ("preFilter", "filter")
+_SCORING: Final = ("preScore", "score")
+_REFUSING: Final = ("preEnqueue", *_REJECTING, "reserve", "permit", "preBind")
+"""Extension points at which a plugin can reject a pod, such as "filter" or "permit"."""
+_EVICTING: Final = ("preEnqueue", *_REJECTING, "postFilter", "preempt")
+"""Extension points that affect which pods preemption evicts.
+
+"preempt" is not a plugin extension point; it stands for an extender's preemption call.
+"""
+_ORDERING: Final = "queueSort"
+
+_WEIGHTS: Final[Mapping[str, int]] = {
+    "TaintToleration": 3,
+    "NodeAffinity": 2,
+    "NodeResourcesFit": 1,
+    "PodTopologySpread": 2,
+    "InterPodAffinity": 2,
+    "DynamicResources": 2,
+    "NodeResourcesBalancedAllocation": 1,
+    "ImageLocality": 1,
+}
+
+
+def default_plugins(release: Release) -> tuple[tuple[str, int], ...]:
+    """Return the default MultiPoint plugins in order, as (name, weight or 0 if not set)."""
+    names = [plugin.name for plugin in PLUGINS]
+    names.insert(1, "PrioritySort")
+    names.insert(names.index("NodeResourcesBalancedAllocation"), PREEMPTION)
+    names.insert(names.index("NodeDeclaredFeatures"), "DefaultBinder")
+    if not release.enabled("DynamicResourceAllocation"):
+        names.remove(DYNAMIC_RESOURCES)
+    if not release.enabled("NodeDeclaredFeatures"):
+        names.remove("NodeDeclaredFeatures")
+    if release.minor >= 37:
+        unschedulable = names.index("NodeUnschedulable")
+        names[unschedulable : unschedulable + 2] = ["NodeName", "NodeUnschedulable"]
+    return tuple((name, _WEIGHTS.get(name, 0)) for name in names)
+
+
+class Profile(Record):
+    """The plugins that run for one schedulerName."""
+
+    scheduler_name: str
+    release: Release
+    pre_enqueue: tuple[PreEnqueuePlugin, ...]
+    pre_filter: tuple[FilterPlugin, ...]
+    filter: tuple[FilterPlugin, ...]
+    post_filter: tuple[str, ...]
+    pre_score: tuple[ScorePlugin, ...]
+    score: tuple[tuple[ScorePlugin, int], ...]
+    unknown: Mapping[str, frozenset[str]] = field(default_factory=dict)
+    """A map from each unmodelled plugin or extender to the extension points it affects."""
+    percentage_of_nodes_to_score: int | None = None
+    """The percentageOfNodesToScore setting; None for the adaptive default."""
+    preemption_args: DefaultPreemptionArgs = field(default_factory=DefaultPreemptionArgs)
+
+    def unmodelled_at(self, *points: str) -> tuple[str, ...]:
+        return tuple(name for name, at in self.unknown.items() if not at.isdisjoint(points))
+
+    def reads(self, pod: PodView) -> Reads:
+        """Return whether the profile's plugins read the whole pod, or just namespace and `spec`.
+
+        In the second case, pods with equal specs can share cached results.
+        """
+        plugins = (*self.filter, *(plugin for plugin, _ in self.score))
+        return max((plugin.reads(pod) for plugin in plugins), default=Reads.SPEC)
+
+    @property
+    def not_modelled(self) -> tuple[str, ...]:
+        """Unmodelled plugins and extenders that affect how one pod is scheduled.
+
+        They may reject the pod, score nodes or change which pods preemption evicts.
+        """
+        return self.unmodelled_at(*_REFUSING, *_EVICTING, *_SCORING)
+
+    @property
+    def not_modelled_in_simulation(self) -> tuple[str, ...]:
+        """Unmodelled plugins and extenders that affect a simulation of several pods."""
+        return self.unmodelled_at(*_REFUSING, *_EVICTING, *_SCORING, _ORDERING)
+
+    @property
+    def unmodelled_filters(self) -> tuple[str, ...]:
+        """Unmodelled plugins and extenders that filter nodes.
+
+        If there are any, kschedx cannot be sure that a pod fits any node.
+        """
+        return self.unmodelled_at(*_REJECTING)
+
+    @property
+    def may_refuse(self) -> tuple[str, ...]:
+        """Unmodelled plugins and extenders that could reject a pod even if it fits a node."""
+        return self.unmodelled_at(*_REFUSING)
+
+    @property
+    def unmodelled_preemption_plugins(self) -> tuple[str, ...]:
+        return self.unmodelled_at(*_EVICTING)
+
+    @property
+    def unmodelled_post_filters(self) -> tuple[str, ...]:
+        """Unmodelled PostFilter plugins, which may evict pods if DefaultPreemption does not."""
+        return self.unmodelled_at("postFilter")
+
+    @property
+    def scores_known(self) -> bool:
+        """Whether all scoring is modelled. If it is not, any feasible node may win."""
+        return not self.unmodelled_at(*_SCORING)
+
+
+def _merge(default: PluginSet, custom: PluginSet) -> PluginSet:
+    """Merge the configured plugins into the default ones. Upstream: mergePluginSet."""
+    disabled = {*custom.disabled, *default.disabled}
+    custom_weights = dict(custom.enabled)
+    enabled: list[tuple[str, int]] = []
+    replaced: set[str] = set()
+    if "*" not in disabled:
+        for name, weight in default.enabled:
+            if name in disabled:
+                continue
+            if name in custom_weights:
+                replaced.add(name)
+            enabled.append((name, custom_weights.get(name, weight)))
+    enabled += [(name, weight) for name, weight in custom.enabled if name not in replaced]
+    return PluginSet(tuple(enabled), tuple(sorted(disabled)))
+
+
+def _expand(point: PluginSet, multi_point: PluginSet, serving: frozenset[str]) -> tuple[str, ...]:
+    """Return the plugins of one extension point, including those enabled through MultiPoint.
+
+    The order is: plugins listed in both `point` and `multi_point`, plugins only in `multi_point`,
+    plugins only in `point`. `serving` names the plugins that implement the extension point.
+    """
+    enabled = [name for name, _ in point.enabled]
+    if "*" in point.disabled:
+        return tuple(enabled)
+    inherited = [
+        name for name, _ in multi_point.enabled if name in serving and name not in point.disabled
+    ]
+    overrides = [name for name in enabled if name in inherited]
+    additions = [name for name in enabled if name not in inherited]
+    return (*overrides, *(name for name in inherited if name not in enabled), *additions)
+
+
+def _plugins_by_point(plugins: Mapping[str, Any], release: Release) -> dict[str, frozenset[str]]:
+    items = plugins.items()
+    minor = release.minor
+    return {
+        "preEnqueue": frozenset(n for n, p in items if isinstance(p, PreEnqueuePlugin)),
+        "preFilter": frozenset(
+            n
+            for n, p in items
+            if isinstance(p, FilterPlugin) and p.has_prefilter and minor >= p.prefilter_since
+        ),
+        "filter": frozenset(n for n, p in items if isinstance(p, FilterPlugin)),
+        "postFilter": frozenset({PREEMPTION, DYNAMIC_RESOURCES}),
+        "preScore": frozenset(n for n, p in items if isinstance(p, ScorePlugin) and p.has_prescore),
+        "score": frozenset(
+            n for n, p in items if isinstance(p, ScorePlugin) and minor >= p.score_since
+        ),
+    }
+
+
+def _unmodelled_plugins(
+    points: Mapping[str, PluginSet], multi_point: PluginSet
+) -> dict[str, frozenset[str]]:
+    enabled = [name for part in (multi_point, *points.values()) for name, _ in part.enabled]
+    names = [name for name in enabled if name not in _BY_NAME and name not in _WITHOUT_VERDICT]
+    # It may implement every point: under MultiPoint it counts unless a point disables it.
+    runs = {
+        point: _expand(plugin_set, multi_point, frozenset(names))
+        for point, plugin_set in points.items()
+    }
+    return {name: frozenset(point for point in points if name in runs[point]) for name in names}
+
+
+def _with_ignored(spec: ProfileSpec, extenders: Sequence[Extender]) -> ProfileSpec:
+    """Make NodeResourcesFit ignore the resources that extenders manage.
+
+    Upstream: buildExtenders.
+    """
+    ignored = [name for extender in extenders for name in extender.ignored_resources]
+    if not ignored:
+        return spec
+    fit_args = spec.args.get(FIT, {})
+    args = {**fit_args, "ignoredResources": [*(fit_args.get("ignoredResources") or ()), *ignored]}
+    return replace(spec, args={**spec.args, FIT: args})
+
+
+def assumed_profile(other: KubeBasedName, release: Release) -> Profile:
+    """Build a profile for a kube-scheduler whose configuration is not known.
+
+    It is the default profile, with the parts that may differ marked as unmodelled.
+    """
+    ignored = {FIT: {"ignoredResources": list(other.known.ignored_resources)}}
+    unknown = {UNKNOWN_SCORING: frozenset({"score"})}
+    if not other.runs:
+        unknown["a scheduler that has tried none of its pods"] = frozenset({"reserve"})
+    elif other.known.may_reject:
+        # Not as a filter: then no node would be known to fit, and no fix could be tested.
+        unknown["a plugin that its scheduler adds"] = frozenset({"reserve"})
+    return replace(build_profile(ProfileSpec(other.name, args=ignored), release), unknown=unknown)
+
+
+def build_profile(
+    spec: ProfileSpec, release: Release, extenders: Sequence[Extender] = ()
+) -> Profile:
+    """Build the profile that the scheduler would run for this configuration.
+
+    Raises KschedxError for invalid plugin arguments.
+    """
+    spec = _with_ignored(spec, extenders)
+    multi_point = _merge(PluginSet(default_plugins(release)), spec.point("multiPoint"))
+    points = {
+        point: spec.point(point)
+        for point in (*_plugins_by_point({}, release), "reserve", "permit", "preBind", _ORDERING)
+    }
+    wanted = dict.fromkeys(
+        name for part in (multi_point, *points.values()) for name, _ in part.enabled
+    )
+    plugins = {
+        name: _BY_NAME[name].from_args(spec.args.get(name, {}), release)
+        for name in wanted
+        if name in _BY_NAME
+    }
+    serving = _plugins_by_point(plugins, release)
+    order = {point: _expand(points[point], multi_point, serving[point]) for point in serving}
+    weights: dict[str, int] = {}
+    for name, weight in (*points["score"].enabled, *multi_point.enabled):
+        weights.setdefault(name, weight or 1)
+    preemption_args = read_args(DefaultPreemptionArgs, PREEMPTION, spec.args.get(PREEMPTION, {}))
+    if not (
+        preemption_args.min_candidate_nodes_percentage
+        or preemption_args.min_candidate_nodes_absolute
+    ):
+        raise unusable_args(PREEMPTION, "one of the minimums must be above 0")
+
+    def chosen(point: str) -> tuple[Any, ...]:
+        return tuple(plugins[name] for name in order[point] if name in plugins)
+
+    return Profile(
+        scheduler_name=spec.scheduler_name,
+        release=release,
+        pre_enqueue=chosen("preEnqueue"),
+        pre_filter=chosen("preFilter"),
+        filter=chosen("filter"),
+        post_filter=order["postFilter"],
+        pre_score=chosen("preScore"),
+        score=tuple((plugin, weights[plugin.name]) for plugin in chosen("score")),
+        unknown=_unmodelled_plugins(points, multi_point)
+        | {hook.name: hook.points for hook in extenders},
+        percentage_of_nodes_to_score=spec.percentage_of_nodes_to_score,
+        preemption_args=preemption_args,
+    )

@@ -1,0 +1,215 @@
+"""Scoring strategies that prefer empty nodes, full nodes or a given resource utilization.
+
+Upstream: plugins/noderesources/resource_allocation.go, least_allocated.go, most_allocated.go,
+requested_to_capacity_ratio.go (v1.35.4; v1.37.2 alike);
+apis/config/validation/validation_pluginargs.go, validateFunctionShape (v1.35.4).
+Differences: DRA devices that provide an extended resource are not counted. Pods that need such
+devices are reported as not checked.
+"""
+
+from collections.abc import Sequence
+from typing import Final
+
+from kschedx.base.record import Record
+from kschedx.model.api.plugin_args import (
+    ResourceSpec,
+    ScoringStrategy,
+    UtilizationShapePoint,
+    unusable_args,
+)
+from kschedx.model.api.quantity import CPU, MEMORY
+from kschedx.model.api.release import Release
+from kschedx.model.cluster.accounting import SCORING_DEFAULTS, is_scalar, is_tracked, pod_requests
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.replay.engine.plugin import MAX_NODE_SCORE
+from kschedx.replay.schedulers.shared.utilization import UtilizationShape
+
+MAX_WEIGHT: Final = 100
+MAX_SHAPE_SCORE: Final = 10
+"""The highest score allowed in the `shape` argument of RequestedToCapacityRatio.
+
+It corresponds to a node score of 100.
+"""
+
+
+class ScoredResource(Record):
+    """A resource that counts towards a node's score, with its weight."""
+
+    name: str
+    weight: int = 1
+
+
+CPU_AND_MEMORY: Final = (ScoredResource(CPU), ScoredResource(MEMORY))
+"""The resources that upstream scores by default."""
+
+
+def scored_resources(
+    plugin: str, resources: Sequence[ResourceSpec], *, max_weight: int = MAX_WEIGHT
+) -> tuple[ScoredResource, ...]:
+    """Return the resources to score from a plugin's arguments, with upstream's defaults.
+
+    Raises KschedxError for a weight outside 1 to `max_weight`.
+    """
+    if not resources:
+        return CPU_AND_MEMORY
+    scored = tuple(ScoredResource(r.name, r.weight or 1) for r in resources)
+    for resource in scored:
+        if not 0 < resource.weight <= max_weight:
+            raise unusable_args(
+                plugin,
+                f"weight {resource.weight} of {resource.name} is not within 1 to {max_weight}",
+            )
+    return scored
+
+
+class ResourceUsage(Record):
+    """The usage of one resource on one node."""
+
+    weight: int
+    allocatable: int
+    used: int
+    """The amount requested by the pods already on the node."""
+    requested: int
+    """The amount requested by the pods on the node plus the pod being scheduled."""
+
+
+def usages(
+    node: NodeView,
+    resources: Sequence[ScoredResource],
+    requests: Sequence[int],
+    *,
+    stand_ins: bool,
+) -> list[ResourceUsage]:
+    """Return the node's usage of each of `resources`, in the same order.
+
+    Resources that do not affect the score, such as those the node lacks, are left out. `requests`
+    holds the pod's request for each resource. If `stand_ins` is true, a missing cpu or memory
+    request of a pod on the node counts as a default amount.
+    """
+    allocatable = node.allocatable
+    counted = []
+    for resource, request in zip(resources, requests, strict=True):
+        name = resource.name
+        total = allocatable.get(name, 0)
+        if not total or not is_tracked(name) or (not request and is_scalar(name)):
+            continue
+        if stand_ins and name in (CPU, MEMORY):
+            used = node.nonzero_requested[name == MEMORY]
+        else:
+            used = node.requested.get(name, 0)
+        counted.append(ResourceUsage(resource.weight, total, used, used + request))
+    return counted
+
+
+def requests_with_stand_ins(
+    pod: PodView, resources: Sequence[ScoredResource], release: Release
+) -> tuple[int, ...]:
+    """Return the pod's request for each resource, as it is used for scoring.
+
+    A container without a cpu or memory request counts with a default amount. Kubernetes 1.33
+    through 1.37 ignore pod-level requests here.
+    Upstream: calculatePodResourceRequest.
+    """
+    whole_pod = release.minor <= 32 or release.since(38)
+    thousandths = pod_requests(
+        pod.pod,
+        pod.accounting,
+        use_status=whole_pod,
+        default_requests=SCORING_DEFAULTS,
+        pod_level=whole_pod and release.enabled("PodLevelResources"),
+    )
+    amounts = [(r.name, thousandths.get(r.name, 0)) for r in resources]
+    return tuple(amount if name == CPU else -(-amount // 1000) for name, amount in amounts)
+
+
+def utilization_shape(plugin: str, points: Sequence[UtilizationShapePoint]) -> UtilizationShape:
+    """Parse the utilization shape in a plugin's arguments.
+
+    Raises KschedxError if the scheduler would reject it.
+    """
+    if not UtilizationShape(tuple((p.utilization, p.score) for p in points)).valid(MAX_SHAPE_SCORE):
+        raise unusable_args(
+            plugin, "shape: utilization must rise from 0 to 100, and score lie within 0 to 10"
+        )
+    factor = MAX_NODE_SCORE // MAX_SHAPE_SCORE
+    return UtilizationShape(tuple((p.utilization, p.score * factor) for p in points))
+
+
+class Strategy(Record):
+    """A scoring strategy, which turns a node's resource usage into a score from 0 to 100."""
+
+    resources: tuple[ScoredResource, ...] = CPU_AND_MEMORY
+
+    def score(self, usages: Sequence[ResourceUsage]) -> int:
+        total = weights = 0
+        for usage in usages:
+            weights += usage.weight
+            total += self.resource_score(usage) * usage.weight
+        return total // weights if weights else 0
+
+    def resource_score(self, usage: ResourceUsage) -> int:
+        raise NotImplementedError
+
+
+class LeastAllocated(Strategy):
+    """The scoring strategy that prefers empty nodes."""
+
+    def resource_score(self, usage: ResourceUsage) -> int:
+        if usage.requested > usage.allocatable:
+            return 0
+        return (usage.allocatable - usage.requested) * MAX_NODE_SCORE // usage.allocatable
+
+
+class MostAllocated(Strategy):
+    """The scoring strategy that prefers full nodes."""
+
+    def resource_score(self, usage: ResourceUsage) -> int:
+        return min(usage.requested, usage.allocatable) * MAX_NODE_SCORE // usage.allocatable
+
+
+_FLAT: Final = UtilizationShape(((0, 0),))
+
+
+class RequestedToCapacityRatio(Strategy):
+    """The scoring strategy that maps each resource's utilization to a configured score."""
+
+    shape: UtilizationShape = _FLAT
+
+    def score(self, usages: Sequence[ResourceUsage]) -> int:
+        """Return the weighted mean of the resources' scores, rounded half up.
+
+        Resources with a score of 0 are left out.
+        """
+        scored = [(self.resource_score(usage), usage.weight) for usage in usages]
+        weights = sum(weight for score, weight in scored if score > 0)
+        if not weights:
+            return 0
+        total = sum(score * weight for score, weight in scored if score > 0)
+        return (2 * total + weights) // (2 * weights)
+
+    def resource_score(self, usage: ResourceUsage) -> int:
+        return self.shape.of(usage.requested, usage.allocatable)
+
+
+LEAST_ALLOCATED: Final = LeastAllocated()
+
+
+def strategy(plugin: str, written: ScoringStrategy | None) -> Strategy:
+    """Parse the scoring strategy in a plugin's arguments, with upstream's defaults.
+
+    Raises KschedxError if the scheduler would reject it.
+    """
+    if written is None:
+        return LEAST_ALLOCATED
+    resources = scored_resources(plugin, written.resources)
+    ratio = written.requested_to_capacity_ratio
+    shape = utilization_shape(plugin, ratio.shape) if ratio is not None else None
+    if written.type == "LeastAllocated":
+        return LeastAllocated(resources)
+    if written.type == "MostAllocated":
+        return MostAllocated(resources)
+    if written.type == "RequestedToCapacityRatio" and shape is not None:
+        return RequestedToCapacityRatio(resources, shape)
+    what = f"type {written.type!r}" if written.type != "RequestedToCapacityRatio" else "no shape"
+    raise unusable_args(plugin, f"scoringStrategy: {what}")

@@ -1,0 +1,94 @@
+"""The scoring phase, which scores the feasible nodes and picks the best.
+
+Upstream: pkg/scheduler/schedule_one.go prioritizeNodes, numFeasibleNodesToFind,
+framework/runtime/framework.go (v1.35.4) RunPreScorePlugins, RunScorePlugins.
+Differences: all nodes with the best score win; upstream picks one of them.
+"""
+
+from collections.abc import Hashable, Mapping, Sequence
+from functools import lru_cache
+from typing import Any, Final
+
+from kschedx.base.work import Units, charge
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.attempt import Scores
+from kschedx.replay.engine.plugin import MAX_NODE_SCORE, CycleError, ScorePlugin
+from kschedx.replay.schedulers.kube.profile import Profile
+from kschedx.replay.schedulers.kube.wording import WITHOUT_PRESCORE
+
+_MIN_FEASIBLE_NODES: Final = 100
+_MIN_PERCENTAGE_OF_NODES: Final = 5
+_MAX_CACHED_LOADS: Final = 10_000
+
+
+def nodes_sought(nodes: int, percentage: int | None) -> int:
+    """Return how many feasible nodes the real scheduler looks for before it stops.
+
+    `percentage` is the percentageOfNodesToScore setting. If it is None or 0, it is derived from
+    `nodes`, the size of the cluster.
+    """
+    if not percentage:
+        percentage = max(50 - nodes // 125, _MIN_PERCENTAGE_OF_NODES)
+    return min(max(nodes * percentage // 100, _MIN_FEASIBLE_NODES), nodes)
+
+
+def score_nodes(
+    profile: Profile, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
+) -> Scores:
+    """Score the feasible nodes with the profile's score plugins.
+
+    Raises CycleError if the real scheduler would end the cycle with an error.
+    """
+    charge(Units.NODE_SCORED * len(nodes))
+    prescored = {plugin.name for plugin in profile.pre_score}
+    raw: dict[str, Mapping[str, int]] = {}
+    weighted: dict[str, Mapping[str, int]] = {}
+    for plugin, weight in profile.score:
+        if plugin.needs_prescore and plugin.name not in prescored:
+            raise CycleError(
+                f'running Score plugins: plugin "{plugin.name}" failed with: '
+                f"{WITHOUT_PRESCORE[plugin.name]}"
+            )
+        state = plugin.prepare_score(pod, cluster, nodes)
+        if state is None:
+            continue
+        scores = _scores(plugin, state, nodes)
+        normalized = plugin.normalize(state, scores)
+        for score in (min(normalized.values()), max(normalized.values())) if normalized else ():
+            if not 0 <= score <= MAX_NODE_SCORE:
+                raise CycleError(
+                    "applying score defaultWeights on Score plugins: plugin "
+                    f'"{plugin.name}" returns an invalid score {score}, it should in the range of '
+                    f"[0, {MAX_NODE_SCORE}] after normalizing"
+                )
+        raw[plugin.name] = scores
+        is_plain = weight == 1 or not any(normalized.values())
+        weighted[plugin.name] = (
+            normalized if is_plain else {name: score * weight for name, score in normalized.items()}
+        )
+    return Scores([node.name for node in nodes], weighted, raw)
+
+
+def _scores(plugin: ScorePlugin, state: Any, nodes: Sequence[NodeView]) -> dict[str, int]:
+    """Return one plugin's score for each node, before normalization and weighting."""
+    if not plugin.score_is_cacheable:
+        return {node.name: plugin.score(state, node) for node in nodes}
+    cache = _score_cache(repr(plugin), state)
+    if len(cache) > _MAX_CACHED_LOADS:
+        cache.clear()
+    for node in nodes:
+        if node.load not in cache:
+            cache[node.load] = plugin.score(state, node)
+    return {node.name: cache[node.load] for node in nodes}
+
+
+@lru_cache(maxsize=32)
+def _score_cache(plugin: str, state: Hashable) -> dict[str, int]:
+    """Return the cache of node scores for one plugin and its prepared state.
+
+    Nodes with equal allocatable and requested resources share an entry. The cache helps because
+    successive pods are often identical, and few nodes change between them.
+    """
+    return {}

@@ -1,0 +1,162 @@
+"""The scheduling cycle of kube-scheduler 1.11 for a single pod.
+
+Upstream: pkg/scheduler/core/generic_scheduler.go (v1.11.10), Schedule, PrioritizeNodes, selectHost.
+Differences: if several nodes have the best score, all are reported; upstream takes them in turn.
+"""
+
+from collections.abc import Mapping, Sequence
+
+from kschedx.base.record import replace
+from kschedx.model.cluster.accounting import Accounting
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.attempt import Attempt, Preemption, Scores, top_scorers
+from kschedx.replay.engine.causes.cause import FilterResult
+from kschedx.replay.engine.causes.never_tried import SchedulerNotServed
+from kschedx.replay.engine.plugin import CycleError
+from kschedx.replay.engine.queue import Rank
+from kschedx.replay.engine.rules import HypotheticalRules
+from kschedx.replay.engine.scheduler import Ability, PodByPodScheduler
+from kschedx.replay.engine.traces import PluginResult
+from kschedx.replay.schedulers.kube.wording import NO_NODES, fit_error
+from kschedx.replay.schedulers.legacy.decision_cache import LegacyDecisions
+from kschedx.replay.schedulers.legacy.policy import Priorities, ResolvedPolicy
+from kschedx.replay.schedulers.legacy.preemption import dry_run, is_worth_trying, preempt
+from kschedx.replay.schedulers.legacy.queue import LegacyQueue
+from kschedx.replay.schedulers.legacy.rules import PredicateRules, assume_resolved
+from kschedx.replay.schedulers.legacy.unknown_fields import unknown_fields
+from kschedx.replay.schedulers.legacy.wording import (
+    aggregate_error,
+    error_in,
+    is_legacy_reason,
+    join_errors,
+    texts_of,
+)
+
+
+class LegacyScheduler(PodByPodScheduler):
+    """kube-scheduler 1.11 with one Policy. It keeps no state between attempts."""
+
+    abilities = frozenset(Ability) - {Ability.BATCH}
+    name = "kube-scheduler 1.11"
+    retry = "at once if a pod is deleted or a node changes, otherwise within 90 s"
+    accounting = Accounting(like_1_11=True, ports_of_sidecars=False)
+    scheduler_names = ("default-scheduler",)
+
+    def __init__(self, policy: ResolvedPolicy | None = None) -> None:
+        self.policy = policy or ResolvedPolicy()
+
+    def hold_verdict(self, pod: PodView, cluster: ClusterView) -> PluginResult | None:
+        if self.serves(pod):
+            return None
+        name = pod.pod.spec.scheduler_name
+        return PluginResult("", (SchedulerNotServed(name, self.scheduler_names),))
+
+    def not_modelled(self, pod: PodView) -> tuple[str, ...]:
+        return tuple(extender.name for extender in self.policy.extenders if extender.points)
+
+    def unknown_fields(self, pod: PodView) -> tuple[str, ...]:
+        return tuple(unknown_fields(pod.pod))
+
+    def decisions(self) -> LegacyDecisions:
+        return LegacyDecisions(self, self.rules)
+
+    def queue(self, rank: Rank) -> LegacyQueue:
+        return LegacyQueue(rank)
+
+    def rules(self, pod: PodView, cluster: ClusterView) -> PredicateRules:
+        return PredicateRules(self.policy, pod, cluster, self.scheduler_names)
+
+    def hypothetical_rules(self, pod: PodView, cluster: ClusterView) -> HypotheticalRules:
+        return assume_resolved(self.policy, pod, cluster, self.scheduler_names)
+
+    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
+        return any(rule.reads_beyond_node(pod, cluster) for rule in self.policy.predicates)
+
+    def _try(
+        self, pod: PodView, cluster: ClusterView, *, every_rule: bool, dry_runs: bool
+    ) -> Attempt:
+        attempt = Attempt(
+            pod,
+            self.name,
+            self.retry,
+            node_count=len(cluster.nodes),
+            not_modelled=self.not_modelled(pod),
+            unknown_fields=self.unknown_fields(pod),
+            can_write_reason=is_legacy_reason,
+            round_robin=True,
+            may_reject=tuple(e.name for e in self.policy.extenders if e.filters),
+        )
+        held = self.hold_verdict(pod, cluster)
+        if held is not None:
+            return replace(attempt, held=held, message=", ".join(texts_of(held)))
+        predicates = self.rules(pod, cluster)
+        if predicates.rejection is not None:
+            return _fail(attempt, predicates.rejection, error_in(predicates.rejection))
+        if not cluster.nodes:
+            return replace(attempt, message=NO_NODES)
+        every = every_rule or self.policy.always_check_all_predicates
+        attempt = replace(attempt, traces=predicates.traces(cluster, every=every))
+        reported = [predicates.reported_verdicts(trace) for trace in attempt.traces.values()]
+        errors = [verdict for verdicts in reported for verdict in verdicts if error_in(verdict)]
+        if errors:
+            return _fail(attempt, errors[0], join_errors(map(error_in, errors)))
+        if attempt.feasible:
+            return self._score(attempt, cluster)
+        if attempt.outcome is FilterResult.NOT_CHECKED:
+            return attempt
+        per_node = (
+            [text for verdict in verdicts for text in texts_of(verdict)] for verdicts in reported
+        )
+        tried = (name for name, each in attempt.traces.items() if is_worth_trying(predicates, each))
+        return replace(
+            attempt,
+            message=fit_error(attempt.node_count, per_node=per_node),
+            preemption=preempt(predicates, cluster, tuple(tried), dry_run) if dry_runs else None,
+        )
+
+    def _score(self, attempt: Attempt, cluster: ClusterView) -> Attempt:
+        priorities, feasible = self.policy.priorities, attempt.feasible
+        weights = tuple((entry.name, entry.weight) for entry in priorities)
+        attempt = replace(attempt, weights=weights)
+        if len(feasible) == 1:
+            return replace(attempt, winners=feasible)
+        nodes = [cluster.nodes[name] for name in feasible]
+        try:
+            scores = score_nodes(priorities, attempt.pod, cluster, nodes)
+        except CycleError as error:
+            message = aggregate_error(str(error), len(nodes))
+            return replace(attempt, traces={}, weights=(), error=str(error), message=message)
+        any_may_win = any(extender.scores for extender in self.policy.extenders)
+        winners = tuple(sorted(scores)) if any_may_win else top_scorers(scores)
+        return replace(attempt, scores=scores, winners=winners)
+
+
+def _fail(attempt: Attempt, rejection: PluginResult, error: str) -> Attempt:
+    """End the attempt with an error that preemption cannot resolve."""
+    return replace(
+        attempt,
+        prefilter=rejection,
+        traces={},
+        message=error,
+        preemption=Preemption(eligible=True, stays_nominated=True),
+    )
+
+
+def score_nodes(
+    priorities: Priorities, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
+) -> Scores:
+    """Score the feasible nodes with the priorities, and return the scores by node name.
+
+    Raises CycleError if a priority fails.
+    """
+    raw: dict[str, Mapping[str, int]] = {}
+    weighted: dict[str, dict[str, int]] = {}
+    for name, priority, weight in priorities:
+        state = priority.prepare_score(pod, cluster, nodes)
+        counted = {node.name: priority.score(state, node) for node in nodes}
+        scores = priority.normalize(state, counted)
+        raw[name] = scores
+        weighted[name] = {node: score * weight for node, score in scores.items()}
+    return Scores([node.name for node in nodes], weighted, raw)

@@ -1,0 +1,327 @@
+"""The predicates and priorities of 1.11, and the Policy that selects them and their weights.
+
+Upstream: pkg/scheduler/factory/{factory,plugins}.go, api/validation/validation.go,
+algorithm/predicates/predicates.go, algorithmprovider/defaults/defaults.go (v1.11.10),
+CreateFromConfig, ValidatePolicy, predicatesOrdering, defaultPredicates.
+Differences: YAML is read as well as JSON. kind and apiVersion must be stated. The feature gate
+TaintNodesByCondition with its predicate CheckNodeUnschedulable is not modelled, nor is the gated
+ResourceLimitsPriority.
+"""
+
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Final, NamedTuple
+
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
+from kschedx.base.similar import closest_names
+from kschedx.model.api.numbers import MAX_INT64
+from kschedx.model.api.scheduler_policy import (
+    ExtenderConfig,
+    PredicatePolicy,
+    PriorityPolicy,
+    RequestedToCapacityRatioArguments,
+    read_policy,
+    unusable_policy,
+)
+from kschedx.model.cluster.accounting import is_extended
+from kschedx.replay.engine.plugin import FilterPlugin
+from kschedx.replay.schedulers.legacy.predicates.claims import CheckVolumeBinding
+from kschedx.replay.schedulers.legacy.predicates.disks import (
+    MAX_VOLUME_COUNTS,
+    NoDiskConflict,
+    NoVolumeZoneConflict,
+)
+from kschedx.replay.schedulers.legacy.predicates.general import (
+    GeneralPredicates,
+    HostName,
+    MatchNodeSelector,
+    PodFitsHostPorts,
+    PodFitsResources,
+)
+from kschedx.replay.schedulers.legacy.predicates.match_inter_pod_affinity import (
+    MatchInterPodAffinity,
+)
+from kschedx.replay.schedulers.legacy.predicates.node_state import (
+    DISK_PRESSURE,
+    MEMORY_PRESSURE,
+    PID_PRESSURE,
+    CheckNodeCondition,
+    CheckNodePressure,
+    NodeLabelPresence,
+    PodToleratesNodeTaints,
+)
+from kschedx.replay.schedulers.legacy.predicates.service_affinity import ServiceAffinity
+from kschedx.replay.schedulers.legacy.priorities.inter_pod_affinity import InterPodAffinity
+from kschedx.replay.schedulers.legacy.priorities.nodes import (
+    Equal,
+    ImageLocality,
+    NodeAffinity,
+    NodeLabel,
+    NodePreferAvoidPods,
+    TaintToleration,
+)
+from kschedx.replay.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
+from kschedx.replay.schedulers.legacy.priorities.resources import (
+    BalancedResourceAllocation,
+    LeastRequested,
+    MostRequested,
+    RequestedToCapacityRatio,
+)
+from kschedx.replay.schedulers.legacy.priorities.spreading import (
+    SelectorSpread,
+    ServiceAntiAffinity,
+    ServiceSpreading,
+)
+from kschedx.replay.schedulers.shared.configuration import Extender, UnreadableError
+from kschedx.replay.schedulers.shared.utilization import MAX_UTILIZATION, UtilizationShape
+
+PREDICATES: Final[tuple[FilterPlugin, ...]] = (
+    CheckNodeCondition(),
+    GeneralPredicates(),
+    HostName(),
+    PodFitsHostPorts(),
+    MatchNodeSelector(),
+    PodFitsResources(),
+    NoDiskConflict(),
+    PodToleratesNodeTaints(),
+    NodeLabelPresence(),
+    ServiceAffinity(),
+    *MAX_VOLUME_COUNTS,
+    CheckVolumeBinding(),
+    NoVolumeZoneConflict(),
+    CheckNodePressure(MEMORY_PRESSURE),
+    CheckNodePressure(PID_PRESSURE),
+    CheckNodePressure(DISK_PRESSURE),
+    MatchInterPodAffinity(),
+)
+"""All predicates in the order in which they run. A policy can select but not reorder them."""
+
+_ONLY_IN_POLICIES: Final = (
+    HostName,
+    PodFitsHostPorts,
+    MatchNodeSelector,
+    PodFitsResources,
+    NodeLabelPresence,
+    ServiceAffinity,
+)
+
+_DEFAULT_PREDICATES: Final = tuple(p for p in PREDICATES if not isinstance(p, _ONLY_IN_POLICIES))
+"""The predicates that the DefaultProvider enables."""
+
+
+class WeightedPriority(NamedTuple):
+    """A priority with the name and weight that a policy gives it. Upstream: PriorityConfig."""
+
+    name: str
+    """The priority's name. A Policy can give any name to a priority that has an `argument`."""
+    priority: PriorityFunction
+    weight: int = 1
+
+
+Priorities = tuple[WeightedPriority, ...]
+
+
+def _with_default_weight(*priorities: PriorityFunction) -> Priorities:
+    return tuple(WeightedPriority(priority.name, priority) for priority in priorities)
+
+
+_AVOID: Final = NodePreferAvoidPods()
+
+DEFAULT_PRIORITIES: Final[Priorities] = (
+    *_with_default_weight(
+        SelectorSpread(), InterPodAffinity(), LeastRequested(), BalancedResourceAllocation()
+    ),
+    WeightedPriority(_AVOID.name, _AVOID, 10000),
+    *_with_default_weight(NodeAffinity(), TaintToleration()),
+)
+"""The priorities that the DefaultProvider enables."""
+
+OPTIONAL_PRIORITIES: Final[Priorities] = _with_default_weight(
+    ServiceSpreading(), Equal(), ImageLocality(), MostRequested(), RequestedToCapacityRatio()
+)
+"""The priorities that a policy can enable, but that are off by default."""
+
+
+API_VERSION: Final = "v1"
+KIND: Final = "Policy"
+MANDATORY: Final = frozenset({"CheckNodeCondition"})
+"""Predicates that run even if a policy leaves them out."""
+
+_WITH_ARGUMENT: Final = frozenset({NodeLabelPresence.name, ServiceAffinity.name})
+"""Predicates that a Policy can enable only through an entry with an `argument` field."""
+_NEVER_RUN: Final = "PodFitsPorts"
+"""An old predicate name that the scheduler accepts in a policy but never runs."""
+_NAME: Final = lazy_compile("[a-zA-Z0-9][-a-zA-Z0-9]*[a-zA-Z0-9]", re.ASCII)
+_MAX_HARD_WEIGHT: Final = 100
+
+
+class ResolvedPolicy(Record):
+    """The predicates, priorities and extenders that a 1.11 scheduler runs.
+
+    The defaults are those of upstream's DefaultProvider, which applies when there is no Policy.
+    """
+
+    predicates: tuple[FilterPlugin, ...] = _DEFAULT_PREDICATES
+    priorities: Priorities = DEFAULT_PRIORITIES
+    extenders: tuple[Extender, ...] = ()
+    always_check_all_predicates: bool = False
+
+
+def parse_policy(value: object, source: str = "scheduler policy") -> ResolvedPolicy:
+    """Build a Policy from parsed YAML or JSON. `source` names the file in errors.
+
+    Raises KschedxError for any policy with which the real scheduler would not start.
+    """
+    if not isinstance(value, Mapping) or value.get("kind") != KIND:
+        found = value.get("kind") if isinstance(value, Mapping) else None
+        what = (
+            f"this is a {found}" if isinstance(found, str) and found else "this is something else"
+        )
+        raise unusable_policy(
+            source,
+            f"kube-scheduler 1.11 reads a {KIND}, and {what}",
+            hint=f"give a file with kind: {KIND} and apiVersion: {API_VERSION}, or leave out "
+            "--scheduler legacy",
+        )
+    if value.get("apiVersion") != API_VERSION:
+        raise unusable_policy(source, f"apiVersion is not {API_VERSION}")
+    written = read_policy(value, source)
+    try:
+        predicates = _predicates(written.predicates)
+        priorities = _priorities(written.priorities, written.hard_pod_affinity_symmetric_weight)
+        extenders = tuple(_extenders(written.extenders))
+    except UnreadableError as refused:
+        raise unusable_policy(source, str(refused), refused.hint) from None
+    if ignored := [name for extender in extenders for name in extender.ignored_resources]:
+        resources = PodFitsResources(ignored)
+        by_type = {PodFitsResources: resources, GeneralPredicates: GeneralPredicates(resources)}
+        predicates = tuple(by_type.get(type(predicate), predicate) for predicate in predicates)
+    return ResolvedPolicy(predicates, priorities, extenders, written.always_check_all_predicates)
+
+
+def _predicates(written: Sequence[PredicatePolicy] | None) -> tuple[FilterPlugin, ...]:
+    """Return the predicates that a Policy lists plus the mandatory ones, in upstream's order.
+
+    If a name is repeated, the last entry wins. An entry with an `argument` is accepted under any
+    name. It runs only if it has a built-in name, such as "CheckNodeLabelPresence".
+    """
+    if written is None:
+        return _DEFAULT_PREDICATES
+    registered = {p.name: p for p in PREDICATES if p.name not in _WITH_ARGUMENT}
+    chosen = {name: registered[name] for name in MANDATORY}
+    for index, entry in enumerate(written):
+        if entry.argument is not None:
+            _check_name(entry.name, f"predicates[{index}]")
+            chosen[entry.name] = _with_argument(entry)
+        elif entry.name in registered:
+            chosen[entry.name] = registered[entry.name]
+        elif entry.name != _NEVER_RUN:
+            raise _unknown("predicate", entry.name, registered)
+    return tuple(chosen[p.name] for p in PREDICATES if p.name in chosen)
+
+
+def _with_argument(entry: PredicatePolicy) -> FilterPlugin:
+    argument = entry.argument
+    affinity = argument.service_affinity if argument is not None else None
+    presence = argument.labels_presence if argument is not None else None
+    if affinity is not None and presence is None:
+        return ServiceAffinity(affinity.labels)
+    if presence is not None and affinity is None:
+        return NodeLabelPresence(presence.labels, presence.presence)
+    raise UnreadableError(
+        f"predicate {entry.name}: argument needs either serviceAffinity or labelsPresence"
+    )
+
+
+def _priorities(written: Sequence[PriorityPolicy] | None, hard_weight: int) -> Priorities:
+    """Return the priorities that a policy lists. If a name is repeated, the last entry wins."""
+    if not 0 <= hard_weight <= _MAX_HARD_WEIGHT:
+        raise UnreadableError(
+            f"hardPodAffinitySymmetricWeight {hard_weight} is not within 1 to {_MAX_HARD_WEIGHT}"
+        )
+    if written is None:
+        chosen = {entry.name: entry for entry in DEFAULT_PRIORITIES}
+    else:
+        registered = {
+            entry.name: entry.priority for entry in (*DEFAULT_PRIORITIES, *OPTIONAL_PRIORITIES)
+        }
+        chosen = {}
+        for index, stated in enumerate(written):
+            if stated.weight <= 0:
+                raise UnreadableError(f"priority {stated.name}: the weight must be above 0")
+            _check_name(stated.name, f"priorities[{index}]")
+            if stated.argument is None and stated.name not in registered:
+                raise _unknown("priority", stated.name, registered)
+            priority = _rule_with_argument(stated) if stated.argument else registered[stated.name]
+            chosen[stated.name] = WeightedPriority(stated.name, priority, stated.weight)
+    if sum(entry.weight for entry in chosen.values()) > MAX_INT64 // MAX_PRIORITY:
+        raise UnreadableError("priorities: the weights are too large")
+    affinity = chosen.get(InterPodAffinity.name)
+    if hard_weight and affinity is not None and isinstance(affinity.priority, InterPodAffinity):
+        chosen[affinity.name] = affinity._replace(priority=InterPodAffinity(hard_weight))
+    return tuple(chosen.values())
+
+
+def _rule_with_argument(entry: PriorityPolicy) -> PriorityFunction:
+    argument = entry.argument
+    rules: list[PriorityFunction] = []
+    if argument is not None:
+        if argument.service_anti_affinity is not None:
+            rules.append(ServiceAntiAffinity(argument.service_anti_affinity.label))
+        if (preference := argument.label_preference) is not None:
+            rules.append(NodeLabel(preference.label, preference.presence))
+        if (ratio := argument.requested_to_capacity_ratio_arguments) is not None:
+            rules.append(RequestedToCapacityRatio(_shape(entry.name, ratio)))
+    if len(rules) != 1:
+        raise UnreadableError(
+            f"priority {entry.name}: argument needs one of serviceAntiAffinity, labelPreference "
+            "and requestedToCapacityRatioArguments"
+        )
+    return rules[0]
+
+
+def _shape(name: str, ratio: RequestedToCapacityRatioArguments) -> UtilizationShape:
+    points = tuple((point.utilization, point.score) for point in ratio.shape)
+    shape = UtilizationShape(points)
+    if not shape.valid(MAX_PRIORITY):
+        raise UnreadableError(
+            f"priority {name}: shape: utilization must rise from 0 to {MAX_UTILIZATION}, and score "
+            f"lie within 0 to {MAX_PRIORITY}"
+        )
+    return shape
+
+
+def _extenders(written: Sequence[ExtenderConfig]) -> Iterator[Extender]:
+    managed = [resource.name for entry in written for resource in entry.managed_resources]
+    for name in managed:
+        if not is_extended(name):
+            raise UnreadableError(f"extenders: {name!r} is not an extended resource")
+        if managed.count(name) > 1:
+            raise UnreadableError(f"extenders: resource {name} is managed twice")
+    if sum(bool(entry.bind_verb) for entry in written) > 1:
+        raise UnreadableError("extenders: only one extender can bind pods")
+    for entry in written:
+        if entry.prioritize_verb and entry.weight <= 0:
+            raise UnreadableError(f"extender {entry.url_prefix}: the weight must be above 0")
+        yield Extender(
+            entry.url_prefix,
+            filters=bool(entry.filter_verb),
+            scores=bool(entry.prioritize_verb),
+            preempts=bool(entry.preempt_verb),
+            ignored_resources=tuple(
+                r.name for r in entry.managed_resources if r.ignored_by_scheduler
+            ),
+        )
+
+
+def _check_name(name: str, place: str) -> None:
+    if not _NAME.fullmatch(name):
+        problem = "a name is missing" if not name else f"{name!r} is not a valid name"
+        raise UnreadableError(f"{place}: {problem}")
+
+
+def _unknown(what: str, name: str, known: Iterable[str]) -> UnreadableError:
+    near = closest_names(name, list(known))
+    hint = f"near names: {', '.join(near)}" if near else ""
+    return UnreadableError(f"kube-scheduler 1.11 has no {what} {name!r}", hint)

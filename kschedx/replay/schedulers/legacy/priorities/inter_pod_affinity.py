@@ -1,0 +1,93 @@
+"""InterPodAffinityPriority: score nodes by the affinity terms of the pod and of running pods.
+
+Upstream: pkg/scheduler/algorithm/priorities/interpod_affinity.go (v1.11.10).
+Differences: terms with an invalid selector count for nothing; upstream ends the cycle with an
+error.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import ClassVar, Final
+
+from kschedx.base.record import Record
+from kschedx.model.cluster.affinity import AffinityTerm, AffinityTerms
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.schedulers.legacy.predicates.match_inter_pod_affinity import namespaces_of
+from kschedx.replay.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
+
+Domains = Mapping[str, Mapping[str, int]]
+"""The summed weights of the matching affinity terms, by topology key and label value."""
+
+DEFAULT_HARD_WEIGHT: Final = 1
+
+
+class InterPodAffinity(Record, PriorityFunction):
+    """The priority that scores nodes by pod affinity and anti-affinity."""
+
+    name: ClassVar[str] = "InterPodAffinityPriority"
+    hard_weight: int = DEFAULT_HARD_WEIGHT
+    """The weight of a running pod's required affinity term (hardPodAffinitySymmetricWeight)."""
+
+    def prepare_score(
+        self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
+    ) -> Domains:
+        domains: dict[str, dict[str, int]] = {}
+        for node, key, weight in self._matches(pod, cluster):
+            if key in node.labels:
+                weights = domains.setdefault(key, {})
+                weights[node.labels[key]] = weights.get(node.labels[key], 0) + weight
+        return domains
+
+    def _matches(self, pod: PodView, cluster: ClusterView) -> Iterator[tuple[NodeView, str, int]]:
+        """Yield (node, topology key, weight) for the affinity terms that affect the pod's score.
+
+        These are the pod's terms that select running pods, and the terms of running pods that
+        select the pod. The node is the one where the running pod is.
+        """
+        for term, weight in _preferences(pod.affinity):
+            for namespace in sorted(namespaces_of(term, pod.namespace)):
+                for name, pods in cluster.pods_in_namespace(namespace).items():
+                    count = sum(term.selector.matches(other.labels) for other in pods)
+                    yield cluster.nodes[name], term.topology_key, count * weight
+        known: dict[tuple[AffinityTerms, str], list[tuple[str, int]]] = {}
+        for node in cluster.affinity_nodes:
+            for other in node.pods_with_affinity:
+                owner = other.affinity, other.namespace
+                if owner not in known:
+                    known[owner] = [
+                        (term.topology_key, weight)
+                        for term, weight in self._preferences_of_running(other.affinity)
+                        if pod.namespace in namespaces_of(term, other.namespace)
+                        and term.selector.matches(pod.labels)
+                    ]
+                for key, weight in known[owner]:
+                    yield node, key, weight
+
+    def _preferences_of_running(self, terms: AffinityTerms) -> Iterator[tuple[AffinityTerm, int]]:
+        yield from ((term, self.hard_weight) for term in terms.required)
+        yield from _preferences(terms)
+
+    def score(self, state: Domains, node: NodeView) -> int:
+        return sum(
+            weights.get(node.labels[key], 0) for key, weights in state.items() if key in node.labels
+        )
+
+    def normalize(self, state: Domains, scores: Mapping[str, int]) -> Mapping[str, int]:
+        """Scale the scores to the range 0 to 10 with upstream's floating point arithmetic.
+
+        The lowest raw score becomes 0 and the highest becomes 10. If all raw scores are positive, 0
+        is used as the lowest. If all are negative, 0 is used as the highest.
+        """
+        lowest, highest = min(0, *scores.values()), max(0, *scores.values())
+        if lowest == highest:
+            return dict.fromkeys(scores, 0)
+        return {
+            name: int(MAX_PRIORITY * ((score - lowest) / (highest - lowest)))
+            for name, score in scores.items()
+        }
+
+
+def _preferences(terms: AffinityTerms) -> Iterator[tuple[AffinityTerm, int]]:
+    yield from ((term, term.weight) for term in terms.preferred)
+    yield from ((term, -term.weight) for term in terms.preferred_anti)

@@ -1,0 +1,105 @@
+"""The priorities that score a node by its requested cpu and memory.
+
+Upstream: pkg/scheduler/algorithm/priorities (v1.11.10), resource_allocation.go, least_requested.go,
+most_requested.go, balanced_resource_allocation.go, requested_to_capacity_ratio.go.
+Differences: the gated BalanceAttachedNodeVolumes is not modelled.
+"""
+
+from collections.abc import Sequence
+from typing import ClassVar, Final, NamedTuple
+
+from kschedx.base.record import Record
+from kschedx.model.api.quantity import CPU, MEMORY
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
+from kschedx.replay.schedulers.shared.utilization import MAX_UTILIZATION, UtilizationShape
+
+
+class ResourceAllocation(NamedTuple):
+    """The usage of one resource on a node, including the pod being scheduled.
+
+    Containers without a request count with a default amount.
+    """
+
+    requested: int
+    capacity: int
+
+    @property
+    def over(self) -> bool:
+        return self.capacity == 0 or self.requested > self.capacity
+
+
+class ResourceAllocationPriority(PriorityFunction):
+    """A priority that scores a node only by its cpu and memory usage."""
+
+    def prepare_score(
+        self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
+    ) -> tuple[int, int]:
+        return pod.nonzero
+
+    def score(self, state: tuple[int, int], node: NodeView) -> int:
+        used = node.nonzero_requested
+        cpu, memory = (
+            ResourceAllocation(used[place] + state[place], node.allocatable.get(resource, 0))
+            for place, resource in enumerate((CPU, MEMORY))
+        )
+        return self.rate(cpu, memory)
+
+    def rate(self, cpu: ResourceAllocation, memory: ResourceAllocation) -> int:
+        """Return the node's score, from 0 to 10, for this cpu and memory usage."""
+        return (self.rate_resource(cpu) + self.rate_resource(memory)) // 2
+
+    def rate_resource(self, usage: ResourceAllocation) -> int:
+        raise NotImplementedError
+
+
+class LeastRequested(ResourceAllocationPriority):
+    """The priority that prefers nodes with the most free cpu and memory."""
+
+    name: ClassVar[str] = "LeastRequestedPriority"
+
+    def rate_resource(self, usage: ResourceAllocation) -> int:
+        free = usage.capacity - usage.requested
+        return 0 if usage.over else free * MAX_PRIORITY // usage.capacity
+
+
+class MostRequested(ResourceAllocationPriority):
+    """The priority that prefers nodes with the least free cpu and memory."""
+
+    name: ClassVar[str] = "MostRequestedPriority"
+
+    def rate_resource(self, usage: ResourceAllocation) -> int:
+        return 0 if usage.over else usage.requested * MAX_PRIORITY // usage.capacity
+
+
+class BalancedResourceAllocation(ResourceAllocationPriority):
+    """The priority that prefers nodes whose cpu and memory would be evenly utilized."""
+
+    name: ClassVar[str] = "BalancedResourceAllocation"
+
+    def rate(self, cpu: ResourceAllocation, memory: ResourceAllocation) -> int:
+        parts = [u.requested / u.capacity if u.capacity else 1.0 for u in (cpu, memory)]
+        if max(parts) >= 1:
+            return 0
+        return int((1 - abs(parts[0] - parts[1])) * MAX_PRIORITY)
+
+
+_FREE_IS_BEST: Final = UtilizationShape(((0, MAX_PRIORITY), (MAX_UTILIZATION, 0)))
+
+
+class RequestedToCapacityRatio(Record, ResourceAllocationPriority):
+    """The priority that maps utilization to a configured score.
+
+    By default it prefers empty nodes.
+    """
+
+    name: ClassVar[str] = "RequestedToCapacityRatioPriority"
+    shape: UtilizationShape = _FREE_IS_BEST
+
+    def rate_resource(self, usage: ResourceAllocation) -> int:
+        if usage.over:
+            return self.shape.at(MAX_UTILIZATION)
+        free = (usage.capacity - usage.requested) * MAX_UTILIZATION // usage.capacity
+        return self.shape.at(MAX_UTILIZATION - free)

@@ -1,0 +1,136 @@
+"""The filters that are the same in all releases: node affinity, host ports and inline disks.
+
+Upstream: plugins/volumerestrictions/volume_restrictions.go (v1.35.4), isVolumeConflict; the same in
+pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10).
+Differences: none.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from kschedx.model.api.pod import RBDVolume, Volume
+from kschedx.model.api.selectors import IN, NodeTerm, any_term
+from kschedx.model.cluster.host_ports import HostPort, HostPorts
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.placement import RequiredNodeAffinity
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.replay.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
+from kschedx.replay.engine.causes.room import DiskInUse, HostPortTaken
+
+NODE_NAME: Final = "metadata.name"
+
+
+def _unmet_requirements(term: NodeTerm, node: NodeView) -> tuple[FailedRequirement, ...]:
+    failed = []
+    for wanted, parsed in zip(term.term.match_expressions, term.labels, strict=False):
+        if not parsed.matches(node.labels):
+            node_value = node.labels.get(wanted.key)
+            failed.append(FailedRequirement(wanted.key, wanted.operator, wanted.values, node_value))
+    for wanted, (field, equal, value) in zip(term.term.match_fields, term.fields, strict=False):
+        node_value = node.name if field == NODE_NAME else None
+        if ((node_value or "") == value) is not equal:
+            failed.append(FailedRequirement(wanted.key, wanted.operator, wanted.values, node_value))
+    return tuple(failed)
+
+
+def nearest_failure(terms: Sequence[NodeTerm], node: NodeView) -> tuple[FailedRequirement, ...]:
+    """Return the unmet requirements of the term that comes closest to matching the node.
+
+    That is the term with the fewest unmet requirements. Invalid terms are skipped.
+    """
+    return min(
+        (_unmet_requirements(term, node) for term in terms if term.valid), key=len, default=()
+    )
+
+
+def mismatch(required: RequiredNodeAffinity, node: NodeView) -> Iterator[NodeAffinityMismatch]:
+    """Yield one cause with the requirements that the node fails, or nothing if it matches."""
+    if required.matches(node):
+        return
+    labels, terms = node.labels, required.terms
+    failed = tuple(
+        FailedRequirement(key, IN, (value,), labels.get(key))
+        for key, value in required.labels
+        if labels.get(key) != value
+    )
+    if terms is not None and not any_term(terms, node.name, labels):
+        failed += nearest_failure(terms, node)
+    yield NodeAffinityMismatch(failed, len(terms or ()))
+
+
+def ports_in_use(ports: Sequence[HostPort], node: NodeView) -> Iterator[HostPortTaken]:
+    """Yield a cause for each of `ports` that is already in use on the node.
+
+    The cause names the first pod that uses the port.
+    """
+    if not ports or not node.host_ports:
+        return
+    in_use = HostPorts(("", port) for port in node.host_ports)
+    taken = [wanted for wanted in ports if in_use.holder(wanted) is not None]
+    if not taken:
+        return
+    holders = HostPorts((pod.key, port) for pod in node.pods for port in pod.host_ports)
+    for wanted in taken:
+        holder = holders.holder(wanted)
+        if holder is not None:
+            address, protocol, port = wanted
+            yield HostPortTaken(port, protocol, address, *holder)
+
+
+def exclusive_disks(pod: PodView) -> tuple[Volume, ...]:
+    """Return the pod's inline disk volumes that can conflict with other pods on a node."""
+    return tuple(
+        volume
+        for volume in pod.pod.spec.volumes
+        if volume.gce_persistent_disk
+        or volume.aws_elastic_block_store
+        or volume.rbd
+        or volume.iscsi
+    )
+
+
+def disks_in_use(disks: Sequence[Volume], node: NodeView) -> Iterator[DiskInUse]:
+    """Yield a cause for each conflict between one of `disks` and a pod on the node."""
+    for mine in disks:
+        for other in node.pods:
+            for disk in dict.fromkeys(_conflicting_disk(mine, v) for v in other.pod.spec.volumes):
+                if disk:
+                    yield DiskInUse(disk, other.key)
+
+
+def _same_image(mine: RBDVolume, other: RBDVolume) -> bool:
+    return (
+        not set(mine.monitors).isdisjoint(other.monitors)
+        and (mine.pool, mine.image) == (other.pool, other.image)
+        and not (mine.read_only and other.read_only)
+    )
+
+
+def _conflicting_disk(mine: Volume, other: Volume) -> str:
+    """Return the disk that two volumes cannot share, or "" if they do not conflict.
+
+    The disk is given by kind and name, such as "gcePersistentDisk data".
+    """
+    gce, other_gce = mine.gce_persistent_disk, other.gce_persistent_disk
+    if (
+        gce is not None
+        and other_gce is not None
+        and gce.pd_name == other_gce.pd_name
+        and not (gce.read_only and other_gce.read_only)
+    ):
+        return f"gcePersistentDisk {gce.pd_name}"
+    ebs, other_ebs = mine.aws_elastic_block_store, other.aws_elastic_block_store
+    if ebs is not None and other_ebs is not None and ebs.volume_id == other_ebs.volume_id:
+        return f"awsElasticBlockStore {ebs.volume_id}"
+    iscsi, other_iscsi = mine.iscsi, other.iscsi
+    if (
+        iscsi is not None
+        and other_iscsi is not None
+        and iscsi.iqn == other_iscsi.iqn
+        and not (iscsi.read_only and other_iscsi.read_only)
+    ):
+        return f"iscsi {iscsi.iqn}"
+    rbd, other_rbd = mine.rbd, other.rbd
+    if rbd is not None and other_rbd is not None and _same_image(rbd, other_rbd):
+        return f"rbd {rbd.pool}/{rbd.image}"
+    return ""

@@ -1,0 +1,212 @@
+"""Filter plugins that are prepared once for a pod and can then be run on any node.
+
+Upstream: pkg/scheduler/framework/runtime/framework.go (v1.35.4), RunFilterPluginsWithNominatedPods;
+pkg/scheduler/core/generic_scheduler.go (v1.11.10), podFitsOnNode.
+Differences: all plugins can run, not only those up to the first rejection.
+"""
+
+import copy
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from typing import Any, Self
+
+from kschedx.base.work import Units, charge
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.causes.cause import (
+    FITS,
+    NOT_CHECKED,
+    UNRESOLVABLE,
+    FilterFailed,
+    FilterResult,
+)
+from kschedx.replay.engine.plugin import CycleError, FilterPlugin, NodeFilter
+from kschedx.replay.engine.rules import Rules
+from kschedx.replay.engine.traces import NodeTrace, PluginResult, Traces, TracesBuilder
+
+States = tuple[Any, ...]
+"""The prepared state of each plugin, in the order of `PluginRules.plugins`."""
+
+
+class PluginRules(Rules):
+    """The base class for checking one pod against nodes with a list of filter plugins."""
+
+    nominated: Mapping[str, Sequence[PodView]]
+    """Nominated pods by node name. The filters treat them as if they already ran there."""
+
+    def _use(
+        self, plugins: Iterable[tuple[FilterPlugin, Any]], *, adjusting: Iterable[str]
+    ) -> None:
+        """Set the plugins to run, each paired with its prepared state.
+
+        `adjusting` names the plugins whose state is updated when a dry run adds or removes pods.
+        """
+        charge(Units.RULES_PREPARED)
+        chosen, names = tuple(plugins), set(adjusting)
+        self.plugins = tuple(plugin for plugin, _ in chosen)
+        self.states: States = tuple(state for _, state in chosen)
+        self.applicable = tuple(plugin.name for plugin in self.plugins)
+        self._adjusted = tuple(
+            index
+            for index, plugin in enumerate(self.plugins)
+            if type(plugin).update_state is not FilterPlugin.update_state and plugin.name in names
+        )
+
+    def after(
+        self,
+        states: States,
+        node: NodeView,
+        *,
+        added: Sequence[PodView] = (),
+        removed: Sequence[PodView] = (),
+    ) -> States:
+        if not self._adjusted:
+            return states
+        changed = list(states)
+        for index in self._adjusted:
+            changed[index] = self.plugins[index].update_state(changed[index], node, added, removed)
+        return tuple(changed)
+
+    def _verdicts(self, states: States, node: NodeView, *, every: bool) -> list[PluginResult]:
+        charge(Units.NODE_FILTERED)
+        verdicts: list[PluginResult] = []
+        for index, plugin in enumerate(self.plugins):  # faster than a strict zip
+            state = states[index]
+            try:
+                causes = tuple(plugin.filter(state, node))
+            except CycleError as error:
+                # The scheduler stops at a node's first rejection, so this error never occurs there.
+                if _rejects(verdicts):
+                    continue
+                error.plugin = plugin.name
+                raise
+            if causes:
+                if every:
+                    causes = tuple(plugin.add_details(state, node, causes))
+                verdict = PluginResult(plugin.name, causes)
+                verdicts.append(verdict)
+                if not every and verdict.outcome > NOT_CHECKED:
+                    break
+        return verdicts
+
+    def _with_nominated_pods(
+        self, node: NodeView, states: States
+    ) -> tuple[NodeView, States] | None:
+        """Add the pods nominated for a node, and return the updated node and plugin states."""
+        nominated = self.nominated.get(node.name)
+        if not nominated:
+            return None
+        for other in nominated:
+            node = node.with_pod(other)
+            states = self.after(states, node, added=(other,))
+        return node, states
+
+    def reuse_for(self, pod: PodView, cluster: ClusterView) -> Self:
+        equal = copy.copy(self)
+        equal.pod = pod
+        equal.nominated = equal._nominated_pods(cluster)
+        return equal
+
+    def _nominated_pods(self, cluster: ClusterView) -> Mapping[str, Sequence[PodView]]:
+        raise NotImplementedError
+
+    def trace(
+        self,
+        node: NodeView,
+        *,
+        removed: tuple[PodView, ...] = (),
+        added: tuple[PodView, ...] = (),
+        every: bool = True,
+    ) -> NodeTrace:
+        states = self.states
+        if removed:
+            node = node.without(removed)
+            states = self.after(states, node, removed=removed)
+        for other in added:
+            node = node.with_pod(other)
+            states = self.after(states, node, added=(other,))
+        return self.trace_with(states, node, every=every)
+
+    def traces(self, cluster: ClusterView, *, every: bool) -> Traces:
+        if every and self.narrowed_to is None:
+            # An error counts only on a node that no earlier plugin rejects: go node by node then.
+            with suppress(CycleError):
+                return self._traces_by_plugin(cluster)
+        return super().traces(cluster, every=every)
+
+    def _traces_by_plugin(self, cluster: ClusterView) -> Traces:
+        """Run one plugin after the other on all nodes, once for nodes that it treats alike."""
+        charge(Units.NODE_FILTERED * len(cluster.nodes))
+        builder = TracesBuilder(cluster.nodes, self.not_checked)
+        for plugin, state in zip(self.plugins, self.states, strict=True):
+            for nodes in plugin.alike_nodes(state, cluster):
+                if causes := tuple(plugin.filter(state, nodes[0])):
+                    detailed = tuple(plugin.add_details(state, nodes[0], causes))
+                    builder.add(plugin.name, detailed, nodes)
+        held = (cluster.nodes[name] for name in self.nominated if name in cluster.nodes)
+        return builder.build({node.name: self.trace(node) for node in held})
+
+    def trace_with(self, states: States, node: NodeView, *, every: bool) -> NodeTrace:
+        """Run the filters on a node using the given plugin states, and return their verdicts.
+
+        The states may come from `after`, which adds or removes pods. If `every` is true, the
+        filters continue after the first rejection.
+        """
+        held = self._with_nominated_pods(node, states) if self.nominated else None
+        if held is not None:
+            with_nominated = self._verdicts(held[1], held[0], every=every)
+            if _rejects(with_nominated):
+                alone = every and self._first_outcome(states, node) <= NOT_CHECKED
+                verdicts = (*self.not_checked, *with_nominated)
+                return NodeTrace(node.name, verdicts, fits_without_nominated=alone)
+        return NodeTrace(node.name, (*self.not_checked, *self._verdicts(states, node, every=every)))
+
+    def trace_or_failure(self, states: States, node: NodeView, *, every: bool) -> NodeTrace:
+        """Run the filters on a node and return their verdicts.
+
+        Unlike `trace_with`, this does not raise a plugin's error. The error counts as a rejection
+        of the node instead.
+        """
+        try:
+            return self.trace_with(states, node, every=every)
+        except CycleError as error:
+            failed = FilterFailed(str(error), error.cause)
+            return NodeTrace(node.name, (PluginResult(error.plugin, (failed,)),))
+
+    def rejected_by_node_alone(self, node: NodeView) -> bool:
+        return any(
+            cause.outcome > NOT_CHECKED
+            for plugin, state in zip(self.plugins, self.states, strict=True)
+            if isinstance(plugin, NodeFilter)
+            for cause in plugin.filter(state, node)
+        )
+
+    def outcome(self, states: States, node: NodeView) -> FilterResult:
+        """Run the filters on a node and return only the outcome, without the reasons."""
+        held = self._with_nominated_pods(node, states)
+        with_nominated = FITS if held is None else self._first_outcome(held[1], held[0])
+        if with_nominated > NOT_CHECKED:
+            return with_nominated
+        return max(with_nominated, self._first_outcome(states, node))
+
+    def _first_outcome(self, states: States, node: NodeView) -> FilterResult:
+        """Run the filters up to the first rejection and return the outcome.
+
+        A plugin error counts as a rejection, as it does in upstream's dry runs.
+        """
+        charge(Units.NODE_FILTERED)
+        outcome = NOT_CHECKED if self.not_checked else FITS
+        try:
+            for plugin, state in zip(self.plugins, states, strict=True):
+                for cause in plugin.filter(state, node):
+                    if cause.outcome > NOT_CHECKED:
+                        return cause.outcome
+                    outcome = NOT_CHECKED
+        except CycleError:
+            return UNRESOLVABLE
+        return outcome
+
+
+def _rejects(verdicts: Sequence[PluginResult]) -> bool:
+    return any(verdict.outcome > NOT_CHECKED for verdict in verdicts)

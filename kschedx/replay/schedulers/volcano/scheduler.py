@@ -1,0 +1,178 @@
+"""The Volcano scheduler, which decides about all queues, PodGroups and pods in one session.
+
+Upstream: pkg/scheduler/scheduler.go runOnce (v1.15).
+Differences: gangpreempt and gangreclaim are not modelled.
+"""
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import ClassVar, Final
+
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record, replace
+from kschedx.base.words import OnProgress, no_progress
+from kschedx.model.api.optional import VOLCANO
+from kschedx.model.api.volcano import PodGroup
+from kschedx.model.cluster.accounting import Accounting
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.engine.attempt import Attempt
+from kschedx.replay.engine.batch import Batch, BatchVictim, GroupMember
+from kschedx.replay.engine.causes.cause import Cause, SnapshotLacks
+from kschedx.replay.engine.causes.never_tried import SchedulerNotServed, SchedulingGated
+from kschedx.replay.engine.causes.queues import GroupMissing
+from kschedx.replay.engine.plugin import CycleError
+from kschedx.replay.engine.scheduler import Ability, Scheduler
+from kschedx.replay.engine.traces import PluginResult
+from kschedx.replay.schedulers.volcano.actions.allocate import allocate
+from kschedx.replay.schedulers.volcano.actions.backfill import backfill
+from kschedx.replay.schedulers.volcano.actions.enqueue import enqueue
+from kschedx.replay.schedulers.volcano.actions.preempt import preempt
+from kschedx.replay.schedulers.volcano.actions.reclaim import reclaim
+from kschedx.replay.schedulers.volcano.closing import Closing, close
+from kschedx.replay.schedulers.volcano.configuration import KUBERNETES, VolcanoConfiguration
+from kschedx.replay.schedulers.volcano.jobs import group_of
+from kschedx.replay.schedulers.volcano.outcome import batch_of, queue_states
+from kschedx.replay.schedulers.volcano.session import Session
+from kschedx.replay.schedulers.volcano.victims import victims_for
+
+ACTIONS: Final[dict[str, Callable[[Session], None]]] = {
+    "enqueue": enqueue,
+    "allocate": allocate,
+    "backfill": backfill,
+    "preempt": preempt,
+    "reclaim": reclaim,
+}
+"""The actions with an effect. Only plugins that are not replayed give shuffle pods to evict."""
+
+
+def run(session: Session) -> Closing:
+    """Run the configured actions in order, then close the session."""
+    for name in session.configuration.actions:
+        action = ACTIONS.get(name)
+        if action is not None:
+            action(session)
+    return close(session)
+
+
+class _SessionResult(Record):
+    cluster: ClusterView
+    closing: Closing
+    batch: Batch
+
+
+class VolcanoScheduler(Scheduler):
+    """The Volcano scheduler with one configuration. It caches the results of its last session."""
+
+    abilities: ClassVar[frozenset[Ability]] = frozenset((Ability.BATCH,))
+    name = "Volcano 1.15"
+    scheduler_names = (VOLCANO,)
+    retry = "every second"
+
+    def __init__(self, configuration: VolcanoConfiguration) -> None:
+        self.accounting = Accounting.of(KUBERNETES)
+        self.configuration = configuration
+        self.configured_texts = configuration.texts
+        self._last: _SessionResult | None = None
+
+    def _decide(
+        self, cluster: ClusterView, on_progress: OnProgress = no_progress
+    ) -> _SessionResult:
+        if self._last is None or self._last.cluster is not cluster:
+            session = Session(cluster, self.configuration, on_progress)
+            queues = queue_states(session)
+            closing = run(session)
+            self._last = _SessionResult(cluster, closing, batch_of(session, closing, queues))
+        return self._last
+
+    def batch(self, cluster: ClusterView, on_progress: OnProgress = no_progress) -> Batch:
+        """Run a session and return its results.
+
+        Raises KschedxError if Volcano itself would fail.
+        """
+        try:
+            return self._decide(cluster, on_progress).batch
+        except CycleError as error:
+            raise KschedxError(
+                "scheduler-fails", f"{self.name} itself fails in this cluster: {error}"
+            ) from error
+
+    def victims(self, group: str, cluster: ClusterView) -> tuple[BatchVictim, ...]:
+        session = Session(cluster, self.configuration)
+        job = session.jobs.get(group)
+        return () if job is None else tuple(victims_for(session, job))
+
+    def session(
+        self,
+        pods: Sequence[PodView],
+        cluster: ClusterView,
+        *,
+        every_rule: bool = True,
+        dry_runs: bool = True,
+    ) -> Mapping[str, Attempt]:
+        """Add the pods to the cluster and run one scheduling session.
+
+        Returns the scheduling result of each of these pods, by pod key.
+        """
+        for pod in pods:
+            known = cluster.waiting.get(pod.key)
+            if known is None or known.pod is not pod.pod:
+                cluster = cluster.with_waiting(pod)
+        try:
+            decided = self._decide(cluster)
+        except CycleError as error:
+            nodes = len(cluster.nodes)
+            return {
+                pod.key: Attempt(pod, self.name, node_count=nodes, error=str(error)) for pod in pods
+            }
+        members = {m.pod: m for group in decided.batch.groups.values() for m in group.members}
+        return {pod.key: self._attempt(pod, members.get(pod.key), decided) for pod in pods}
+
+    def _attempt(
+        self, pod: PodView, member: GroupMember | None, decided: _SessionResult
+    ) -> Attempt:
+        attempt = Attempt(
+            pod,
+            self.name,
+            self.retry,
+            held=self.hold_verdict(pod, decided.cluster),
+            node_count=len(decided.cluster.nodes),
+            batch=decided.batch,
+            not_modelled=decided.batch.not_modelled,
+            may_reject=decided.batch.may_refuse,
+        )
+        if attempt.held is not None:
+            return attempt
+        group = decided.batch.groups.get(group_of(pod))
+        if member is None or group is None:
+            ignored = group.not_admitted[:1] if group is not None else ()
+            missing = _without_group(pod, decided.cluster.snapshot)
+            return replace(attempt, prefilter=PluginResult("", ignored or (missing,)))
+        node = decided.batch.binds.get(pod.key)
+        if node is not None:
+            return replace(attempt, winners=tuple(sorted(member.alternatives)) or (node,))
+        report = decided.closing.pods.get(pod.key)
+        causes: tuple[Cause, ...] = (*group.not_admitted, *group.waits, *member.causes)
+        return replace(
+            attempt,
+            prefilter=PluginResult("", causes[:1]) if causes and not member.traces else None,
+            traces=member.traces,
+            message=report.message if report is not None else group.message,
+        )
+
+    def hold_verdict(self, pod: PodView, cluster: ClusterView) -> PluginResult | None:
+        if not self.serves(pod):
+            name = pod.pod.spec.scheduler_name
+            return PluginResult("", (SchedulerNotServed(name, self.scheduler_names),))
+        gates = tuple(gate.name for gate in pod.pod.spec.scheduling_gates)
+        return PluginResult("", (SchedulingGated(gates),)) if gates else None
+
+    def not_modelled(self, pod: PodView) -> tuple[str, ...]:
+        return self.configuration.not_modelled
+
+
+def _without_group(pod: PodView, snapshot: Snapshot) -> Cause:
+    key = group_of(pod)
+    if key and not snapshot.read(PodGroup, pod.namespace):
+        return SnapshotLacks.named("PodGroup", key)
+    return GroupMissing(key)

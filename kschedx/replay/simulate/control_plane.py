@@ -1,0 +1,115 @@
+"""ControlPlane: the parts of a cluster's control plane that all simulations share."""
+
+import copy
+import sys
+from collections.abc import Mapping
+from functools import lru_cache
+from types import MappingProxyType
+from typing import Final, Self
+
+from kschedx.base.record import cached_property
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.release import Release
+from kschedx.model.cluster.accounting import Accounting
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.autoscalers.factory import Autoscaling
+from kschedx.replay.engine.scheduler import Ability, Scheduler
+from kschedx.replay.simulate.actors import Actors
+from kschedx.replay.simulate.initial_state import InitialState
+from kschedx.replay.simulate.refusals import Refusals
+
+_MAX_CACHED_KEYS: Final = 16384
+_MAX_CACHED_VIEWS: Final = 2048
+"""Maximum number of PodView objects, and of NodeView objects, to keep in the cache."""
+
+
+class SharedViews:
+    """A factory for PodView and NodeView objects, which reuses an equal recent one if it can.
+
+    One rollout is simulated several times. Each simulation creates the same pods and changes nodes
+    in the same ways. Scheduling decisions are cached per view object, so sharing these objects lets
+    one simulation reuse the decisions of another.
+    """
+
+    def __init__(self, accounting: Accounting) -> None:
+        self._accounting = accounting
+        self._pods: dict[tuple[str, str, str], PodView] = {}
+        self.with_pod = lru_cache(_MAX_CACHED_VIEWS)(NodeView.with_pod)
+        self.without = lru_cache(_MAX_CACHED_VIEWS)(NodeView.without)
+
+    def of(self, pod: Pod) -> PodView:
+        key = pod.metadata.name, pod.spec.node_name, pod.status.phase
+        view = self._pods.get(key)
+        if view is None or view.pod != pod:
+            if len(self._pods) == _MAX_CACHED_VIEWS:
+                self._pods.clear()
+            view = self._pods[key] = PodView.of(pod, self._accounting)
+        return view
+
+
+class ControlPlane:
+    """The parts of a cluster's control plane that all simulations share."""
+
+    def __init__(
+        self,
+        scheduler: Scheduler,
+        server: Release,
+        others: Mapping[str, Scheduler] = MappingProxyType({}),
+        autoscaling: Autoscaling | None = None,
+        refusals: Refusals | None = None,
+    ) -> None:
+        """Set up the control plane.
+
+        `server` is the Kubernetes release of the API server and the controllers. `others` holds
+        further schedulers by schedulerName. Raises KschedxError if `scheduler` does not support
+        simulations.
+        """
+        scheduler.require(Ability.SIMULATE)
+        self.scheduler = scheduler
+        self.server = server
+        self.autoscaling = autoscaling
+        self.others = others
+        self.refusals = refusals or Refusals(Snapshot({}), server)
+        self.actors = Actors()
+        """What is wrong with the real cluster's controllers, autoscalers and provisioners."""
+        self.decisions = scheduler.decisions()
+        self.views = SharedViews(scheduler.accounting)
+        self.equivalence_key = lru_cache(_MAX_CACHED_KEYS)(
+            lambda pod: sys.intern(scheduler.equivalence_key(pod))
+        )
+        self.known_cluster: ClusterView | None = None
+        """A view from `ClusterView.of`, with the scheduler's accounting, for reuse."""
+        self._initial_states: dict[int, InitialState] = {}
+
+    def with_separate_caches(self) -> Self:
+        """Return a copy of the control plane with its own, empty caches."""
+        other = copy.copy(self)
+        other.__dict__.pop("without_ties", None)
+        other.decisions = self.scheduler.decisions()
+        other.views = SharedViews(self.scheduler.accounting)
+        return other
+
+    @cached_property
+    def without_ties(self) -> Self:
+        """A faster copy for simulations that always take the first of several equal choices."""
+        other = copy.copy(self)
+        other.decisions = self.decisions.without_ties()
+        return other
+
+    def scheduler_for(self, pod: Pod) -> Scheduler:
+        return self.others.get(pod.spec.scheduler_name, self.scheduler)
+
+    def initial_state(self, snapshot: Snapshot) -> InitialState:
+        if id(snapshot) not in self._initial_states:
+            self._initial_states[id(snapshot)] = self._new_initial_state(snapshot)
+        return self._initial_states[id(snapshot)]
+
+    def _new_initial_state(self, snapshot: Snapshot) -> InitialState:
+        if first := next(iter(self._initial_states.values()), None):
+            return first.updated_to(snapshot)
+        if self.known_cluster is not None:
+            return InitialState.of(self.known_cluster.updated_to(snapshot))
+        return InitialState.of(ClusterView.of(snapshot, self.scheduler.accounting))

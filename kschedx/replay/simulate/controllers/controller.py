@@ -1,0 +1,198 @@
+"""The base class of simulated controllers, such as the one for Deployments.
+
+A controller simulates how one kind of workload behaves over time. Facts about a kind that need no
+simulation are in `model/api/workloads/workload.py`.
+"""
+
+from abc import ABC, abstractmethod
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import ClassVar, Final, Generic, TypeVar, cast
+
+from kschedx.base.record import Record
+from kschedx.model.api.pod import PodTemplate
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.clock import Seconds
+from kschedx.model.cluster.ownership import Owner
+from kschedx.replay.simulate.controllers.facts import Basis, OutsideWait, StrategyStep
+from kschedx.replay.simulate.controllers.templates import pod_from_template, pod_suffix
+from kschedx.replay.simulate.events import RESYNC
+from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.world import World
+
+W = TypeVar("W", bound=Workload)
+MAX_PODS_PER_CONTROLLER: Final = 1000
+"""Maximum number of pods that are simulated for one controller.
+
+A manifest may ask for two billion replicas, so pods beyond the limit are only counted. If the
+controller already has more pods in the snapshot, that number is the limit instead.
+"""
+
+
+class MissedDeadline(Record):
+    """A progress deadline that a rollout has missed."""
+
+    at: Seconds
+    deadline_seconds: int
+
+
+class Controller(ABC, Generic[W]):
+    """The base class of controllers, which create and delete the pods of one workload.
+
+    Each instance belongs to one simulation and keeps its own state. Subclasses must implement only
+    `sync`. If the workload kind has rollouts, they also report which pods have the newest template.
+    """
+
+    basis: Basis = Basis.SOURCE
+    """How the controller is known. Every answer about a rollout states it."""
+    awaited_state: ClassVar[str] = "available"
+    """The state that a new pod must reach before the rollout continues.
+
+    It is "available" or "Ready". Reports show this word.
+    """
+    assumption: ClassVar[str] = ""
+    """A sentence for reports that states what the simulation assumes about this controller.
+
+    Empty unless the simulation assumes behaviour that Kubernetes does not guarantee.
+    """
+    warning: str = ""
+    """A sentence for reports on a side effect of the controller's actions, such as lost data."""
+
+    failure: str = ""
+    """A clause on why the workload has failed for good, as a Job can; else empty."""
+
+    def __init__(self, world: World, owner: Owner) -> None:
+        self.world = world
+        self.owner = owner
+
+    @property
+    def item(self) -> W:
+        return cast("W", self.world.store.workloads[self.owner])
+
+    @abstractmethod
+    def sync(self) -> None:
+        """Take one step towards the workload's spec.
+
+        This is called whenever one of the workload's pods changes.
+        """
+
+    def create_pod(self, template: PodTemplate, labels: Mapping[str, str]) -> bool:
+        """Create a pod from `template`, with a generated name and the extra `labels`.
+
+        Returns False if a quota forbids the pod.
+        """
+        world, item = self.world, self.item
+        name = f"{item.name}-{pod_suffix(world.admission.next_serial())}"
+        pod = pod_from_template(template, item, name, labels, world.timestamp())
+        return world.create(world.admission.admit_replica(pod), self.owner)
+
+    def desired_pods(self) -> int:
+        return self.item.replicas
+
+    def updated_pods(self, pods: Sequence[LivePod]) -> Sequence[LivePod]:
+        return [live for live in pods if self.has_template(live, self.item.template)]
+
+    def has_template(self, live: LivePod, template: PodTemplate) -> bool:
+        """Whether a pod of the workload was created from this template."""
+        return True
+
+    def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
+        """Describe the setting that keeps the pods in `old` from being replaced.
+
+        An example is "the Deployment is paused". The result is empty if there is no such setting.
+        `healthy` tells whether all desired pods exist and are available.
+        """
+        return ""
+
+    def outside_wait(self) -> OutsideWait | None:
+        """Return what the controller waits for in the snapshot, such as a hook; None if nothing.
+
+        Something that is not simulated ends such a wait. `World.keeps_waiting` says whether it
+        lasts.
+        """
+        return None
+
+    def is_sure_to_complete(self) -> bool:
+        """Return whether the running rollout is known to complete without evicting a pod.
+
+        The caller makes sure that nothing else changes in the cluster. False means unknown.
+        """
+        return False
+
+    def unchanged_pods(self) -> int:
+        """Return the number of pods to which the change does not apply, such as another pool's."""
+        return 0
+
+    def method(self) -> str:
+        """Return a clause on how the pods are replaced; empty if the kind makes that clear."""
+        return ""
+
+    def stated_assumptions(self) -> Iterable[str]:
+        """Return assumptions that every answer shows, as clauses after "assumes that"."""
+        return ()
+
+    def risk_when_stuck(self) -> str:
+        """Return a clause on harm that may follow if a pod stays Pending; usually empty."""
+        return ""
+
+    def missed_deadline(self, *, complete: bool, changes: int) -> MissedDeadline | None:
+        """Return the progress deadline that the rollout misses, or None if it misses none.
+
+        `changes` is the number of times that the workload's spec was updated. `complete` tells
+        whether the rollout has finished.
+        """
+        return None
+
+    def pods_to_delete(self, active: Sequence[LivePod], count: int) -> Sequence[LivePod]:
+        """Return the `count` pods that a scale-down would delete first; empty if unknown."""
+        return ()
+
+    def strategy_step(self) -> StrategyStep | None:
+        """Return the step that the update has reached; None for a kind without named steps."""
+        return None
+
+    def update_assumptions(self) -> Iterator[str]:
+        """Yield what this update is assumed to get from outside, such as a person's promotion."""
+        yield from ()
+
+    @property
+    def written_from_source(self) -> tuple[str, ...]:
+        """Features in use that, unlike the rest, were not compared with the real controller."""
+        return ()
+
+    @property
+    def aborts_after(self) -> int | None:
+        """The seconds without progress after which the update is now due to be aborted, or None."""
+        return None
+
+    def abort(self) -> None:
+        """Abort the update, so that the old pods return."""
+        raise NotImplementedError
+
+
+def cap_pods_to_create(world: World, owner: Owner, existing: int, missing: int) -> int:
+    """Return how many pods to create for a controller, without exceeding its pod limit.
+
+    The controller has `existing` pods and wants `missing` more. Pods beyond the limit are only
+    counted, in `World.unsimulated_pods`.
+    """
+    parent = world.store.owner_of(owner)
+    siblings = world.initial.store.replica_sets_of(parent) if parent is not None else (owner,)
+    before = sum(map(world.initial.count_active, siblings))
+    count = min(missing, max(MAX_PODS_PER_CONTROLLER, before) - existing)
+    world.unsimulated_pods[owner] = missing - count
+    return count
+
+
+def resync_when_available(
+    world: World, owner: Owner, pods: Iterable[LivePod], min_ready_seconds: int
+) -> None:
+    """Schedule a sync of the workload for the time when its next pod becomes available.
+
+    A pod becomes available once it has been ready for `min_ready_seconds`.
+    """
+    if not min_ready_seconds:
+        return
+    times = [live.ready_since + min_ready_seconds for live in pods if live.ready_since is not None]
+    due = [time for time in times if time > world.now]
+    if due:
+        world.event_queue.add(min(due), RESYNC, owner)

@@ -1,0 +1,439 @@
+"""The DaemonSet controller, which keeps one pod on each eligible node and updates them in turn.
+
+Upstream: pkg/controller/daemon/{daemon_controller,update}.go, util/daemonset_util.go (v1.35.4).
+Differences: failed pods are replaced without the exponential back-off.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Iterator, Sequence
+from operator import attrgetter
+from typing import ClassVar, Self
+
+from kschedx.base.record import replace
+from kschedx.model.api.node import NO_EXECUTE, Node
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.daemonset import DaemonSet
+from kschedx.model.api.workloads.revision import ControllerRevision
+from kschedx.model.api.workloads.workload import REVISION_LABEL
+from kschedx.model.cluster.daemon_pods import (
+    DaemonNodes,
+    all_tolerations,
+    pin_to_node,
+    target_node_of,
+)
+from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.placement import RequiredNodeAffinity, untolerated_taints
+from kschedx.replay.simulate.controllers.controller import resync_when_available
+from kschedx.replay.simulate.controllers.deletion_order import MAX_EQUAL_PODS, DeletionOrder
+from kschedx.replay.simulate.controllers.facts import Basis
+from kschedx.replay.simulate.controllers.revisions import RevisionController, Revisions
+from kschedx.replay.simulate.controllers.templates import (
+    pod_from_template,
+    pod_suffix,
+    template_hash,
+)
+from kschedx.replay.simulate.kubelet import admission_failure
+from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.world import World
+
+
+def _hash_of(revision: ControllerRevision, item: DaemonSet) -> str:
+    label = revision.metadata.labels.get(REVISION_LABEL)
+    return label or revision.name.removeprefix(f"{item.name}-")
+
+
+def _target_node(live: LivePod) -> str:
+    return live.node or target_node_of(live.pod)
+
+
+def _stays_on(world: World, item: DaemonSet, node: str) -> bool:
+    """Return whether an existing pod of the DaemonSet may stay on the node.
+
+    Upstream: shouldContinueRunning.
+    """
+    view = world.cache.node(node)
+    spec = item.spec.template.spec
+    return (
+        view is not None
+        and spec.node_name in ("", node)
+        and RequiredNodeAffinity.of(Pod(spec=spec)).matches(view)
+        and not untolerated_taints(view.node.spec.taints, all_tolerations(item), (NO_EXECUTE,))
+    )
+
+
+class _State(enum.Enum):
+    """The state of a node in a DaemonSet's rolling update. A node can be in several states."""
+
+    CANDIDATE = enum.auto()
+    """The node's old pod is available and waits for its turn to be replaced."""
+    URGENT = enum.auto()
+    """The node's old pod is not available, and is replaced at once."""
+    IN_PROGRESS = enum.auto()
+    """The node counts towards maxUnavailable or maxSurge."""
+    AVAILABLE = enum.auto()
+    UNWANTED = enum.auto()
+    """The node has an old pod but should not run one."""
+
+
+class _SettledPods:
+    """The pods of a DaemonSet that need nothing in the snapshot. Simulations share this index.
+
+    Each is available, up to date, and on a node that should run it.
+    """
+
+    def __init__(self, world: World, item: DaemonSet, revisions: Revisions) -> None:
+        self.inputs = item, revisions
+        self.snapshot = world.snapshot
+        self.should_run = set(DaemonNodes.of(item).names_in(world.cluster))
+        self.on_node: dict[str, Sequence[LivePod]] = {}
+        self.node_of: dict[str, str] = {}
+        self.other_pods: list[str] = []
+        self.other_nodes = set(self.should_run)
+        for live in world.store.pods.as_in_snapshot(Owner.of(item)):
+            is_available = live.active and live.available(item.spec.min_ready_seconds, 0)
+            if is_available and live.node in self.other_nodes and not _is_outdated(live, revisions):
+                self.on_node[live.node], self.node_of[live.key] = (live,), live.node
+                self.other_nodes.remove(live.node)
+            else:
+                self.other_pods.append(live.key)
+
+    @classmethod
+    def of(cls, world: World, item: DaemonSet, revisions: Revisions) -> Self:
+        key = cls, Owner.of(item)
+        known: Self | None = world.initial.shared.get(key)
+        if known is None or known.inputs != (item, revisions):
+            known = world.initial.shared[key] = cls(world, item, revisions)
+        return known
+
+
+def _is_outdated(live: LivePod, revisions: Revisions) -> bool:
+    return (live.revision or revisions.current) != revisions.update
+
+
+class _IncrementalSync:
+    """Syncs one DaemonSet, examining only the nodes that have changed or whose pods have.
+
+    This saves time, because a rollout needs several syncs per node. An instance is valid until the
+    DaemonSet or its revisions change.
+    """
+
+    def __init__(self, world: World, item: DaemonSet, revisions: Revisions) -> None:
+        self.world = world
+        self.item = item
+        self.owner = Owner.of(item)
+        self.revisions = revisions
+        settled = _SettledPods.of(world, item, revisions)
+        self._snapshot = settled.snapshot
+        """The snapshot whose nodes `should_run` is based on."""
+        self.tolerations = all_tolerations(item)
+        self.should_run = settled.should_run.copy()
+        self.limits = item.limits(len(self.should_run))
+        self.on_node = settled.on_node.copy()
+        self.old_pods: set[str] = set()
+        self.due = settled.other_nodes.copy()
+        """Names of the nodes that the next sync has to examine."""
+        self.nodes_in: dict[_State, set[str]] = {state: set() for state in _State}
+        self._node_of = settled.node_of.copy()
+        self._events_seen = len(world.events)
+        for key in world.store.pods.changed_keys().union(settled.other_pods):
+            self._reindex_pod(key)
+        if self.old_pods:  # a rollout counts the states of all nodes
+            self.due.update(self.on_node)
+
+    def is_current(self, item: DaemonSet, revisions: Revisions) -> bool:
+        return self.item is item and self.revisions == revisions
+
+    def _follow_nodes(self) -> None:
+        """Take note of the nodes that were added, changed or removed since the last call."""
+        changed = self._snapshot.changed_keys(Node, self.world.snapshot)
+        self._snapshot = self.world.snapshot
+        if not changed:
+            return
+        wanted, nodes = DaemonNodes.of(self.item), self.world.cluster.nodes
+        self.should_run.difference_update(changed)
+        self.should_run.update(n for n in changed if n in nodes and wanted.include(nodes[n]))
+        self.due.update(changed)
+        before, self.limits = self.limits, self.item.limits(len(self.should_run))
+        if bool(before.max_surge) != bool(self.limits.max_surge):
+            self.due.update(self.should_run, self.on_node)
+
+    def _catch_up(self) -> None:
+        """Update the index of pods by node from the events since the last call."""
+        for event in self.world.events[self._events_seen :]:
+            if event.pod.owner == self.owner:
+                self._reindex_pod(event.pod.key)
+        self._events_seen = len(self.world.events)
+
+    def _reindex_pod(self, key: str) -> None:
+        """Update the index of pods by node for a pod that was created, changed or removed."""
+        self.old_pods.discard(key)
+        if node := self._node_of.pop(key, ""):
+            self.on_node[node] = [live for live in self.on_node[node] if live.key != key]
+            self.due.add(node)
+        live = self.world.store.pods.get(key)
+        if live is None or live.owner != self.owner:
+            return
+        if self.outdated(live):
+            self.old_pods.add(key)
+        node = _target_node(live)
+        if node and not (live.terminal and live.terminating):
+            self._node_of[key] = node
+            self.on_node[node] = sorted((*self.on_node.get(node, ()), live), key=attrgetter("key"))
+            self.due.add(node)
+
+    def available(self, live: LivePod) -> bool:
+        return live.available(self.item.spec.min_ready_seconds, self.world.now)
+
+    def outdated(self, live: LivePod) -> bool:
+        return _is_outdated(live, self.revisions)
+
+    def run(self) -> None:
+        self._follow_nodes()
+        self._catch_up()
+        # The rolling step waits until every node has the pods that it should have.
+        if not self._manage():
+            self._update_states()
+            if self.item.replaces_pods:
+                roll = self._surge if self.limits.max_surge else self._replace
+                roll()
+        self._catch_up()
+        pods = (live for name in self.due for live in self.on_node.get(name, ()))
+        resync_when_available(self.world, self.owner, pods, self.item.spec.min_ready_seconds)
+
+    def _manage(self) -> bool:
+        """Create the DaemonSet's missing pods and delete its surplus pods.
+
+        Returns whether any pod was missing or surplus. Upstream: manage.
+        """
+        nodes_needing_pod: list[str] = []
+        to_delete: dict[str, str] = {}
+        for name in sorted(self.due):
+            pods = self.on_node.get(name, [])
+            if len(pods) == 1 and pods[0].active and name in self.should_run:
+                continue  # as on nearly all nodes
+            alive = [live for live in pods if not live.terminating]
+            if name in self.should_run and not pods:
+                nodes_needing_pod.append(name)
+            elif name in self.should_run or _stays_on(self.world, self.item, name):
+                ended = [live for live in alive if live.terminal]
+                to_delete |= {live.key: "it has ended" for live in ended}
+                running = sorted(
+                    (live for live in alive if not live.terminal),
+                    key=lambda live: (not live.node, live.created, live.key),
+                )
+                if self.item.limits(1).max_surge == 0:
+                    to_delete |= {live.key: "one too many on its node" for live in running[1:]}
+                elif running:
+                    to_delete |= self._surplus_with_surge(running)
+                elif name in self.should_run:
+                    nodes_needing_pod.append(name)
+            else:
+                # A node that is gone takes its pods along; the scheduler's are left over.
+                left = alive if name in self.world.cluster.nodes else []
+                left = left or [live for live in alive if not live.node]
+                to_delete |= {live.key: "its node should not run it" for live in left}
+        for name in nodes_needing_pod:
+            self._create(name)
+        for key, why in to_delete.items():
+            self.world.delete(key, why=why)
+        return bool(nodes_needing_pod or to_delete)
+
+    def _surplus_with_surge(self, running: list[LivePod]) -> dict[str, str]:
+        """Return the pods to delete from one node when maxSurge is set, each with the reason.
+
+        A node keeps at most one old and one new pod. If it has both, the old pod is deleted once it
+        is not Ready or the new pod is available.
+        """
+        new = [live for live in running if not self.outdated(live)]
+        old = [live for live in running if self.outdated(live)]
+        to_delete = dict.fromkeys(
+            (live.key for live in (*new[1:], *old[1:])), "one too many on its node"
+        )
+        if new and old and not old[0].ready:
+            to_delete[old[0].key] = "it is not ready and has a successor"
+        elif new and old and self.available(new[0]):
+            to_delete[old[0].key] = "its successor is available"
+        return to_delete
+
+    def _by_revision(self, node: str) -> tuple[list[LivePod], list[LivePod]]:
+        """Return the node's new pods and its old pods. Upstream: findUpdatedPodsOnNode."""
+        pods = [live for live in self.on_node.get(node, []) if not live.terminating]
+        old = [live for live in pods if self.outdated(live)]
+        return [live for live in pods if not self.outdated(live)], old
+
+    def _update_states(self) -> None:
+        """Recompute the rolling-update state of each node that is due for a sync.
+
+        A node stays in the set `due` while it has a Ready pod that is not yet available.
+        """
+        due, self.due = self.due, set()
+        for names in self.nodes_in.values():
+            names -= due
+        states = self._states_with_surge if self.limits.max_surge else self._states_without_surge
+        for name in due:
+            pods = self.on_node.get(name, [])
+            # The states only decide which old pod is next, and no pod becomes old.
+            for state in (
+                states(name) if self.old_pods and (pods or name in self.should_run) else ()
+            ):
+                self.nodes_in[state].add(name)
+            if any(live.ready and not self.available(live) for live in pods):
+                self.due.add(name)
+
+    def _states_without_surge(self, name: str) -> Iterator[_State]:
+        new, old = self._by_revision(name)
+        pods = new + old
+        if len(pods) != 1 or not self.available(pods[0]):
+            yield _State.IN_PROGRESS
+        if len(pods) == 1 and old:
+            yield _State.CANDIDATE if self.available(old[0]) else _State.URGENT
+
+    def _states_with_surge(self, name: str) -> Iterator[_State]:
+        new, old = self._by_revision(name)
+        if any(self.available(live) for live in (old or new)[:1]):
+            yield _State.AVAILABLE
+        if old and new:
+            yield _State.IN_PROGRESS
+        elif old and name not in self.should_run:
+            yield _State.UNWANTED
+        elif old:
+            yield _State.CANDIDATE if self.available(old[0]) else _State.URGENT
+
+    def _old_pods_in(self, state: _State, limit: int | None = None) -> list[LivePod]:
+        """Return the outdated pod of each node that is in this rolling-update state.
+
+        The pods are sorted by node name. At most `limit` are returned.
+        """
+        return [self._by_revision(name)[1][0] for name in sorted(self.nodes_in[state])[:limit]]
+
+    def _choose_pods_to_replace(self, allowed: int, *, beside: bool) -> list[LivePod]:
+        """Choose the old pods to replace now. The real controller picks them in random order.
+
+        `allowed` is the maxUnavailable or maxSurge limit. `beside` means that each replacement is
+        created before its old pod is deleted.
+        """
+        chosen = self._old_pods_in(_State.URGENT)
+        count = allowed - len(self.nodes_in[_State.IN_PROGRESS])
+        if count <= 0:
+            return chosen
+        candidates = self._old_pods_in(_State.CANDIDATE, count + MAX_EQUAL_PODS)
+        if len(candidates) <= count:
+            return chosen + candidates
+        replacement = self.world.cluster.view(self.world.admission.next_pod_of(self.item))
+        deletion_order = DeletionOrder(self.world, replacement, beside=beside)
+        for _ in range(count):
+            live = deletion_order.choose_next(candidates)
+            candidates.remove(live)
+            chosen.append(live)
+        return chosen
+
+    def _replace(self) -> None:
+        """Delete the next old pods before their replacements exist (maxSurge 0).
+
+        Upstream: rollingUpdate.
+        """
+        for live in self._choose_pods_to_replace(self.limits.max_unavailable, beside=False):
+            self.world.delete(live.key, why="its revision is old")
+
+    def _surge(self) -> None:
+        """Create the next replacement pods beside the old pods (maxSurge above 0)."""
+        for live in self._choose_pods_to_replace(self.limits.max_surge, beside=True):
+            self._create(_target_node(live))
+        # On nodes that should run none, they stay until enough are available on the others.
+        elsewhere = self._old_pods_in(_State.UNWANTED)
+        more = max(len(self.nodes_in[_State.AVAILABLE]) - len(self.should_run), 0)
+        gone = [live for live in elsewhere if not self.available(live)]
+        gone += [live for live in elsewhere if self.available(live)][:more]
+        for live in gone:
+            self.world.delete(live.key, why="its node should not run it")
+
+    def is_sure_to_complete(self) -> bool:
+        """Return whether every old pod will stop, and every node has or will accept a new one.
+
+        Each node can be checked on its own, unless the new pods have rules about other nodes.
+        """
+        world = self.world
+        pods = [live for there in self.on_node.values() for live in there]
+        if not self.item.replaces_pods or not all(map(self._will_proceed, pods)):
+            return False
+        created = (live for live in pods if live.key not in world.initial.store.pods)
+        example = next(created, None)
+        if example is None or world.scheduler.reads_beyond_node(example.view, world.cluster):
+            return False
+        unpinned = world.cluster.view(example.pod.with_spec(node_name="", affinity=None))
+        rules = world.scheduler.rules(unpinned, world.cluster)
+        new_pod = replace(example, view=unpinned)
+
+        def accepts(name: str) -> bool:
+            leaving = () if self.limits.max_surge else self.on_node.get(name, ())
+            node = world.cluster.nodes[name].without(live.view for live in leaving)
+            return rules.fits(node) and admission_failure(new_pod, node) is None
+
+        return all(self._by_revision(name)[0] or accepts(name) for name in self.should_run)
+
+    def _will_proceed(self, live: LivePod) -> bool:
+        """Return whether the pod can stop if it is old, and gets Ready if it is new."""
+        world = self.world
+        if live.node not in world.cluster.nodes or live.node in world.initial.dead_nodes:
+            return False
+        if live.stuck or live.pod.holding_finalizers:
+            return False
+        starts = live.ready or live.key not in world.initial.store.pods
+        return self.outdated(live) or (starts and live.node in self.should_run)
+
+    def _create(self, node: str) -> None:
+        template = self.item.spec.template
+        name = f"{self.item.name}-{pod_suffix(self.world.admission.next_serial())}"
+        labels = {REVISION_LABEL: self.revisions.update}
+        pod = pod_from_template(template, self.item, name, labels, self.world.timestamp())
+        affinity = pin_to_node(node, pod.spec.affinity)
+        pod = pod.with_spec(affinity=affinity, tolerations=self.tolerations)
+        self.world.create(self.world.admission.admit_pod(pod), self.owner)
+
+
+class DaemonSetController(RevisionController[DaemonSet]):
+    """Keeps one pod of a DaemonSet on each of its nodes, and updates them node by node."""
+
+    basis = Basis.COMPARED
+    assumption: ClassVar[str] = "the DaemonSet updates its nodes in alphabetical order"
+    _sync: _IncrementalSync | None = None
+
+    def initial_revisions(self, item: DaemonSet) -> Revisions:
+        """Return the DaemonSet's revisions as the snapshot shows them.
+
+        New pods get the revision of the newest ControllerRevision. If there is no
+        ControllerRevision, they get the revision that most existing pods have.
+        """
+        history = self.history()
+        templates = {
+            _hash_of(revision, item): revision.data.spec.template
+            for revision in history
+            if revision.data.spec.template is not None
+        }
+        if history:
+            update = _hash_of(max(history, key=lambda r: (r.revision, r.name)), item)
+        elif labels := [p.revision for p in self.world.store.pods_of(self.owner) if p.revision]:
+            update = max(sorted(set(labels)), key=labels.count)
+        else:
+            update = template_hash(item.spec.template)
+        templates[update] = item.spec.template
+        return Revisions(update, update, templates)
+
+    def sync(self) -> None:
+        item = self.item
+        revisions = self.record_revision(template_hash(item.template))
+        if item.metadata.deletion_timestamp is not None:
+            return
+        if self._sync is None or not self._sync.is_current(item, revisions):
+            self._sync = _IncrementalSync(self.world, item, revisions)
+        self._sync.run()
+        if not self._sync.old_pods:
+            self.revisions = revisions.with_update_completed()
+
+    def is_sure_to_complete(self) -> bool:
+        return self._sync is not None and self._sync.is_sure_to_complete()
+
+    def desired_pods(self) -> int:
+        return len(DaemonNodes.of(self.item).names_in(self.world.cluster))

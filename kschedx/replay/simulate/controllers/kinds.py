@@ -1,0 +1,72 @@
+"""The table of simulated controllers, by workload kind.
+
+A workload whose kind has no controller is reported as not checked. There is no default
+controller, since another kind's controller would give a confident wrong answer.
+"""
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final, cast
+
+from kschedx.base.deferred import Deferred
+from kschedx.model.api.workloads.advanced_statefulset import AdvancedStatefulSet
+from kschedx.model.api.workloads.argo_rollout import ArgoRollout
+from kschedx.model.api.workloads.cloneset import CloneSet
+from kschedx.model.api.workloads.daemonset import DaemonSet
+from kschedx.model.api.workloads.deployment import Deployment
+from kschedx.model.api.workloads.job import Job
+from kschedx.model.api.workloads.leaderworkerset import LeaderWorkerSet
+from kschedx.model.api.workloads.named_pods import NamedPods
+from kschedx.model.api.workloads.replicaset import ReplicaSet, ReplicationController
+from kschedx.model.api.workloads.statefulset import StatefulSet
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.ownership import Owner
+from kschedx.replay.simulate.controllers.controller import Controller
+from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.world import World
+
+
+def _named(name: str) -> Deferred[type[Controller[Any]]]:
+    return Deferred(f"kschedx.replay.simulate.controllers.{name}")
+
+
+CONTROLLERS: Final[Mapping[type[Workload], Deferred[type[Controller[Any]]]]] = {
+    ArgoRollout: _named("argo_rollouts.controller.ArgoRolloutController"),
+    AdvancedStatefulSet: _named("advanced_statefulset.AdvancedStatefulSetController"),
+    CloneSet: _named("cloneset.CloneSetController"),
+    DaemonSet: _named("daemonset.DaemonSetController"),
+    Deployment: _named("deployment.DeploymentController"),
+    Job: _named("job.JobController"),
+    LeaderWorkerSet: _named("leaderworkerset.LeaderWorkerSetController"),
+    NamedPods: _named("ordered.OrderedController"),
+    ReplicaSet: _named("replicaset.ReplicaSetController"),
+    ReplicationController: _named("replicaset.ReplicationManager"),
+    StatefulSet: _named("statefulset.StatefulSetController"),
+}
+
+
+def why_not_simulated(item: Workload) -> str:
+    """Return why the workload cannot be simulated; empty if it can."""
+    if type(item) in CONTROLLERS:
+        return item.not_simulated
+    return f"the controller of {item.kind} is not simulated"
+
+
+class _MissingController(Controller[Workload]):
+    """A placeholder for the controller of a workload kind that kschedx cannot simulate.
+
+    If it is asked to sync, it marks the workload as not checked.
+    """
+
+    def sync(self) -> None:
+        self.world.not_checked[str(self.owner)] = why_not_simulated(self.item)
+
+    def updated_pods(self, pods: Sequence[LivePod]) -> Sequence[LivePod]:
+        return ()
+
+
+def controller_of(world: World, owner: Owner) -> Controller[Workload]:
+    """Return the simulated controller of the workload `owner`, creating it on first use."""
+    if owner not in world.controllers:
+        known = CONTROLLERS.get(type(world.store.workloads[owner]))
+        world.controllers[owner] = (known.value if known else _MissingController)(world, owner)
+    return cast("Controller[Workload]", world.controllers[owner])

@@ -1,0 +1,213 @@
+"""The volume controllers, which bind claims and create the claims of ephemeral volumes.
+
+Upstream: pkg/controller/volume/persistentvolume/pv_controller.go syncUnboundClaim,
+pkg/controller/volume/ephemeral/controller.go; plugins/volumebinding/binder.go BindPodVolumes
+(v1.35.4).
+Differences: a claim is bound even if its provisioner is broken; the pod then does not start. With
+WaitForFirstConsumer binding, a new volume is usable in the zone of the pod's node. With Immediate
+binding, it is usable on every node.
+"""
+
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Final
+
+from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.release import Release
+from kschedx.model.api.selectors import (
+    NodeSelector,
+    NodeSelectorRequirement,
+    NodeSelectorTerm,
+    SelectorError,
+)
+from kschedx.model.api.storage import (
+    NO_PROVISIONER,
+    WAIT_FOR_FIRST_CONSUMER,
+    CSIDriver,
+    CSINode,
+    PersistentCSI,
+    PersistentVolume,
+    PersistentVolumeClaim,
+    PersistentVolumeSpec,
+    StorageClass,
+    VolumeNodeAffinity,
+)
+from kschedx.model.cluster.attachments import UNKNOWN_DRIVER
+from kschedx.model.cluster.claims import (
+    MatchFinder,
+    bound_to_each_other,
+    claim_name,
+    class_of,
+    made_for,
+)
+from kschedx.model.cluster.placement import ZONE
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.ecosystem.storage_drivers import MIGRATED
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.simulate.store import ObjectStore
+
+_PROVISIONED: Final = "provisioned-"
+
+
+def bind_immediate_claims(
+    claims: Iterable[PersistentVolumeClaim], snapshot: Snapshot, release: Release
+) -> list[Object]:
+    """Bind the new claims whose StorageClass has the binding mode Immediate.
+
+    Returns all given claims, including those that stay unbound. Also returns the volumes that were
+    bound.
+    """
+    changed: list[Object] = []
+    taken: set[str] = set()
+    for claim in claims:
+        volume = _immediate_volume(claim, snapshot, release, taken)
+        changed += [claim] if volume is None else bound_to_each_other(claim, volume)
+        taken |= {volume.name} if volume is not None else set()
+    return changed
+
+
+def _immediate_volume(
+    claim: PersistentVolumeClaim, snapshot: Snapshot, release: Release, taken: set[str]
+) -> PersistentVolume | None:
+    """Return an existing or newly provisioned volume for a PersistentVolumeClaim.
+
+    Volumes in `taken` are not used. Returns None if the claim has to wait.
+    """
+    if snapshot.assumed_nodes:  # such a cluster has a volume for every claim
+        return _provision_volume(claim, snapshot)
+    name = class_of(claim)
+    storage_class = snapshot.get(StorageClass, name) if name else None
+    if claim.spec.volume_name:  # whatever the binding mode is
+        others = snapshot.all(PersistentVolume).keys() - {claim.spec.volume_name}
+        return _existing_volume(claim, snapshot, release, taken | others)
+    if storage_class is not None and storage_class.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER:
+        return None
+    volume = _existing_volume(claim, snapshot, release, taken)
+    provisioner = storage_class.provisioner if storage_class is not None else ""
+    if volume is None and provisioner not in ("", NO_PROVISIONER) and not claim.spec.selector:
+        return _provision_volume(claim, snapshot)
+    return volume
+
+
+def bind_pod_claims(
+    pod: PodView, labels: Mapping[str, str], snapshot: Snapshot, release: Release
+) -> list[Object]:
+    """Bind the pod's unbound PersistentVolumeClaims, and return the changed objects.
+
+    `labels` are the labels of the pod's node, which must be able to access the volumes.
+    """
+    changed: list[Object] = []
+    taken: set[str] = set()
+    for volume in pod.pod.spec.volumes:
+        key = f"{pod.namespace}/{claim_name(pod.pod, volume)}"
+        claim = snapshot.get(PersistentVolumeClaim, key)
+        if claim is not None and not claim.spec.volume_name:
+            chosen = _existing_volume(claim, snapshot, release, taken, labels)
+            chosen = chosen or _provision_volume(claim, snapshot, labels.get(ZONE))
+            taken.add(chosen.name)
+            changed += bound_to_each_other(claim, chosen)
+    return changed
+
+
+def _existing_volume(
+    claim: PersistentVolumeClaim,
+    snapshot: Snapshot,
+    release: Release,
+    taken: set[str],
+    labels: Mapping[str, str] | None = None,
+) -> PersistentVolume | None:
+    """Return an existing volume that matches the claim and is not in `taken`, or None.
+
+    If `labels` is given, the volume must be accessible from a node with these labels.
+    """
+    volumes = snapshot.all(PersistentVolume)
+    try:
+        matches = MatchFinder(volumes.values(), release.minor).matches(claim)
+    except SelectorError:
+        return None
+    match = (
+        matches.volume_for_any_node(taken)
+        if labels is None
+        else matches.volume_for_node(labels, taken)
+    )
+    return None if match is None else volumes[match.name]
+
+
+def _provision_volume(
+    claim: PersistentVolumeClaim, snapshot: Snapshot, zone: str | None = None
+) -> PersistentVolume:
+    """Return a new volume for the claim, as the provisioner of its class would create it."""
+    name = f"{_PROVISIONED}{claim.namespace}-{claim.name}"
+    storage_class = snapshot.get(StorageClass, class_of(claim))
+    provisioner = storage_class.provisioner if storage_class is not None else ""
+    driver = MIGRATED.get(provisioner, provisioner)
+    is_known = provisioner in MIGRATED or driver in _csi_drivers(snapshot)
+    may_attach = is_known or (driver not in ("", NO_PROVISIONER) and not snapshot.assumed_nodes)
+    affinity = None
+    if zone is not None:
+        match = NodeSelectorRequirement(ZONE, "In", (zone,))
+        required = NodeSelector((NodeSelectorTerm(match_expressions=(match,)),))
+        affinity = VolumeNodeAffinity(required)
+    return PersistentVolume(
+        metadata=ObjectMeta(name=name, annotations={} if is_known else {UNKNOWN_DRIVER: ""}),
+        spec=PersistentVolumeSpec(
+            capacity=claim.spec.resources.requests,
+            access_modes=claim.spec.access_modes,
+            storage_class_name=class_of(claim),
+            volume_mode=claim.spec.volume_mode,
+            node_affinity=affinity,
+            csi=PersistentCSI(driver, name) if may_attach else None,
+        ),
+    )
+
+
+def _csi_drivers(snapshot: Snapshot) -> Iterator[str]:
+    """Yield the names that are known to be CSI drivers. A driver needs no CSIDriver object."""
+    yield from snapshot.all(CSIDriver)
+    yield from (
+        driver.name for node in snapshot.all(CSINode).values() for driver in node.spec.drivers
+    )
+    for volume in snapshot.all(PersistentVolume).values():
+        if volume.spec.csi and UNKNOWN_DRIVER not in volume.metadata.annotations:
+            yield volume.spec.csi.driver
+
+
+def provisioners_of(pod: Pod, snapshot: Snapshot) -> Iterator[str]:
+    """Yield the provisioners of the pod's volumes that exist only in the simulation."""
+    for name in filter(None, (claim_name(pod, volume) for volume in pod.spec.volumes)):
+        claim = snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{name}")
+        is_new = claim and claim.spec.volume_name == f"{_PROVISIONED}{pod.namespace}-{name}"
+        if claim and is_new and (storage_class := snapshot.get(StorageClass, class_of(claim))):
+            yield storage_class.provisioner
+
+
+def ephemeral_claims(pod: Pod) -> Iterator[PersistentVolumeClaim]:
+    """Yield a PersistentVolumeClaim for each generic ephemeral volume of the pod.
+
+    These claims are deleted with the pod.
+    """
+    owner = OwnerReference("Pod", pod.name, pod.metadata.uid, "v1", controller=True)
+    for volume in pod.spec.volumes:
+        template = volume.ephemeral.volume_claim_template if volume.ephemeral is not None else None
+        if template is not None:
+            name = claim_name(pod, volume) or ""
+            metadata = ObjectMeta(name=name, namespace=pod.namespace, owner_references=(owner,))
+            yield PersistentVolumeClaim(metadata=metadata, spec=template.spec)
+
+
+def delete_claims(pod: Pod, snapshot: Snapshot, store: ObjectStore) -> Snapshot:
+    """Return the snapshot without the claims that disappear when this pod is removed.
+
+    The claims of the pod's ephemeral volumes disappear. So does any claim of the pod that is
+    already being deleted, unless another pod uses it.
+    """
+    for volume in pod.spec.volumes:
+        key = f"{pod.namespace}/{claim_name(pod, volume)}"
+        claim = snapshot.get(PersistentVolumeClaim, key)
+        if claim is None:
+            continue
+        ephemeral = volume.ephemeral is not None and made_for(claim, pod)
+        deleted = claim.metadata.deletion_timestamp is not None
+        if ephemeral or (deleted and store.user_of(claim) is None):
+            snapshot = snapshot.without_object(PersistentVolumeClaim, key)
+    return snapshot

@@ -1,0 +1,100 @@
+"""The revisions of a pod template, for controllers that label each pod with its revision.
+
+Upstream: pkg/controller/history/controller_history.go (v1.35.4).
+Differences: old revisions are never removed.
+"""
+
+from collections.abc import Sequence
+from typing import Self, TypeVar
+
+from kschedx.base.record import Record, field, replace
+from kschedx.model.api.pod import PodTemplate
+from kschedx.model.api.workloads.revision import ControllerRevision
+from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.cluster.ownership import Owner, owner_of
+from kschedx.model.snapshot.snapshot import key_of
+from kschedx.replay.simulate.controllers.controller import Controller
+from kschedx.replay.simulate.controllers.templates import template_hash
+from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.world import World
+
+R = TypeVar("R", bound=Rollable)
+
+
+class Revisions(Record):
+    """A StatefulSet's or DaemonSet's revisions, by name."""
+
+    current: str
+    update: str
+    templates: dict[str, PodTemplate] = field(default_factory=dict)
+
+    def with_template(self, name: str, template: PodTemplate) -> Self:
+        """Return a copy in which `template` is the update revision, the one that new pods get.
+
+        A revision that already has this template is reused. Otherwise one called `name` is added.
+        """
+        same = [revision for revision, other in self.templates.items() if other == template]
+        if same:
+            # Templates can differ in fields that were not read: then this is no change.
+            return self if self.update in same else replace(self, update=same[0])
+        return replace(self, update=name, templates={**self.templates, name: template})
+
+    def with_update_completed(self) -> Self:
+        """Return the revisions as they are after a completed rollout."""
+        return replace(self, current=self.update)
+
+
+class RevisionController(Controller[R]):
+    """Base of the controllers that tell old pods from new ones by a revision label."""
+
+    def __init__(self, world: World, owner: Owner) -> None:
+        super().__init__(world, owner)
+        self.revisions: Revisions | None = None
+        """The workload's revisions; None before the first sync."""
+
+    def history(self) -> list[ControllerRevision]:
+        stored = self.world.snapshot.in_namespace(ControllerRevision, self.owner.namespace).values()
+        return [revision for revision in stored if owner_of(revision.metadata) == self.owner]
+
+    def initial_revisions(self, item: R) -> Revisions:
+        """Return the workload's revisions in the snapshot, before any simulated change."""
+        templates = {
+            revision.name: revision.data.spec.template
+            for revision in self.history()
+            if revision.data.spec.template is not None
+        }
+        current, update = item.revision_names
+        labels = sorted({live.revision for live in self.world.store.pods_of(self.owner)} - {""})
+        update = update or (labels[-1] if labels else f"{item.name}-{template_hash(item.template)}")
+        templates[update] = item.template
+        return Revisions(current or update, update, templates)
+
+    def record_revision(self, name: str) -> Revisions:
+        """Make the workload's current template the revision that new pods get.
+
+        If no revision has this template yet, one is created under `name`.
+        """
+        item = self.item
+        before = self.revisions or self.initial_revisions(
+            self.world.snapshot.get(type(item), key_of(item)) or item
+        )
+        self.revisions = before.with_template(name, item.template)
+        return self.revisions
+
+    def revision_of(self, live: LivePod) -> str:
+        return live.revision or (self.revisions.current if self.revisions is not None else "")
+
+    def updated_pods(self, pods: Sequence[LivePod]) -> Sequence[LivePod]:
+        revisions = self.revisions
+        if revisions is None:
+            return pods
+        return [live for live in pods if self.revision_of(live) == revisions.update]
+
+    def has_template(self, live: LivePod, template: PodTemplate) -> bool:
+        revisions = self.revisions
+        if revisions is None:
+            return True
+        return revisions.templates.get(self.revision_of(live)) == template
+
+    def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
+        return "its update strategy is OnDelete" if healthy and not self.item.replaces_pods else ""

@@ -1,0 +1,392 @@
+"""The StatefulSet controller, which creates, updates and deletes pods by ordinal.
+
+Upstream: pkg/controller/statefulset/stateful_set_control.go, stateful_set_utils.go (v1.30.14 to
+v1.38.0-rc.0).
+Differences: a sync immediately sees the pods that it has created or deleted.
+"""
+
+from collections.abc import Sequence
+from typing import ClassVar, Final
+
+from kschedx.base.record import Record
+from kschedx.model.api.release import Release
+from kschedx.model.api.workloads.statefulset import RECREATE_GATE, StatefulSet
+from kschedx.model.api.workloads.strategy import ROLLING_UPDATE
+from kschedx.model.api.workloads.workload import REVISION_LABEL
+from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.quotas import claim_refusals
+from kschedx.replay.engine.causes.simulation import Unknown
+from kschedx.replay.simulate.controllers.controller import cap_pods_to_create, resync_when_available
+from kschedx.replay.simulate.controllers.facts import Basis
+from kschedx.replay.simulate.controllers.revisions import RevisionController, Revisions
+from kschedx.replay.simulate.controllers.statefulset_claims import (
+    claims_of,
+    collect_claims,
+    deletes_claims_when_scaled,
+    disown_claims,
+    ensure_claims,
+    own_claims,
+    with_claims,
+)
+from kschedx.replay.simulate.controllers.templates import pod_from_template, template_hash
+from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.world import World
+
+ORDERED_READY: Final = "OrderedReady"
+
+
+class SetSpec(Record):
+    """A StatefulSet's spec with its defaults filled in."""
+
+    start: int
+    replicas: int
+    ordered: bool
+    strategy: str
+    partition: int
+    """The lowest pod index that a rolling update replaces.
+
+    Indexes count from 0, even if the StatefulSet's `ordinals.start` is higher.
+    """
+    has_rolling_update: bool
+    min_ready_seconds: int
+    max_unavailable: int | None
+    """The rolling update's maxUnavailable limit.
+
+    None if the MaxUnavailableStatefulSet feature gate is off. Pods are then updated one at a time.
+    """
+    limited_from: int
+    """The lowest pod index that counts for maxUnavailable: since 1.38 the partition, before 0."""
+
+
+def _spec_of(item: StatefulSet, server: Release) -> SetSpec:
+    """Return the StatefulSet's spec with the defaults and feature gates of this release."""
+    spec = item.spec
+    strategy = spec.update_strategy
+    limited_from = min(item.partition, item.replicas) if server.since(38) else 0
+    limit = item.max_unavailable_of(item.replicas - limited_from)
+    return SetSpec(
+        start=item.first_ordinal,
+        replicas=item.replicas,
+        ordered=spec.pod_management_policy in ("", ORDERED_READY),
+        strategy=strategy.type or ROLLING_UPDATE,
+        partition=item.partition,
+        # Only an absent type is defaulted together with its partition.
+        has_rolling_update=not strategy.type or strategy.rolling_update is not None,
+        min_ready_seconds=item.min_ready_seconds,
+        max_unavailable=limit if server.enabled("MaxUnavailableStatefulSet") else None,
+        limited_from=limited_from,
+    )
+
+
+class StatefulSetSync:
+    """One reconciliation of a StatefulSet."""
+
+    def __init__(self, world: World, item: StatefulSet, revisions: Revisions) -> None:
+        self.world = world
+        self.item = item
+        self.owner = Owner.of(item)
+        self.now = world.now
+        self.spec = _spec_of(item, world.server)
+        self.revisions = revisions
+        self.deletes_claims = deletes_claims_when_scaled(item)
+        self.refused = False
+        """Whether the creation of a pod has failed in this sync."""
+        start, end = self.spec.start, self.spec.start + self.spec.replicas
+        replicas: dict[int, LivePod] = {}
+        self.condemned: list[LivePod] = []
+        for live in world.store.pods_of(self.owner):
+            number = live.ordinal
+            if number is None:
+                continue
+            if start <= number < end:
+                replicas[number - start] = live
+            else:
+                self.condemned.append(live)
+        self.replicas = {index: replicas[index] for index in sorted(replicas)}
+        """The StatefulSet's existing pods, by index.
+
+        This is not a list, because `spec.replicas` may be as large as two billion.
+        """
+        missing = self.spec.replicas - len(replicas)
+        self.may_create = cap_pods_to_create(world, self.owner, len(replicas), missing)
+        self.condemned.sort(key=lambda live: -(live.ordinal or 0))
+
+    # Health
+
+    def running_and_ready(self, live: LivePod | None) -> bool:
+        return live is not None and live.ready and not live.terminal
+
+    def available(self, live: LivePod | None) -> bool:
+        return (
+            live is not None
+            and self.running_and_ready(live)
+            and live.available(self.spec.min_ready_seconds, self.now)
+        )
+
+    def unavailable(self, live: LivePod | None) -> bool:
+        """Whether a rolling update has to wait for this pod.
+
+        Upstream: isUnavailable; isHealthy up to and including 1.33.
+        """
+        if live is None or live.terminating:
+            return True
+        if self.world.server.minor <= 33:
+            return not self.running_and_ready(live)
+        return not self.available(live)
+
+    def revision(self, live: LivePod) -> str:
+        # A pod of a hand-written snapshot may lack the label: it is of the set's first revision.
+        return live.revision or self.revisions.current
+
+    def outdated(self, live: LivePod) -> bool:
+        return self.revision(live) != self.revisions.update
+
+    # The pass
+
+    def run(self) -> None:
+        if self.item.metadata.deletion_timestamp is not None:
+            return
+        if self.deletes_claims:
+            collect_claims(self.world, self.item)
+        if gap := self._strategy_gap():
+            self.world.not_checked[str(self.owner)] = gap
+        if self.item.recreates and self._delete_old_pods():
+            return
+        if self._scale() and self.spec.strategy == ROLLING_UPDATE:
+            self.update()
+        self._complete_update()
+        if self.spec.min_ready_seconds:
+            pods = self.world.store.pods_of(self.owner)
+            resync_when_available(self.world, self.owner, pods, self.spec.min_ready_seconds)
+
+    def _strategy_gap(self) -> str:
+        """Return why the update strategy cannot be simulated, or "" if it can."""
+        strategy = self.spec.strategy
+        if strategy not in (ROLLING_UPDATE, *self.item.other_strategies):
+            return Unknown.NOT_MODELLED.of(f"update strategy {strategy}")
+        if self.item.recreates and not self.world.server.enabled(RECREATE_GATE):
+            return f"update strategy Recreate needs the feature gate {RECREATE_GATE}"
+        return ""
+
+    def _delete_old_pods(self) -> bool:
+        """Delete all outdated pods at once, and return whether one of them still exists.
+
+        Upstream: recreateDeleteAndWait.
+        """
+        old = list(filter(self.outdated, (*self.replicas.values(), *self.condemned)))
+        for live in old:
+            if not live.terminating:
+                self.world.delete(live.key, why="its revision is old")
+        return bool(old)
+
+    def deletes_surplus_first(self) -> bool:
+        """Whether surplus pods are deleted even if the missing ones cannot be created."""
+        return self.world.server.since(38) and not self.spec.ordered
+
+    def _scale(self) -> bool:
+        """Create missing pods and delete surplus ones, and return whether the sync goes on."""
+        if self.deletes_surplus_first():
+            return self._process_condemned() and self._process_replicas()
+        return self._process_replicas() and self._process_condemned()
+
+    def _process_replicas(self) -> bool:
+        """Create or check the pod of each ordinal, and return whether the sync may continue.
+
+        With podManagementPolicy Parallel, ordinals are processed in batches of 1, 2, 4 and so on,
+        until a quota rejects a pod.
+        Upstream: processReplica, runForAll.
+        """
+        done, batch = 0, 1
+        while done < self.spec.replicas:
+            for index in range(done, min(done + batch, self.spec.replicas)):
+                if index not in self.replicas and self.may_create <= 0:
+                    return True
+                if not self._process_replica(index) and self.spec.ordered:
+                    return False
+            if self.refused:
+                return False
+            done, batch = done + batch, 2 * batch
+        return True
+
+    def _process_replica(self, index: int) -> bool:
+        live = self.replicas.get(index)
+        if live is None:
+            return self._create_pod(index)
+        if live.terminal:
+            self.world.delete(live.key, why="it has ended")
+            return False
+        if self.spec.ordered and (live.terminating or not self.available(live)):
+            return False
+        if self.deletes_claims:
+            disown_claims(self.world, self.item, live)
+        return True
+
+    def _create_pod(self, index: int) -> bool:
+        number = self.spec.start + index
+        name = f"{self.item.name}-{number}"
+        revision = self._revision_for(index)
+        template = self.revisions.templates.get(revision)
+        if template is None:
+            self.world.not_checked[f"{self.owner}"] = Unknown.NOT_READ.of("revision", revision)
+            template = self.item.spec.template
+        labels = {
+            "statefulset.kubernetes.io/pod-name": name,
+            "apps.kubernetes.io/pod-index": str(number),
+            REVISION_LABEL: revision,
+        }
+        refusal = next(claim_refusals(self.item, name, self.world.snapshot), None)
+        if refusal is None:
+            ensure_claims(self.world, self.item, name)
+        pod = pod_from_template(template, self.item, name, labels, self.world.timestamp())
+        pod = with_claims(pod, claims_of(self.item, name))
+        created = self.world.create(self.world.admission.admit_pod(pod), self.owner, refusal)
+        self.refused |= not created
+        self.may_create -= created
+        return created and not self.spec.ordered
+
+    def _revision_for(self, index: int) -> str:
+        """Return the revision for a new pod at this index. Upstream: newVersionedStatefulSetPod."""
+        current, held = self.revisions.current, self.spec.partition
+        if not self.spec.has_rolling_update:
+            staying = (live for live in self.replicas.values() if not live.terminating)
+            held = sum(self.revision(live) == current for live in staying)
+        is_held = self.spec.strategy == ROLLING_UPDATE and index < held
+        return current if is_held else self.revisions.update
+
+    def _process_condemned(self) -> bool:
+        """Delete surplus pods, highest ordinal first, and return whether the sync goes on.
+
+        Upstream: processCondemned.
+        """
+        for live in self.condemned if self.deletes_claims else ():
+            own_claims(self.world, self.item, live)
+        first = self._first_unhealthy() if self.condemned else None
+        for live in self.condemned:
+            if live.terminating:
+                if self.spec.ordered:
+                    return False
+                continue
+            if self.spec.ordered and not self.available(live) and live is not first:
+                return False
+            self.world.delete(live.key, why="scaled down")
+            if self.spec.ordered:
+                return False
+        return True
+
+    def _first_unhealthy(self) -> LivePod | None:
+        ascending = sorted(self.condemned, key=lambda live: live.ordinal or 0)
+        return next(filter(self.unavailable, (*self.replicas.values(), *ascending)), None)
+
+    def update(self) -> None:
+        """Delete the next outdated pods of a rolling update.
+
+        Upstream: updateStatefulSetAfterInvariantEstablished.
+        """
+        limit = self.spec.max_unavailable
+        targets = [index for index in reversed(self.replicas) if index >= self.spec.partition]
+        if limit is None:
+            self._update_one_by_one(range(self.spec.replicas - 1, self.spec.partition - 1, -1))
+        elif self.world.server.minor >= 37 and not self.spec.ordered:
+            self._update_unavailable_first(targets, limit)
+        else:
+            self._roll(targets, limit - self._count_unavailable())
+
+    def _count_unavailable(self) -> int:
+        first = self.spec.limited_from
+        counted = (live for index, live in self.replicas.items() if index >= first)
+        return self.spec.replicas - first - sum(not self.unavailable(live) for live in counted)
+
+    def _update_one_by_one(self, targets: Sequence[int]) -> None:
+        for index in targets:
+            live = self.current_pod(index)
+            if live is not None and self.outdated(live) and not live.terminating:
+                self.world.delete(live.key, why="its revision is old")
+                return
+            if self.unavailable(live):
+                return
+
+    def current_pod(self, index: int) -> LivePod | None:
+        """Return the current pod at this index, including changes made by this sync."""
+        return self.world.store.pods.get(
+            f"{self.item.namespace}/{self.item.name}-{self.spec.start + index}"
+        )
+
+    def _roll(self, targets: Sequence[int], budget: int) -> None:
+        for index in targets:
+            if budget <= 0:
+                return
+            live = self.replicas[index]
+            if self.outdated(live) and not live.terminating:
+                self.world.delete(live.key, why="its revision is old")
+                budget -= 1
+
+    def _update_unavailable_first(self, targets: Sequence[int], limit: int) -> None:
+        """Delete outdated pods for a rolling update, beginning with the unavailable ones.
+
+        Unavailable pods are always deleted. Available pods are deleted only as far as `limit`
+        (maxUnavailable) allows. In Kubernetes 1.37 and later, this order applies to a StatefulSet
+        with podManagementPolicy Parallel.
+        """
+        broken = [
+            live
+            for live in reversed(self.replicas.values())
+            if self.unavailable(live) and self.outdated(live) and not live.terminating
+        ]
+        missing = self._count_unavailable()
+        if missing >= limit and not broken:
+            return
+        for live in broken:
+            if (live.ordinal or 0) - self.spec.start >= self.spec.partition:
+                self.world.delete(live.key, why="its revision is old and it is not available")
+        healthy = [index for index in targets if not self.unavailable(self.replicas[index])]
+        self._roll(healthy, limit - missing)
+
+    def _complete_update(self) -> None:
+        """Record the new revision as the current one, once all pods are updated and Ready.
+
+        Upstream: completeRollingUpdate; completeUpdate from 1.37 on.
+        """
+        rolling = self.spec.strategy == ROLLING_UPDATE or self.world.server.minor >= 37
+        pods = [live for live in self.world.store.pods_of(self.owner) if not live.terminal]
+        done = (p.ready and not p.terminating and not self.outdated(p) for p in pods)
+        if rolling and len(pods) == self.spec.replicas and all(done):
+            self.revisions = self.revisions.with_update_completed()
+
+
+class StatefulSetController(RevisionController[StatefulSet]):
+    """Creates the numbered pods of a StatefulSet, and updates them from the highest ordinal."""
+
+    basis = Basis.COMPARED
+    awaited_state: ClassVar[str] = "Ready"
+    sync_type: ClassVar[type[StatefulSetSync]] = StatefulSetSync
+
+    def sync(self) -> None:
+        item = self.item
+        revisions = self.record_revision(f"{item.name}-{template_hash(item.template)}")
+        step = self.sync_type(self.world, item, revisions)
+        step.run()
+        self.revisions = step.revisions
+
+    def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
+        if not healthy or not self.item.replaces_pods:
+            return super().held_by(old, healthy=healthy)
+        spec = _spec_of(self.item, self.world.server)
+        below = spec.start + spec.partition
+        if old and all((live.ordinal or 0) < below for live in old):
+            return f"partition {spec.partition} keeps ordinals below {below} at the old revision"
+        return ""
+
+    def method(self) -> str:
+        return "Recreate stops all old pods before it creates any" if self.item.recreates else ""
+
+    def pods_to_delete(self, active: Sequence[LivePod], count: int) -> Sequence[LivePod]:
+        return sorted(active, key=lambda live: -(live.ordinal or 0))[:count]
+
+
+def stateful_set_revisions(world: World, owner: Owner | None) -> Revisions | None:
+    """Return the revisions of the StatefulSet `owner`.
+
+    Returns None if `owner` is not a StatefulSet, or if its controller has not synced yet.
+    """
+    controller = world.controllers.get(owner) if owner is not None else None
+    return controller.revisions if isinstance(controller, StatefulSetController) else None

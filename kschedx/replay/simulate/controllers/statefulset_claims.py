@@ -1,0 +1,193 @@
+"""The PersistentVolumeClaims of a StatefulSet, one for each claim template and ordinal.
+
+A claim is normally kept for the next pod with the same ordinal. If `whenScaled` is Delete, a pod
+that is scaled down becomes the owner of its claims. The garbage collector then deletes them once
+the pod is gone.
+Upstream: pkg/controller/statefulset/stateful_set_utils.go getPersistentVolumeClaims,
+isClaimOwnerUpToDate, updateClaimOwnerRefForSetAndPod; stateful_pod_control.go (v1.30.14 to
+v1.37.2).
+Differences: the garbage collector takes no time, so a new pod never finds a claim that awaits
+collection. Owner references are updated only while `whenScaled` is Delete, and when `whenDeleted`
+changes. The volume of a deleted claim stays bound to it, so no other claim can use the volume.
+"""
+
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from kschedx.base.record import replace
+from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference
+from kschedx.model.api.pod import ClaimVolume, Pod, Volume
+from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.api.workloads.statefulset import StatefulSet
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.ownership import Owner
+from kschedx.model.snapshot.kinds import BY_TYPE
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.engine.causes.simulation import Unknown
+from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.world import World
+
+DELETE: Final = "Delete"
+_POD: Final = "Pod"
+_SET: Final = "StatefulSet"
+
+
+def deletes_claims_when_scaled(item: StatefulSet) -> bool:
+    """Whether the StatefulSet deletes the claims of pods that are scaled down."""
+    policy = item.spec.persistent_volume_claim_retention_policy
+    return (
+        policy is not None
+        and policy.when_scaled == DELETE
+        and policy.when_deleted in ("", "Retain", DELETE)
+        and bool(item.spec.volume_claim_templates)
+    )
+
+
+def claims_of(item: Workload, pod_name: str) -> dict[str, str]:
+    """Return the names of one StatefulSet pod's claims, by volume name."""
+    return {
+        claim.metadata.name: f"{claim.metadata.name}-{pod_name}" for claim in item.claim_templates
+    }
+
+
+def with_claims(pod: Pod, claims: dict[str, str]) -> Pod:
+    """Return the pod with a volume for each claim, replacing any volume of the same name."""
+    if not claims:
+        return pod
+    kept = tuple(volume for volume in pod.spec.volumes if volume.name not in claims)
+    claim_volumes = tuple(
+        Volume(name=name, persistent_volume_claim=ClaimVolume(claim_name=claim))
+        for name, claim in claims.items()
+    )
+    return pod.with_spec(volumes=(*claim_volumes, *kept))
+
+
+def ensure_claims(world: World, item: Workload, pod_name: str) -> None:
+    """Create the PersistentVolumeClaims that a StatefulSet pod lacks.
+
+    Existing claims are reused. No claim is created if the StatefulSet comes from a snapshot that
+    was taken without claims, because the claims may already exist in the real cluster.
+    """
+    before = world.initial.snapshot
+    existed = before.get(type(item), f"{item.namespace}/{item.name}") is not None
+    if existed and not before.read(PersistentVolumeClaim, item.namespace):
+        return
+    names = claims_of(item, pod_name)
+    world.create_claims(
+        PersistentVolumeClaim(
+            metadata=ObjectMeta(
+                name=names[template.metadata.name],
+                namespace=item.namespace,
+                labels=template.metadata.labels,
+            ),
+            spec=template.spec,
+        )
+        for template in item.claim_templates
+    )
+
+
+def own_claims(world: World, item: StatefulSet, live: LivePod) -> None:
+    """Make a scaled-down pod the owner of its claims, so that they are deleted with it."""
+    reference = OwnerReference(_POD, live.pod.name, live.uid, "v1", controller=True)
+    _set_owner_references(world, item, live, (reference,))
+
+
+def disown_claims(world: World, item: StatefulSet, live: LivePod) -> None:
+    """Remove the pod as the owner of its claims, so that they are kept after a scale-up."""
+    owners = (
+        owner for claim in _claims(world, item, live) for owner in claim.metadata.owner_references
+    )
+    if any(owner.kind == _POD and owner.uid == live.uid for owner in owners):
+        _set_owner_references(world, item, live, ())
+
+
+def follow_deletion_policy(world: World, item: Workload) -> None:
+    """Make a workload the owner of its pods' claims if `whenDeleted` is Delete, or else not."""
+    version = BY_TYPE[type(item)].api_version
+    reference = OwnerReference(_SET, item.name, item.metadata.uid, version, controller=True)
+    owners = (reference,) if deletes_claims_with_set(item) else ()
+    for live in world.store.pods_of(Owner.of(item)):
+        _set_owner_references(world, item, live, owners)
+
+
+def deletes_claims_with_set(item: Workload) -> bool:
+    """Whether the claims of a workload's pods are deleted with the workload."""
+    return item.claim_retention is not None and item.claim_retention.when_deleted == DELETE
+
+
+def claims_by_ordinal(item: Workload, cluster: Snapshot) -> Iterator[PersistentVolumeClaim]:
+    """Yield the existing claims of the pods that a StatefulSet wants."""
+    starts = {f"{template.metadata.name}-{item.name}" for template in item.claim_templates}
+    claims = cluster.in_namespace(PersistentVolumeClaim, item.namespace) if starts else {}
+    for _, claim in sorted(claims.items()):
+        start, _, number = claim.name.rpartition("-")
+        if start in starts and number.isdecimal():
+            yield from [claim] if 0 <= int(number) - item.first_ordinal < item.replicas else []
+
+
+def claims_deleted_with(item: Object, cluster: Snapshot) -> Iterable[PersistentVolumeClaim]:
+    """Return the claims that the garbage collector deletes together with an object."""
+    if isinstance(item, Workload) and deletes_claims_with_set(item):
+        return claims_by_ordinal(item, cluster)
+    return ()
+
+
+def _claims(world: World, item: Workload, live: LivePod) -> Iterator[PersistentVolumeClaim]:
+    claims = world.snapshot.all(PersistentVolumeClaim)
+    for name in claims_of(item, live.pod.name).values():
+        claim = claims.get(f"{item.namespace}/{name}")
+        if claim is not None:
+            yield claim
+
+
+def _set_owner_references(
+    world: World, item: Workload, live: LivePod, references: tuple[OwnerReference, ...]
+) -> None:
+    """Set the owner references of the pod's claims to `references`.
+
+    Only references to the StatefulSet or the pod are replaced; the others are kept. A claim is left
+    unchanged if another controller owns it. It is also left unchanged if it refers to an earlier
+    StatefulSet or pod of the same name.
+    """
+    ours = {(_SET, item.name): item.metadata.uid, (_POD, live.pod.name): live.uid}
+    changed = []
+    for claim in _claims(world, item, live):
+        owners = claim.metadata.owner_references
+        expected_uids = [(owner, ours.get((owner.kind, owner.name))) for owner in owners]
+        foreign = tuple(owner for owner, uid in expected_uids if uid is None)
+        # Left by an earlier set or pod of the name: upstream does not touch the claim.
+        stale = any(uid is not None and owner.uid != uid for owner, uid in expected_uids)
+        if stale or any(owner.controller for owner in foreign):
+            continue
+        wanted = (*foreign, *references)
+        if wanted != owners:
+            metadata = replace(claim.metadata, owner_references=wanted)
+            changed.append(replace(claim, metadata=metadata))
+    if changed:
+        world.set_objects(changed)
+
+
+def collect_claims(world: World, item: StatefulSet) -> None:
+    """Delete the claims that have lost their owners, as the garbage collector does.
+
+    This applies to claims that are owned only by pods, once all of these pods are gone.
+    """
+    snapshot = world.snapshot
+    for key, claim in snapshot.all(PersistentVolumeClaim).items():
+        owners = claim.metadata.owner_references
+        if claim.namespace != item.namespace or not owners:
+            continue
+        if any(owner.kind != _POD or _owner_exists(world, claim, owner) for owner in owners):
+            continue
+        user = world.store.user_of(claim)
+        if user is None:
+            snapshot = snapshot.without_object(PersistentVolumeClaim, key)
+        else:
+            world.not_checked[user] = Unknown.CLAIM_DELETED.of(claim.name)
+    if snapshot is not world.snapshot:
+        world.cluster = world.cluster.with_snapshot(snapshot)
+
+
+def _owner_exists(world: World, claim: PersistentVolumeClaim, owner: OwnerReference) -> bool:
+    live = world.store.pods.get(f"{claim.namespace}/{owner.name}")
+    return live is not None and live.uid == owner.uid

@@ -1,0 +1,69 @@
+"""Creation of pods from a workload's template, as controllers do it.
+
+Upstream: pkg/controller/controller_utils.go GetPodFromTemplate (v1.35.4).
+Differences: hashes and generated names differ from upstream's.
+"""
+
+from collections.abc import Mapping
+
+from kschedx.base.caching import cached_for_last
+from kschedx.base.record import replace
+from kschedx.model.api.change import fingerprint
+from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference
+from kschedx.model.api.pod import Pod, PodStatus, PodTemplate
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.snapshot.admission.unread_fields import as_written
+from kschedx.model.snapshot.kinds import BY_TYPE
+
+
+@cached_for_last
+def template_hash(template: PodTemplate) -> str:
+    """Return the hash of a template. It is the same however kschedx has got to know it."""
+    return fingerprint(as_written(template))
+
+
+"""Returns a hash of ten characters that identifies a template. Controllers ask at every sync."""
+
+
+def pod_suffix(serial: int) -> str:
+    """Return the five-character suffix of a generated pod name.
+
+    For example, the serial number 1 gives "aaaab".
+    """
+    letters = ""
+    for _ in range(5):
+        serial, digit = divmod(serial, 26)
+        letters = chr(ord("a") + digit) + letters
+    return letters
+
+
+def reference_to(owner: Object) -> OwnerReference:
+    """Return the owner reference of the pods or ReplicaSets that are made for `owner`."""
+    if isinstance(owner, Workload) and owner.members:
+        return owner.members[0]
+    kind = BY_TYPE[type(owner)]
+    return OwnerReference(
+        kind=kind.kind,
+        name=owner.name,
+        uid=owner.metadata.uid,
+        api_version=kind.api_version if kind.custom else "apps/v1",
+        controller=True,
+    )
+
+
+def pod_from_template(
+    template: PodTemplate, owner: Object, name: str, labels: Mapping[str, str], timestamp: str
+) -> Pod:
+    """Build a pod from a template, before admission. `labels` are added to the template's."""
+    metadata = ObjectMeta(
+        name=name,
+        namespace=owner.namespace,
+        labels={**template.metadata.labels, **labels},
+        annotations=template.metadata.annotations,
+        owner_references=(reference_to(owner),),
+        creation_timestamp=timestamp,
+    )
+    spec = template.spec
+    if not spec.scheduler_name:
+        spec = replace(spec, scheduler_name="default-scheduler")
+    return Pod(metadata=metadata, spec=spec, status=PodStatus(phase="Pending"))

@@ -1,0 +1,143 @@
+"""The events of a simulation: their codes, the queue of future ones, and the past ones."""
+
+import enum
+import heapq
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, Final, NamedTuple
+
+from kschedx.base.record import Record, field
+from kschedx.model.cluster.clock import Seconds
+from kschedx.model.cluster.ownership import Owner
+from kschedx.replay.simulate.live_pod import LivePod
+
+STOPPED: Final = "stopped"
+GONE: Final = "gone"
+ATTACHED: Final = "attached"
+"""Event code for a volume that gets attached to a pod's node."""
+STARTED: Final = "started"
+RESYNC: Final = "resync"
+"""Event code for a delayed sync of a workload by its controller."""
+ARRIVES: Final = "arrives"
+"""Event code for the creation of a pod without a controller."""
+CLIENT: Final = "client"
+"""Event code for the next step of a program outside the cluster, such as kubectl."""
+EVICTION: Final = "eviction"
+"""Event code for the end of a pod's toleration."""
+AUTOSCALER: Final = "autoscaler"
+"""Event code for a step of the node autoscaler.
+
+The step is either a scan of the pending pods or a new node that becomes ready.
+"""
+
+
+class Disruption(enum.StrEnum):
+    """What stops a pod, if not its own controller."""
+
+    EVICTED = "evicted"
+    """A drain or a move, within the pod's disruption budget."""
+    PREEMPTED = "preempted"
+    DELETED = "deleted"
+    """A command that asks no budget."""
+    TAINTED = "tainted"
+    """A NoExecute taint of its node."""
+    NODE_LOST = "node-lost"
+    """Its node is removed, or fails."""
+
+
+class SimulationEvent(Record):
+    """A recorded event about one pod in a simulation."""
+
+    at: Seconds
+    code: str
+    """The type of the event.
+
+    The normal steps in a pod's life are `created`, `bound`, `ready`, `deleted`, `stopped` and
+    `gone` (the object is removed). `arrived` is the creation of a pod without a controller.
+
+    A pod's problems are `unschedulable`, `not-ready`, `cannot-start`, `refused` (by the kubelet),
+    `volume-in-use` (on another node), `quota` (forbids the pod), `backoff` (the controller delays
+    its retry), `eviction-refused` and `node-failed`.
+
+    The other types are `preempts`, `node-added`, `woken` (pending pods are retried), `not-woken`
+    (they are not retried) and `reserved` (the pod's capacity is kept for its replacement).
+    """
+    pod: LivePod
+    """The state of the pod at the time of the event."""
+    node: str
+    workload: Owner | None
+    """The pod's topmost workload, such as a Deployment rather than its ReplicaSet."""
+    facts: Mapping[str, Any] = field(default_factory=dict)
+
+    @property
+    def disruption(self) -> Disruption | None:
+        return self.facts.get("by")
+
+    @property
+    def ends_readiness(self) -> bool:
+        """Whether the pod counts as not Ready from then on."""
+        restarts = self.code == "updated-in-place" and not self.pod.ready
+        return restarts or self.code in ("deleted", "gone", "refused", "node-failed")
+
+
+class PlannedEvent(NamedTuple):
+    """An event that is due at a later time. Events are sorted by `at`, `name` and `number`."""
+
+    at: Seconds
+    name: str
+    """A string that decides the order of events that are due at the same time.
+
+    It is the pod's key if the event removes a pod, and empty otherwise.
+    """
+    number: int
+    code: str
+    subject: Any
+    """The subject of the event: a pod key, a workload, a new pod or a function to call.
+
+    The event's `code` determines which of these it is.
+    """
+    uid: str
+    """The uid of the pod. The event does not apply to a later pod with the same name."""
+
+
+class EventQueue:
+    """A priority queue of the events that are planned in one simulation."""
+
+    def __init__(self) -> None:
+        self._heap: list[PlannedEvent] = []
+        self._added = 0
+
+    def add(self, at: Seconds, code: str, subject: Any, uid: str = "") -> None:
+        """Plan an event. `code` is one of the constants in `events.py`."""
+        name = str(subject) if code == GONE else ""
+        self._added += 1
+        heapq.heappush(self._heap, PlannedEvent(at, name, self._added, code, subject, uid))
+
+    def next_at(self) -> Seconds | None:
+        return self._heap[0].at if self._heap else None
+
+    @property
+    def subjects(self) -> Iterator[Any]:
+        """The subjects of all planned events, such as pod keys and workloads."""
+        return (event.subject for event in self._heap)
+
+    @property
+    def has_only_client_events(self) -> bool:
+        """Whether all planned events are steps of programs outside the cluster, such as kubectl."""
+        return all(event.code == CLIENT for event in self._heap)
+
+    def pop(self, swaps: Callable[[PlannedEvent, PlannedEvent], bool]) -> PlannedEvent:
+        """Remove and return the next event.
+
+        Real kubelets may report simultaneous events of one type in any order. `swaps` decides
+        whether the second of two such events goes before the first.
+        """
+        first = heapq.heappop(self._heap)
+        passed: list[PlannedEvent] = []
+        while self._heap and (self._heap[0].at, self._heap[0].code) == (first.at, first.code):
+            if (passed and first.code != GONE) or not swaps(first, self._heap[0]):
+                break
+            passed.append(first)
+            first = heapq.heappop(self._heap)
+        for event in passed:
+            heapq.heappush(self._heap, event)
+        return first

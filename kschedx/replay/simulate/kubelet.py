@@ -1,0 +1,176 @@
+"""The simulated kubelet, which admits, starts and stops the pods that are bound to its node.
+
+Upstream: pkg/kubelet/lifecycle/predicate.go (v1.35.4), generalFilter.
+Differences: no node pressure, no device and topology managers, no preemption for critical pods.
+"""
+
+from collections.abc import Iterator
+from typing import Final
+
+from kschedx.model.api.node import NO_EXECUTE
+from kschedx.model.api.pod import FAILED, SUCCEEDED
+from kschedx.model.api.quantity import show_each
+from kschedx.model.cluster.host_ports import ports_overlap
+from kschedx.model.cluster.needs import Need, NeedKind
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.placement import RequiredNodeAffinity, untolerated_taints
+from kschedx.model.cluster.start_obstacles import StartObstacle
+from kschedx.replay.engine.causes.simulation import CannotStart, KubeletRejects
+from kschedx.replay.simulate.actors import Failure
+from kschedx.replay.simulate.controllers.persistent_volumes import provisioners_of
+from kschedx.replay.simulate.events import ARRIVES, ATTACHED, GONE, STARTED, STOPPED
+from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.stopped_actors import remaining_failure
+from kschedx.replay.simulate.unready_pods import Recovery
+from kschedx.replay.simulate.world import World
+
+MAX_FREED_SLOTS: Final = 32
+"""Maximum number of entries in `World.freed`."""
+
+
+def admission_failure(live: LivePod, node: NodeView) -> tuple[str, str] | None:
+    """Return the reason and message with which the kubelet rejects the pod; None if it is admitted.
+
+    `node` must already contain the pod.
+    """
+    others = node.without((live.view,))
+    for name, wanted in sorted(live.view.requests.items()):
+        capacity = others.allocatable.get(name, 0)
+        used = others.requested.get(name, 0)
+        is_checked = name in others.allocatable or "/" not in name
+        if wanted > 0 and is_checked and wanted > capacity - used:
+            need, in_use, total = show_each(name, wanted, used, capacity)
+            return f"OutOf{name}", KubeletRejects.RESOURCE.of(need, name, in_use, total)
+    if len(others.pods) + 1 > others.allocatable.get("pods", 0):
+        return "OutOfpods", KubeletRejects.PODS.of(len(others.pods))
+    if not RequiredNodeAffinity.of(live.pod).matches(node):
+        return "NodeAffinity", KubeletRejects.NODE_AFFINITY.of()
+    # Not others.host_ports: the scheduler's set forgets a port that one of two holders gives up.
+    if any(
+        ports_overlap(wanted, taken)
+        for wanted in live.view.host_ports
+        for pod in others.pods
+        for taken in pod.host_ports
+    ):
+        return "NodePorts", KubeletRejects.HOST_PORT.of()
+    if untolerated_taints(node.node.spec.taints, live.pod.spec.tolerations, (NO_EXECUTE,)):
+        return "TaintToleration", KubeletRejects.TAINT.of()
+    return None
+
+
+def admit(world: World, live: LivePod) -> None:
+    """Run kubelet admission for a pod that was just bound, and start or reject the pod."""
+    refused = admission_failure(live, world.cluster.nodes[live.node])
+    if refused is not None:
+        _reject(world, live, *refused)
+    else:
+        start(world, live)
+
+
+def _reject(world: World, live: LivePod, reason: str, sentence: str) -> None:
+    """Mark a pod as Failed because its kubelet does not admit it."""
+    if live.owner is not None:
+        world.kubelet_rejections[live.owner, live.node, world.now] += 1
+    world.record("refused", live, sentence=sentence)
+    world.set_terminal_phase(live, FAILED, reason)
+
+
+def stays_unready(world: World, live: LivePod) -> bool:
+    """Whether a pod of the snapshot is assumed not to become Ready by itself."""
+    unready = world.initial.unready
+    may_recover = world.recovery is Recovery.FULL and live.key in unready.young
+    return live.key in unready.failing and not may_recover
+
+
+def start(world: World, live: LivePod) -> None:
+    """Start the containers, unless its node, a provisioner or a volume in use prevents that."""
+    if _is_stopped(world, live):
+        return
+    missing = world.attachments.attach(live.pod, world.snapshot)
+    if not missing:
+        seconds = world.timing.start_seconds + world.starts.delay_of(live)
+        world.event_queue.add(world.now + seconds, STARTED, live.key, live.uid)
+        return
+    sentence = missing[0].sentence(live.pod.namespace)
+    world.record("volume-in-use", live, sentence=sentence)
+    if missing[0].driver:
+        world.not_checked[live.key] = sentence
+
+
+def retry_starts(world: World, need: NeedKind = NeedKind.OBJECT) -> None:
+    """Try again to start the pods that lack this, by default a ConfigMap or a Secret."""
+    lacking = {uid: why for uid, why in world.cannot_start.items() if why.need is need}
+    world.starts.drop_settled_doubts(world.snapshot)
+    for live in list(world.store.pods.unsettled()) if lacking else ():
+        if live.active and live.uid in lacking and _obstacle(world, live) != lacking[live.uid]:
+            del world.cannot_start[live.uid]
+            start(world, live)
+
+
+def _is_stopped(world: World, live: LivePod) -> bool:
+    if obstacle := _obstacle(world, live):
+        world.cannot_start[live.uid] = obstacle
+        world.record("cannot-start", live, sentence=obstacle.clause)
+    return obstacle is not None
+
+
+def _obstacle(world: World, live: LivePod) -> StartObstacle | None:
+    """Return what keeps the pod from starting in this cluster; None if it starts."""
+    if world.is_dead(live.node):
+        return StartObstacle(world.initial.why_dead(live.node), NeedKind.NODE)
+    node = world.cluster.nodes[live.node].node
+    if node.lacks_network and not live.pod.spec.host_network:
+        return StartObstacle(CannotStart.NO_NETWORK.of(live.node), NeedKind.NETWORK)
+    if obstacle := world.starts.obstacle_of(live, node, world.snapshot):
+        return obstacle
+    for kind, failure, why in _failures(world, live):
+        if failure.is_certain:
+            return StartObstacle(why, kind)
+        world.doubt(live, why)
+    return None
+
+
+def _failures(world: World, live: LivePod) -> Iterator[tuple[NeedKind, Failure, str]]:
+    """Yield what the pod needs from actors that fail, each with a clause on that."""
+    needs_plugin = not (live.pod.spec.host_network or live.node in world.new_nodes)
+    if needs_plugin and (failure := world.actors.network_failure(live.node)):
+        yield NeedKind.NETWORK, failure, CannotStart.NEEDS_NETWORK.of(live.node, failure.message)
+    for driver in provisioners_of(live.pod, world.snapshot):
+        if failure := remaining_failure(world, Need(NeedKind.VOLUME, driver), live.pod):
+            yield NeedKind.VOLUME, failure, CannotStart.NEEDS_VOLUME.of(failure.message)
+
+
+def _stop(world: World, live: LivePod) -> None:
+    """Mark a deleted pod as stopped, and plan the removal of its object."""
+    world.record("stopped", live)
+    world.event_queue.add(world.now + world.timing.gone_seconds, GONE, live.key, live.uid)
+    world.set_terminal_phase(live, SUCCEEDED)
+    if world.store.workload_of(live) in world.watched and len(world.freed) < MAX_FREED_SLOTS:
+        world.freed.append((live, world.cluster))
+    arriving = world.arrivals.pop(live.key, None)
+    if arriving is None:
+        return
+    # It is created before the scheduler tries the waiting pods, or just after.
+    if world.queue.has_work and world.choose(2) == 1:
+        world.event_queue.add(world.now, ARRIVES, arriving)
+    else:
+        world.create_bare_pod(arriving)
+
+
+def handle_event(world: World, code: str, key: str, uid: str) -> None:
+    """Handle a due kubelet event by starting, stopping or removing the pod."""
+    live = world.store.pods.get(key)
+    if live is None or live.uid != uid:
+        return
+    if code == ATTACHED and live.active and not live.ready:
+        start(world, live)
+    elif code == STARTED and live.active and not live.ready:
+        # What the change has deleted meanwhile may have gone before the kubelet needed it.
+        if world.starts.has_changed(world.snapshot) and _is_stopped(world, live):
+            return
+        world.make_ready(live)
+        retry_starts(world, NeedKind.VOLUME)  # the pod may be a provisioner
+    elif code == STOPPED and not live.terminal:
+        _stop(world, live)
+    elif code == GONE:
+        world.remove(key)

@@ -1,0 +1,86 @@
+"""LivePod: a pod object as the API server holds it during a simulation."""
+
+from kschedx.base.record import Record, cached_property
+from kschedx.model.api.numbers import parse_integer
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.workload import REVISION_LABEL
+from kschedx.model.cluster.clock import Seconds
+from kschedx.model.cluster.ownership import Owner, ordinal
+from kschedx.model.cluster.pod_view import PodView
+
+
+class LivePod(Record, dict=True):
+    """The current state of a pod in a simulation.
+
+    Derived values are cached, because controllers read them often.
+    """
+
+    view: PodView
+    owner: Owner | None
+    created: Seconds
+    """The pod's creation time in the simulation; 0 or negative for pods of the snapshot."""
+    ready_since: Seconds | None = None
+    stuck: bool = False
+    """Whether the pod can neither start nor stop.
+
+    Either its node is down, or it is still terminating long after its grace period.
+    """
+
+    @property
+    def pod(self) -> Pod:
+        return self.view.pod
+
+    @cached_property
+    def key(self) -> str:
+        return self.view.key
+
+    @property
+    def uid(self) -> str:
+        return self.pod.metadata.uid
+
+    @cached_property
+    def node(self) -> str:
+        return self.pod.spec.node_name
+
+    @cached_property
+    def ready(self) -> bool:
+        """Whether the pod is Ready. A terminating pod stays Ready until its containers stop."""
+        return self.ready_since is not None
+
+    @cached_property
+    def terminating(self) -> bool:
+        return self.view.terminating
+
+    @cached_property
+    def terminal(self) -> bool:
+        return self.pod.terminal
+
+    @cached_property
+    def active(self) -> bool:
+        """Whether the pod is neither finished nor being deleted. Upstream: IsPodActive."""
+        # Not the two cached properties: filling them for every pod of a cluster takes longer.
+        return not self.view.terminating and not self.view.pod.terminal
+
+    @property
+    def restarts(self) -> int:
+        return max(
+            (status.restart_count for status in self.pod.status.container_statuses), default=0
+        )
+
+    @property
+    def deletion_cost(self) -> int:
+        cost = self.pod.metadata.annotations.get("controller.kubernetes.io/pod-deletion-cost", "")
+        return parse_integer(cost) or 0
+
+    def available(self, min_ready_seconds: int, now: Seconds) -> bool:
+        """Whether the pod has been Ready for `min_ready_seconds`. Upstream: IsPodAvailable."""
+        return self.ready_since is not None and self.ready_since + min_ready_seconds <= now
+
+    @cached_property
+    def ordinal(self) -> int | None:
+        return ordinal(self.pod)
+
+    @cached_property
+    def revision(self) -> str:
+        """The revision label of a StatefulSet's or DaemonSet's pod; empty for other pods."""
+        return self.pod.labels.get(REVISION_LABEL, "")

@@ -1,0 +1,147 @@
+"""PodTable: the pods of one simulation, stored as its changes to the snapshot's."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from itertools import filterfalse
+
+from kschedx.base.caching import LazyDict
+from kschedx.base.overlay import updated
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.ownership import Owner
+from kschedx.model.snapshot.snapshot import in_namespace
+from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.snapshot_pods import SnapshotPods
+
+
+class PodTable:
+    """The pods by key. A copy takes time for the changed pods alone."""
+
+    def __init__(self, base: SnapshotPods) -> None:
+        self._base = base
+        self._changed: dict[str, LivePod] = {}
+        """The pods that were created or updated, and still exist."""
+        self._created: dict[str, str] = {}
+        """The namespace of each new pod, by key."""
+        self._created_in: dict[str, tuple[str, ...]] = {}
+        """The keys of the new pods of each namespace."""
+        self._changed_on: dict[str, tuple[str, ...]] = {}
+        """The keys of the changed pods of each node."""
+        self._removed: set[str] = set()
+        """The keys of the snapshot's pods that are gone, even if a new pod has the same one."""
+        self._owned: dict[Owner, Collection[str]] = {}
+        """The keys of each owner that has gained or lost a pod. Copies share the values."""
+        self._cache = LazyDict(self._find)
+        self.get = self._cache.__getitem__
+        """Return the pod with a key, or None. A method is too slow for the scheduling loop."""
+
+    def copy(self) -> PodTable:
+        other = PodTable(self._base)
+        other._changed, other._created = self._changed.copy(), self._created.copy()
+        other._removed, other._owned = self._removed.copy(), self._owned.copy()
+        other._created_in, other._changed_on = self._created_in.copy(), self._changed_on.copy()
+        return other
+
+    def _find(self, key: str) -> LivePod | None:
+        if key in self._changed or key in self._removed or key not in self._base.objects:
+            return self._changed.get(key)
+        return self._base.live[key]
+
+    def __getitem__(self, key: str) -> LivePod:
+        if (live := self._cache[key]) is None:
+            raise KeyError(key)
+        return live
+
+    def __contains__(self, key: str) -> bool:
+        return self._cache[key] is not None
+
+    def __len__(self) -> int:
+        return len(self._base.objects) - len(self._removed) + len(self._created)
+
+    def __iter__(self) -> Iterator[str]:
+        yield from filterfalse(self._removed.__contains__, self._base.objects)
+        yield from self._created
+
+    def put(self, live: LivePod) -> None:
+        """Create or update a pod."""
+        key, old = live.key, self.get(live.key)
+        if old is None or old.owner != live.owner:
+            if old is not None:
+                self.remove(key)
+            self._created[key] = namespace = live.view.namespace
+            self._created_in[namespace] = (*self._created_in.get(namespace, ()), key)
+            if live.owner is not None:
+                self._owned[live.owner] = [*self.keys_of(live.owner), key]
+        if live.node and key not in (there := self._changed_on.get(live.node, ())):
+            self._changed_on[live.node] = (*there, key)
+        self._changed[key] = self._cache[key] = live
+
+    def remove(self, key: str) -> None:
+        if (owner := self[key].owner) is not None:
+            self._owned[owner] = remaining = list(self.keys_of(owner))
+            remaining.remove(key)
+        if key in self._base.objects:
+            self._removed.add(key)
+        if (live := self._changed.pop(key, None)) and live.node:
+            self._changed_on[live.node] = _without(key, self._changed_on[live.node])
+        if (namespace := self._created.pop(key, None)) is not None:
+            self._created_in[namespace] = _without(key, self._created_in[namespace])
+        self._cache[key] = None
+
+    def with_keys(self, keys: Iterable[str]) -> list[LivePod]:
+        return list(filter(None, map(self.get, keys)))
+
+    def values(self) -> list[LivePod]:
+        """Return all pods, which is slow in a large cluster."""
+        return self.with_keys(self)
+
+    def created(self) -> list[LivePod]:
+        """Return the pods that the snapshot does not have, the oldest first."""
+        return self.with_keys(self._created)
+
+    def items(self) -> list[tuple[str, LivePod]]:
+        return list(zip(self, self.values(), strict=True))
+
+    def objects(self) -> Mapping[str, Pod]:
+        """Return the Pod objects by key, as a snapshot holds them."""
+        changed = {key: live.view.pod for key, live in self._changed.items()}
+        return updated(self._base.objects, changed, sorted(self._removed))
+
+    def as_in_snapshot(self, owner: Owner) -> list[LivePod]:
+        """Return the pods that an owner had before any change."""
+        return [self._base.live[key] for key in self._base.by_owner.get(owner, ())]
+
+    def changed_keys(self) -> set[str]:
+        """Return the keys of the pods that are not as the snapshot has them."""
+        return self._changed.keys() | self._removed
+
+    def owners(self) -> list[Owner]:
+        owners = filter(None, dict.fromkeys([*self._base.by_owner, *self._owned]))
+        return list(filter(self.keys_of, owners))
+
+    def keys_of(self, owner: Owner) -> Collection[str]:
+        keys = self._owned.get(owner)
+        return self._base.by_owner.get(owner, ()) if keys is None else keys
+
+    def in_namespace(self, namespace: str) -> list[LivePod]:
+        stored = in_namespace(Pod, self._base.objects, namespace)
+        kept = filterfalse(self._removed.__contains__, stored)
+        return self.with_keys([*kept, *self._created_in.get(namespace, ())])
+
+    def on_nodes(self, names: Collection[str]) -> list[LivePod]:
+        keys = [key for name in sorted(names) for key in self._base.by_node.get(name, ())]
+        kept = dict.fromkeys(filterfalse(self._removed.__contains__, keys))
+        moved = {key for name in names for key in self._changed_on.get(name, ())}.difference(kept)
+        later = filter(moved.__contains__, self._changed) if len(moved) > 1 else moved
+        return [live for live in self.with_keys([*kept, *later]) if live.node in names]
+
+    def unsettled(self) -> list[LivePod]:
+        """Return the pods that are not Ready, or are being deleted."""
+        kept = dict.fromkeys(filterfalse(self._removed.__contains__, self._base.unsettled))
+        pods = self.with_keys(kept | self._changed)
+        return [live for live in pods if not live.ready or live.terminating]
+
+
+def _without(key: str, keys: tuple[str, ...]) -> tuple[str, ...]:
+    place = keys.index(key)
+    return keys[:place] + keys[place + 1 :]

@@ -1,0 +1,133 @@
+"""`run`, the one function that simulates a change of a cluster, and its `Result`."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from functools import partial
+
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.work import work_done
+from kschedx.model.api.meta import Object
+from kschedx.model.api.pod import Pod
+from kschedx.model.snapshot.kinds import WORKLOADS
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.replay.simulate import chance
+from kschedx.replay.simulate.change import Change, Step
+from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.replay.simulate.effect import Effect
+from kschedx.replay.simulate.effect_reader import EffectReader
+from kschedx.replay.simulate.events import SimulationEvent
+from kschedx.replay.simulate.initial_state import InitialState
+from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.orders import Choices
+from kschedx.replay.simulate.other_pods import Anyway
+from kschedx.replay.simulate.simulation import Simulation
+from kschedx.replay.simulate.world import World
+
+
+class Result(Record, dict=True):
+    """A simulation that has ended, in one order of events."""
+
+    change: Change
+    simulation: Simulation
+    ends: tuple[object, ...] = ()
+    """How each step has ended, as its `perform` returns it."""
+    work: int = 0
+    """The units of work that the steps have taken."""
+
+    @property
+    def world(self) -> World:
+        return self.simulation.world
+
+    @cached_property
+    def anyway(self) -> Anyway:
+        """The preemptions that would also happen without the change."""
+        return Anyway.of(self.world)
+
+    @cached_property
+    def own_events(self) -> Sequence[SimulationEvent]:
+        """The events that would not happen without the change."""
+        return self.anyway.leave_out(self.world.events)
+
+    @cached_property
+    def reader(self) -> EffectReader:
+        return EffectReader(self.world, self.world.initial, self.world.subjects, self.anyway)
+
+    def reader_since(self, before: InitialState) -> EffectReader:
+        """Return the effects compared with the cluster before a fix changed the initial state."""
+        return self.reader if before is self.world.initial else replace(self.reader, before=before)
+
+    @property
+    def effects(self) -> tuple[Effect, ...]:
+        """The effect on each workload that the change has touched, the worst first."""
+        return self.reader.effects
+
+    @cached_property
+    def snapshot(self) -> Snapshot:
+        """The cluster in the end."""
+        pods = {key: _as_stored(live) for key, live in self.world.store.pods.items()}
+        return snapshot_of(self.world, pods)
+
+    def then(self, *steps: Step) -> Result:
+        """Take further steps. That changes the world, so this result is then outdated."""
+        start = work_done() - self.work
+        ends = [step.perform(self.simulation) for step in steps]
+        return Result(self.change, self.simulation, (*self.ends, *ends), work_done() - start)
+
+
+def run(
+    plane: ControlPlane, snapshot: Snapshot, change: Change, choices: Choices | None = None
+) -> Result:
+    """Take the steps of a change, while controllers, scheduler, kubelets and autoscalers react.
+
+    `choices` selects the order of events. By default, it is the one most likely to fail.
+    """
+    world = _world_for(plane, snapshot, change, choices or Choices())
+    simulation, conditions = Simulation(world), change.conditions
+    for step in change.setup:
+        step.perform(simulation)
+    if conditions.queued_later is not None:
+        world.queued_later = conditions.queued_later(world)
+    simulation.start(conditions.is_late)
+    return Result(change, simulation).then(*change.steps)
+
+
+def snapshot_of(world: World, pods: Mapping[str, Pod]) -> Snapshot:
+    """Return the objects of a simulation as they are now, with these pods."""
+    objects: dict[type[Object], dict[str, Object]] = {kind: {} for kind in WORKLOADS}
+    for item in world.store.workloads.values():
+        if type(item) in objects:  # an operator's workload is derived from its pods
+            objects[type(item)][key_of(item)] = item
+    return replace(world.snapshot, objects={**world.snapshot.objects, **objects, Pod: pods})
+
+
+def _world_for(plane: ControlPlane, snapshot: Snapshot, change: Change, choices: Choices) -> World:
+    conditions = change.conditions
+    timing = chance.timing_for(choices, conditions.timing)
+    world = World(plane, snapshot, timing, policy=conditions.policy, choices=choices)
+    world.watched.update(change.subjects, change.watched)
+    world.subjects.update(change.subjects)
+    world.recovery = conditions.recovery
+    world.arrivals = dict(conditions.arrivals)
+    world.keeps_waiting = conditions.keeps_waiting
+    world.taken_by_undecided = conditions.taken_by_undecided
+    world.keeps_first_order = conditions.keeps_first_order
+    world.is_cut_off = conditions.is_cut_off
+    world.syncs_ready_daemons = conditions.syncs_ready_daemons
+    if conditions.never_ready is not None:
+        world.never_ready = partial(conditions.never_ready, world)
+    if conditions.is_held_back is not None:
+        world.is_held_back = partial(conditions.is_held_back, world)
+    chance.shuffle_equal_pods(world)
+    return world
+
+
+def _as_stored(live: LivePod) -> Pod:
+    """Return a simulated pod in the form in which a snapshot stores it.
+
+    If the pod became Ready during the simulation, what its status says against that is removed.
+    """
+    pod = live.pod
+    if not live.ready or pod.ready:
+        return pod
+    return replace(pod, status=replace(pod.status, conditions=(), container_statuses=()))

@@ -1,0 +1,292 @@
+"""Simulation: the event loop that runs controllers, scheduler and kubelets until all are idle.
+
+After each event, the scheduler goes first: it retries the pending pods that the event may have
+helped. Then the controllers act. So when a pod stops, the scheduler sees the free resources before
+the replacement pod exists.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from fractions import Fraction
+from itertools import pairwise
+from typing import TYPE_CHECKING, Final
+
+from kschedx.base.record import replace
+from kschedx.base.work import Units, charge
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.clock import Seconds
+from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.revisions import without_hash
+from kschedx.replay.simulate import kubelet, scheduling
+from kschedx.replay.simulate.autoscaler import AutoscalerLoop
+from kschedx.replay.simulate.controllers.disruption import DisruptionController
+from kschedx.replay.simulate.controllers.kinds import controller_of
+from kschedx.replay.simulate.events import (
+    ARRIVES,
+    AUTOSCALER,
+    CLIENT,
+    EVICTION,
+    GONE,
+    RESYNC,
+    STOPPED,
+    PlannedEvent,
+)
+from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.orders import Race
+from kschedx.replay.simulate.resizes import doubt_resizes
+from kschedx.replay.simulate.world import World
+
+if TYPE_CHECKING:
+    from kschedx.replay.simulate.sessions import Sessions
+
+
+MAX_EVENTS: Final = 20_000
+"""Maximum number of events before a simulation is considered endless."""
+MAX_REPEATED_EVICTIONS: Final = 10
+"""Maximum number of times that one pod may preempt others on the same node.
+
+Above this number, the victims evidently keep coming back, and the simulation is considered endless.
+"""
+MAX_REFUSALS: Final = 100
+"""Maximum number of pods that a kubelet may reject at one moment, per controller.
+
+Above this number, the simulation is considered endless. As in a real cluster, the controller would
+recreate the pods and the kubelet would reject them forever.
+"""
+MAX_ADDED_NODES: Final = 1000
+"""Maximum number of nodes that autoscalers may add, besides one for each pod under test.
+
+Each node makes all later events slower, so MAX_EVENTS alone would be reached only after hours.
+"""
+_EVENTS_PER_POD: Final = 10
+"""Number of extra events that a simulation may process per pod, on top of MAX_EVENTS.
+
+Only the pods of the workloads under test count.
+"""
+_OVERDUE_SECONDS: Final = 60
+"""Time past its deletion timestamp after which a terminating pod is considered stuck."""
+_LAG_SECONDS: Final = Fraction(1, 2)
+"""Time by which a controller is late, in an order of events in which it lags."""
+
+MAX_SYNCS: Final = 100_000
+"""Maximum number of syncs in one loop. Above it, controllers evidently undo each other's work."""
+
+
+def reconcile(world: World) -> bool:
+    """Sync controllers until none has work left, and return whether any was synced."""
+    synced = 0
+    while world.dirty and world.settled and not world.stopped_because:
+        owner = min(world.dirty)
+        del world.dirty[owner]
+        if world.choices.lags():
+            world.event_queue.add(world.now + _LAG_SECONDS, RESYNC, owner)
+            continue
+        charge(Units.CONTROLLER_SYNCED)
+        controller_of(world, owner).sync()
+        world.blocked.finish_sync(owner, world.now)
+        synced += 1
+        if synced > MAX_SYNCS:
+            world.settled = False
+    return synced > 0
+
+
+class Simulation:
+    """The event loop that advances a simulated cluster (a `World`) through time."""
+
+    def __init__(self, world: World) -> None:
+        self.world = world
+        self.disruption = DisruptionController(world)
+        self.autoscaler: AutoscalerLoop | None = None
+        if world.autoscaling is not None:
+            self.autoscaler = AutoscalerLoop(world, world.autoscaling)
+        self._sessions: dict[str, Sessions] = {}
+        self.operators: Callable[[], bool] = lambda: False
+        """Lets operators react once all other controllers are idle; returns whether any did."""
+
+    def start(self, is_late: Callable[[PodView], bool] | None = None) -> None:
+        """Initialize the scheduling queue and the kubelets with their state in the snapshot.
+
+        `is_late` says which of the pending pods come after the others of their priority.
+        """
+        world = self.world
+        waiting = sorted(
+            (view for key, view in world.cache.waiting.items() if key not in world.queued_later),
+            key=lambda view: (-view.priority, world.store.pods[view.key].created, view.key),
+        )
+        if is_late is not None or not world.keeps_first_order:
+            waiting = self._choose_queue_order(waiting)
+        if is_late is not None:
+            waiting.sort(key=lambda view: (-view.priority, is_late(view)))
+        for view in waiting:
+            world.enqueue(world.store.pods[view.key])
+        for live in world.initial.starting_or_stopping:
+            self._resume(live)
+        scheduling.run(world)
+        world.queue.expire_backoffs()
+        world.events_at_start = len(world.events)
+
+    def _choose_queue_order(self, waiting: list[PodView]) -> list[PodView]:
+        """Choose a queue order for pending pods of equal priority.
+
+        The real queue sorts them by their last failure, which the snapshot does not show.
+        """
+        if not any(self._order_matters(one, other) for one, other in pairwise(waiting)):
+            return waiting
+        # In the order in which they were created, or in reverse.
+        if self.world.choose(2) == 0:
+            return waiting
+        newest_first = waiting[::-1]
+        return sorted(newest_first, key=lambda view: -view.priority)
+
+    def _order_matters(self, one: PodView, other: PodView) -> bool:
+        """Return whether it matters which of two pending pods is scheduled first.
+
+        It can matter only if they have the same priority. It then matters if their resource
+        requests differ, or if either belongs to a StatefulSet.
+        """
+        if one.priority != other.priority:
+            return False
+        numbered = any(self.world.store.pods[view.key].ordinal is not None for view in (one, other))
+        return one.spec_requests != other.spec_requests or numbered
+
+    def _resume(self, live: LivePod) -> None:
+        """Plan the next step of a pod that is starting or terminating in the snapshot."""
+        world, timing = self.world, self.world.timing
+        if live.terminating:
+            due = world.initial.calendar.seconds(live.pod.metadata.deletion_timestamp)
+            overdue = due is not None and world.initial.calendar.known and due < -_OVERDUE_SECONDS
+            if live.pod.holding_finalizers or overdue:
+                world.store.pods.put(replace(live, stuck=True))
+            elif live.terminal:
+                world.event_queue.add(timing.gone_seconds, GONE, live.key, live.uid)
+            else:
+                world.event_queue.add(timing.stop(live.pod), STOPPED, live.key, live.uid)
+        elif live.active and not kubelet.stays_unready(world, live):
+            kubelet.start(world, live)
+
+    def apply_workloads(self, workloads: Iterable[Workload]) -> None:
+        """Apply the changed workloads in order, as kubectl does, and mark them as under test."""
+        world = self.world
+        world.changes.append((world.now, len(world.events)))
+        for item in workloads:
+            owner = Owner.of(item)
+            world.watched.add(owner)
+            world.set_workload(item)
+            world.dirty[owner] = None
+            # Its ReplicaSet may still lack a refused pod. An operator's may not have been read.
+            for replica_set in world.store.replica_sets_of(owner):
+                stored = world.store.workloads.get(replica_set)
+                if stored is not None and without_hash(stored.template) == item.template:
+                    world.dirty[replica_set] = None
+            reconcile(world)
+        world.last_change = world.now
+
+    def wait(self) -> None:
+        """Advance the clock until the cluster has been unchanged for `Timing.still_seconds`.
+
+        Do nothing if `Timing.still_seconds` is not set.
+        """
+        world = self.world
+        if world.timing.still_seconds is not None:
+            world.now = max(world.now, world.last_change + world.timing.still_seconds)
+
+    def run(self, until: Callable[[], bool] | None = None) -> None:
+        """Run until nothing is left to do, or nothing has changed for `Timing.still_seconds`.
+
+        With `until`, stop as soon as it returns True, and ignore `Timing.still_seconds`.
+        """
+        self._run_events(until)
+        doubt_resizes(self.world)
+
+    def _run_events(self, until: Callable[[], bool] | None) -> None:
+        pods = sum(map(self.world.store.count_pods_of_workload, self.world.watched))
+        for _ in range(MAX_EVENTS + _EVENTS_PER_POD * pods):
+            self._settle()
+            if until is not None and until():
+                return
+            evictions = max(self.world.evictions.values(), default=0)
+            ordered = self.autoscaler.nodes_ordered if self.autoscaler is not None else 0
+            if evictions > MAX_REPEATED_EVICTIONS or ordered > MAX_ADDED_NODES + pods:
+                self.world.settled = False
+            at = self._next_event_at(ignore_idle_limit=until is not None)
+            if at is None or not self.world.settled or self.world.stopped_because:
+                return
+            self._advance(at)
+        self.world.settled = False
+
+    def _settle(self) -> None:
+        """Run scheduler and controllers until both are idle, without advancing the clock."""
+        for _ in range(MAX_EVENTS):
+            charge(Units.SIMULATION_STEP)
+            tried = scheduling.run(self.world)
+            synced = reconcile(self.world)
+            self.disruption.sync()
+            if not tried and not synced and not self.operators():
+                if self.autoscaler is not None:
+                    self.autoscaler.sync()
+                return
+            if max(self.world.kubelet_rejections.values(), default=0) > MAX_REFUSALS:
+                break
+        self.world.settled = False
+
+    def _next_event_at(self, *, ignore_idle_limit: bool) -> Seconds | None:
+        world = self.world
+        times = [world.event_queue.next_at(), world.queue.next_event_at(world.pods_changed_at)]
+        times += [sessions.next_at() for sessions in self._sessions_in_use()]
+        due_times = [time for time in times if time is not None]
+        if not due_times:
+            return None
+        at = max(min(due_times), world.now)
+        still = None if ignore_idle_limit else world.timing.still_seconds
+        return None if still is not None and at > world.last_change + still else at
+
+    def _swaps(self, first: PlannedEvent, second: PlannedEvent) -> bool:
+        """Choose whether the second of two simultaneous events goes first, where that matters."""
+        world = self.world
+        if first.code != GONE:
+            return first.code == STOPPED and bool(world.cache.waiting) and world.choose(2) == 1
+        one, other = (world.store.pods.get(event.subject) for event in (first, second))
+        if one is None or other is None or one.owner != other.owner:
+            return False
+        item = world.store.workloads.get(one.owner) if one.owner else None
+        is_numbered = item is not None and item.has_ordinals
+        return is_numbered and world.happens(Race.HIGHEST_FIRST, one.owner)
+
+    def _sessions_in_use(self) -> Iterable[Sessions]:
+        """Return the sessions of each batch scheduler for which a pod has waited."""
+        world = self.world
+        for name in world.batch_schedulers:
+            if name in world.cache.scheduler_names and name not in self._sessions:
+                from kschedx.replay.simulate.sessions import Sessions
+
+                self._sessions[name] = Sessions(world, world.batch_schedulers[name])
+        return self._sessions.values()
+
+    def _advance(self, at: Seconds) -> None:
+        world = self.world
+        due = world.event_queue.next_at()
+        if due is None or due > at:
+            world.now = at
+            world.queue.advance(at)
+            for sessions in self._sessions_in_use():
+                begins = sessions.next_at()
+                if begins is not None and begins <= at:
+                    sessions.run()
+            return
+        event = world.event_queue.pop(self._swaps)
+        world.now = max(world.now, event.at)
+        code, subject, uid = event.code, event.subject, event.uid
+        if code == RESYNC:
+            if subject in world.store.workloads:
+                world.dirty[subject] = None
+        elif code == ARRIVES:
+            world.create_bare_pod(subject)
+        elif code in (AUTOSCALER, CLIENT, EVICTION):
+            subject()
+        else:
+            kubelet.handle_event(world, code, subject, uid)
+        if code == GONE and world.busy_for is not None:
+            reconcile(world)
+            world.busy_for = None

@@ -1,0 +1,69 @@
+"""Which part of a script is blamed, and what the first option makes of it."""
+
+import json
+
+import pytest
+
+from kschedx.model.api.field_paths import with_field
+from tests.changes.safety.mistakes import CONTAINER, POD, cluster, deployment
+from tests.questions import ask
+
+SERVICE = {
+    "apiVersion": "v1",
+    "kind": "Service",
+    "metadata": {"name": "web", "namespace": "shop"},
+    "spec": {"selector": {"app": "web"}, "ports": [{"port": 80}]},
+}
+LABEL_PODS = (
+    """kubectl patch deploy/web -p '{"spec":{"template":{"metadata":{"labels":{"a":"b"}}}}}'"""
+)
+SELECT_LABEL = """kubectl patch service/web -p '{"spec":{"selector":{"a":"b"}}}'"""
+
+
+@pytest.fixture
+def tried(tmp_path):
+    def report(*lines, objects=None):
+        file = tmp_path / "cluster.json"
+        items = objects or [*cluster(), SERVICE]
+        file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+        words = "try", "-f", str(file), "--complete", "-n", "shop", "-o", "json"
+        return json.loads(ask(*words, "\n".join(lines)).out)
+
+    return report
+
+
+def test_a_misspelt_label_of_nodes_is_corrected(tried):
+    report = tried("kubectl label node n1 n2 pool=aplications --overwrite")
+
+    assert report["blamed"][0]["field"] == "metadata.labels.pool"
+    assert "back to applications" in report["fixes"][0]["message"]
+
+
+def test_an_option_names_each_line_that_it_leaves_out(tried):
+    report = tried(
+        "kubectl delete secret auth",
+        "kubectl create secret generic auth --from-literal=tokn=x",
+        "kubectl rollout restart deploy/web",
+    )
+
+    assert [part["message"].split()[0] for part in report["blamed"]] == ["deletes", "writes"]
+    assert "leave out the write of Secret shop/auth" in report["fixes"][0]["message"]
+
+
+def test_an_image_is_not_blamed_if_a_restart_is_stuck_too(tried):
+    requests = (*POD, *CONTAINER, "resources", "requests", "cpu")
+    objects = json.loads(json.dumps(cluster()).replace('"100m"', '"3"'))
+    assert with_field(deployment(), requests, "3")["spec"] in [o.get("spec") for o in objects]
+
+    report = tried("kubectl set image deploy/web web=web:2", objects=objects)
+
+    assert (report["assessment"]["verdict"], report["blamed"]) == ("stuck", [])
+
+
+@pytest.mark.parametrize(
+    ("between", "doubts"), [("", ["traffic"]), ("kubectl rollout status deploy/web", [])]
+)
+def test_a_selector_must_wait_for_its_pods(tried, between, doubts):
+    report = tried(LABEL_PODS, between, SELECT_LABEL)
+
+    assert [each["code"] for each in report["assessment"]["doubts"]] == doubts

@@ -1,0 +1,17 @@
+"""A compiled selector and one device."""
+
+import pytest
+
+from kschedx.model.cel.errors import EvaluationError
+from kschedx.model.cel.explain import DecidingPart
+from kschedx.model.cel.selector import CelDevice, compile_selector
+
+
+def test_a_device_with_an_unreadable_attribute_fails_and_is_explained() -> None:
+    device = CelDevice(driver="gpu.example.com", attributes={"model": "a", "index": None})
+    selector = compile_selector('device.driver == "gpu.example.com"', 35)
+    problem = "attribute index: unsupported attribute value"
+
+    with pytest.raises(EvaluationError, match=problem):
+        selector.matches(device)
+    assert selector.decided_by(device) == DecidingPart(selector.expression, None, problem)

@@ -1,0 +1,75 @@
+"""Printed commands: what comes from a file is an argument, never an option or a second command."""
+
+import json
+import shlex
+from pathlib import Path
+
+import pytest
+
+from kschedx.cli.main import run
+from kschedx.diagnosis.fixes.shell import with_options
+from kschedx.model.cluster.printed_commands import (
+    await_revision_command,
+    delete_command,
+    join_commands,
+    kschedx,
+    kubectl,
+    replace_command,
+)
+from tests.replay.simulate.clusters import node, pod
+
+OPTIONS = ("--all", "-A", "--kubeconfig=evil", "-l=app", "--", "-")
+
+
+@pytest.mark.parametrize("name", OPTIONS)
+def test_a_name_is_never_an_option(name: str) -> None:
+    assert kubectl("delete", "pod", "-n", "default", name) == ""
+    assert kubectl("label", "nodes", "n1", f"{name}=x", "--overwrite") == ""
+    assert delete_command(["default/web", f"default/{name}"]) == ""
+    assert replace_command(("pod", name, "-n", "default"), []) == ""
+    assert join_commands(["kubectl get nodes", ""]) == ""
+
+
+def test_an_option_takes_any_value() -> None:
+    command = kubectl("delete", "pod", "-n", "--all", "web", "--force")
+
+    assert shlex.split(command) == ["kubectl", "delete", "pod", "-n", "--all", "web", "--force"]
+    assert kschedx("why", "--all/web") == "kschedx why -- --all/web"
+
+
+def test_a_pod_called_all_is_not_deleted_by_name(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """`kubectl delete pod --all` would delete the others."""
+    selector = pod("asks", "1")
+    selector["spec"]["nodeSelector"] = {"--all": "x"}
+    first, waits = pod("--all", "3", on="n1"), pod("waits", "3")
+    first["spec"]["priority"] = waits["spec"]["priority"] = 1_000_000_000  # so no fix evicts it
+    items = [node("n1", "4"), first, waits, selector]
+    path = tmp_path / "cluster.json"
+    path.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+
+    for name in ("waits", "asks"):
+        assert run(["why", name, "-f", str(path), "--all-fixes", "--details"]) == 0
+    out = capsys.readouterr().out
+    assert "delete default/--all on n1" in out
+    assert "label n1 --all=x" not in out  # no node can have it
+    assert not [line for line in out.splitlines() if "kubectl" in line and "--all" in line]
+
+
+def test_the_wait_for_a_revision_gets_options_and_quotes_its_values() -> None:
+    line = await_revision_command("default", "db", "-x; y")
+
+    assert with_options(line, [("--context", "a")]).startswith("while kubectl --context=a get ")
+    assert " | grep -qxFe '-x; y'; do " in line
+    assert await_revision_command("default", "db", "") == ""
+
+
+def test_options_go_to_every_kubectl_and_into_no_argument() -> None:
+    line = 'kubectl get x | kubectl patch -p \'{"a": "it\'"\'"\'s | kubectl "}\' && kubectl y'
+
+    assert with_options(line, [("--context", "a b")]) == (
+        line.replace("kubectl get", "kubectl '--context=a b' get")
+        .replace("kubectl patch", "kubectl '--context=a b' patch")
+        .replace("kubectl y", "kubectl '--context=a b' y")
+    )

@@ -1,0 +1,101 @@
+"""The golden screens, which pin the wording: each kind of card and every label, at two widths."""
+
+import json
+import re
+import shutil
+from pathlib import Path
+
+import pytest
+
+from kschedx.diagnosis.rows.row import Label
+from kschedx.model.api.field_paths import with_field
+from tests.case_files import GOLDENS
+from tests.changes.safety import mistakes
+from tests.form import form_faults, too_wide
+from tests.output.render.terminal import on_terminal
+from tests.questions import KUEUE, REPORTS, ask
+
+TUTORIAL = Path(__file__).parents[3] / "docs" / "tutorial.md"
+CLUSTERS = {
+    "gpu.yaml": "old-pod-holds-only-gpu",
+    "spot.yaml": "all-nodes-have-spot-taint",
+    "no-driver.yaml": "ebs-driver-not-installed",
+    "declined.yaml": "autoscaler-declines-surge-pod",
+    "preempted.yaml": "preempted-in-a-full-zone",
+    "starting.yaml": "volume-limit-while-a-node-starts",
+    "quota.yaml": "quota-and-nodes-full",
+    "daemons.yaml": "daemon-pods-on-two-full-nodes",
+    "budget.yaml": "drain-with-empty-dir-and-budget",
+    "singles.yaml": "upgrade-budgets-of-single-replicas",
+}
+SCREENS = {
+    "volume-in-zone": "why shop/db-1 -f example:volumes",
+    "nodes-full": "why prod/api-7 -f example:pending",
+    "spread-blocked": "why web/front-7f6d9b8c5d-k4c9d -f example:spread",
+    "rollout-stuck": "why llm/chat-5lfwdp6zs-zzlsk -f gpu.yaml --complete",
+    "all-tainted": "why ml/dashboard-4vtcbqj5s-gpgc8 -f spot.yaml --complete",
+    "provisioner-absent": "why costs/analyzer-nll5hh4qm-n9kzp -f no-driver.yaml --complete",
+    "autoscaler-declines": "why prod/notify-92dmpqxj2-qbhwk --complete -f declined.yaml",
+    "preempted": "why observe/prometheus-main-0 -f preempted.yaml --complete",
+    "node-starts": "why velero/daily-20240622030011-p9wdk -f starting.yaml --complete",
+    "quota-full": "why deploy/web -n shop -f quota.yaml",
+    "several-causes": "why ds/fluent-bit -n monitoring -f daemons.yaml",
+    "overview": "why -f example:pending",
+    "preempt": "preempt job/backfill -f example:pools",
+    "gang": "why vcjob/train -f example:gang",
+    "queues": "queues -f example:gang",
+    "kueue": "why -f example:kueue",
+    "kueue-job": "why job/train -f kueue.yaml",
+    "rollouts": "simulate-upgrade --all -f example:upgrade",
+    "simulate-upgrade": "simulate-upgrade sts/db -f example:upgrade",
+    "margin": "simulate-upgrade deploy/web --replicas 3 -f example:upgrade",
+    "new-image": "simulate-upgrade deploy/web --image web:2 -f example:upgrade",
+    "simulate-drain": "simulate-drain worker-1 --ignore-daemonsets -f example:upgrade --complete",
+    "drain-stuck": "simulate-drain w1 --ignore-daemonsets -f budget.yaml",
+    "node-upgrade": "simulate-upgrade --nodes pool=workers --like aks -f singles.yaml",
+    "mistake": "try -f shop.json --complete kubectl apply -f mistake.json",
+    "check": "check web.yaml -f example:upgrade",
+}
+
+
+@pytest.fixture(autouse=True)
+def files(tmp_path, monkeypatch):
+    """Give the files short names, since the answers repeat them."""
+    monkeypatch.chdir(tmp_path)
+    for name, report in CLUSTERS.items():
+        shutil.copy(REPORTS / f"{report}.yaml", name)
+    shutil.copy(KUEUE / "02-quota-in-use" / "cluster.yaml", "kueue.yaml")
+    (manifest,) = re.findall(r"^```yaml\n(# web\.yaml\n.*?)^```", TUTORIAL.read_text(), re.M | re.S)
+    Path("web.yaml").write_text(manifest)
+    Path("shop.json").write_text(json.dumps({"kind": "List", "items": mistakes.cluster()}))
+    wrong = with_field(
+        mistakes.deployment(), (*mistakes.POD, "nodeSelector", "pool"), "aplications"
+    )
+    Path("mistake.json").write_text(json.dumps(wrong))
+
+
+@pytest.mark.sampled
+@pytest.mark.parametrize("name", SCREENS)
+def test_screen_follows_the_form_and_equals_its_golden_file(name, golden):
+    screen = ask(*SCREENS[name].split()).out
+
+    assert form_faults(screen, has_headline=name != "check") == []
+    golden(f"screens/{name}.txt", f"$ kschedx {SCREENS[name]}\n{screen}")
+
+
+@pytest.mark.sampled
+@pytest.mark.parametrize("name", SCREENS)
+def test_screen_at_80_columns_equals_its_golden_file(name, golden):
+    screen = on_terminal(SCREENS[name].split(), columns=80)
+
+    assert too_wide(screen, 80) == []
+    golden(f"screens/{name}-at-80.txt", f"$ kschedx {SCREENS[name]}\n{screen}")
+
+
+def test_golden_screens_show_every_label():
+    text = "".join((GOLDENS / "screens" / f"{name}.txt").read_text("utf-8") for name in SCREENS)
+
+    unseen = [label for label in Label if not re.search(rf"(?m)^ +{label}  +\S", text)]
+    assert unseen == [
+        Label.VALUES
+    ]  # it takes helm, so tests/model/repository/test_helm_values.py has it

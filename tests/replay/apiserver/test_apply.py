@@ -1,0 +1,89 @@
+"""`kubectl apply` as the real one did it.
+
+tests/judges/live/record_apply.py recorded these cases.
+"""
+
+import gzip
+import json
+from pathlib import Path
+from typing import Any, Final
+
+import msgspec
+import pytest
+
+from kschedx.base.record import replace
+from kschedx.model.api.quantity import canonical
+from kschedx.model.api.release import Release
+from kschedx.model.api.schema import Schema
+from kschedx.model.api.workloads.workload import CHANGED_FIELDS
+from kschedx.model.snapshot.admission.unread_fields import OF_WRITTEN_TEMPLATES
+from kschedx.model.snapshot.files.builder import SnapshotBuilder
+from kschedx.model.snapshot.files.decode import read_document
+from kschedx.model.snapshot.files.load import apply_server_defaults
+from kschedx.model.snapshot.files.sources import Document
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.apply import Method
+from kschedx.replay.apiserver.merge import merge_manifest
+from kschedx.replay.apiserver.named import Named
+from kschedx.replay.apiserver.server import Server
+
+FILES: Final = sorted((Path(__file__).parents[2] / "fixtures" / "apply").glob("*.jsonl.gz"))
+CASES: Final = [
+    json.loads(line) for file in FILES for line in gzip.decompress(file.read_bytes()).splitlines()
+]
+
+
+def snapshot_of(value: Any) -> Snapshot:
+    builder = SnapshotBuilder()
+    content = json.dumps({"kind": "List", "items": [value]}).encode()
+    read_document(Document("object.json", content), builder)
+    return builder.snapshot()
+
+
+def only(snapshot: Snapshot) -> Any:
+    (item,) = (item for items in snapshot.objects.values() for item in items.values())
+    return item
+
+
+def spec_of(item: Any) -> Any:
+    """Without empty objects, and with the quantities as a server stores them."""
+    return json.loads(msgspec.json.encode(item.spec), object_hook=_stored)
+
+
+def _stored(value: dict[str, Any]) -> dict[str, Any]:
+    for name in {"requests", "limits"} & value.keys():
+        value[name] = {key: canonical(quantity) for key, quantity in value[name].items()}
+    own = CHANGED_FIELDS, *OF_WRITTEN_TEMPLATES
+    return {k: part for k, part in value.items() if part != {} and k not in own}
+
+
+@pytest.mark.sampled
+@pytest.mark.parametrize("how", ["apply", "create", "server"])
+def test_apply_gives_the_same_object_as_kubectl(how: str) -> None:
+    """`create`: without a last-applied configuration; `server`: with --server-side."""
+    release = Release()
+    different = []
+    for case in CASES:
+        if case["how"] != how:
+            continue
+        today = apply_server_defaults(snapshot_of(case["live"]), release)
+        before, real = only(today), only(apply_server_defaults(snapshot_of(case["after"]), release))
+
+        named = replace(Named.of(before), manifest=case["new"])
+
+        after = Server(today, release).apply(named, Method()).new
+
+        rolls = case["live"]["spec"]["template"] != case["after"]["spec"]["template"]
+        foreseen = after.spec.template != before.spec.template
+        if foreseen != rolls or spec_of(after) != spec_of(real):
+            different.append(before.name)
+    assert not different
+
+
+@pytest.mark.parametrize(
+    ("client_side", "stored"), [(True, {"a": "1"}), (False, {"a": "1", "old": "", "new": ""})]
+)
+def test_null_in_a_map_is_an_empty_value_for_a_server_side_apply(client_side, stored):
+    """As on Kubernetes 1.34.3. Helm leaves such a null for --set nodeSelector.old=null."""
+    manifest, live = {"a": "1", "old": None, "new": None}, {"a": "1", "old": "1"}
+    assert merge_manifest(manifest, live, Schema("{}string"), client_side=client_side) == stored

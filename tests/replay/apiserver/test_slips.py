@@ -1,0 +1,54 @@
+"""The server refuses the slips that real ones have refused, and no others."""
+
+import pytest
+
+from kschedx.model.api.release import NEWEST, OLDEST
+from kschedx.replay.apiserver.broken_rules import broken_rules
+from kschedx.replay.apiserver.fields import SchemaCheck
+from kschedx.replay.apiserver.rule_table import OF_EVERY_OBJECT, RULES
+from kschedx.replay.apiserver.write import schema_in
+from tests.case_files import FIXTURES
+from tests.judges.slips import compare, deployed
+from tests.judges.slips.cases import cases
+
+pytestmark = pytest.mark.sampled
+MOST_MISSED = 0.02
+
+
+@pytest.fixture(scope="module")
+def recorded():
+    return compare.load()
+
+
+def test_every_slip_is_recorded_for_every_release(recorded):
+    assert recorded["releases"] == list(range(OLDEST, NEWEST + 1))
+    assert recorded["refused"].keys() == cases().keys()
+
+
+@pytest.mark.parametrize("minor", [OLDEST, 32, 33, 34, 35, NEWEST])
+def test_no_slip_is_falsely_refused_and_few_are_missed(recorded, minor):
+    false, missed, refused = compare.compare(recorded, minor)
+
+    assert false == {}
+    assert len(missed) <= MOST_MISSED * len(refused)
+
+
+def test_a_real_server_has_confirmed_each_row_of_the_table(recorded):
+    """A row is confirmed by a refused slip that breaks it."""
+    confirmed = set()
+    for name, minors in recorded["refused"].items():
+        item = cases()[name]
+        for minor in minors[:1] + minors[1:][-1:]:
+            if not SchemaCheck(item, schema_in(item)).wrong:
+                confirmed |= {id(rule) for rule, _ in broken_rules(item, schema_in(item), minor)}
+
+    rows = [("", rule) for rule in OF_EVERY_OBJECT]
+    rows += [(name, rule) for name, rules in RULES.items() for rule in rules]
+    assert [row for row in rows if id(row[1]) not in confirmed] == []
+
+
+def test_try_and_check_refuse_the_slips_in_a_deployed_app():
+    found, refused = deployed.faults(FIXTURES / "slips" / "app")
+
+    assert refused == 126
+    assert found == {"false OK": [], "false refusal": [], "check differs": []}

@@ -1,0 +1,60 @@
+"""Applying what is deployed, as it is, is OK."""
+
+import gzip
+import json
+
+import pytest
+import yaml
+
+from tests.case_files import FIXTURES
+from tests.changes.safety.recordings import report_of
+from tests.questions import QUESTIONS, read_once
+
+FILES = sorted(
+    {
+        *(words[-1] for words in QUESTIONS.values() if "--complete" in words),
+        *map(str, FIXTURES.glob("**/cluster.json.gz")),
+        *map(str, FIXTURES.glob("verdicts/*.json.gz")),
+    }
+)
+_OF_THE_CLUSTER = {"CSINode", "Event", "Lease", "Node", "NodeClaim", "Pod", "ResourceSlice"}
+
+
+def objects_in(file):
+    with (gzip.open if file.endswith(".gz") else open)(file, "rb") as stream:
+        documents = list(filter(None, yaml.load_all(stream, yaml.CSafeLoader)))
+    lists = (each if isinstance(each, list) else each.get("items", [each]) for each in documents)
+    return [item for items in lists for item in items]
+
+
+def manifest_of(item):
+    """Return what was applied last, or else the object without what the server has added."""
+    marks = item["metadata"].get("annotations") or {}
+    if last := marks.get("kubectl.kubernetes.io/last-applied-configuration"):
+        return json.loads(last)
+    keys = "name", "namespace", "labels", "annotations"
+    metadata = {key: item["metadata"][key] for key in keys if key in item["metadata"]}
+    return {key: part for key, part in item.items() if key != "status"} | {"metadata": metadata}
+
+
+def assessments(folder):
+    """Yield each dump that has manifests, with the assessment of applying them."""
+    for file in FILES:
+        deployed = [
+            manifest_of(item)
+            for item in objects_in(file)
+            if item["kind"] not in _OF_THE_CLUSTER and not item["metadata"].get("ownerReferences")
+        ]
+        if deployed and not read_once([file], complete=True).may_lack_fields:
+            applied = folder / "all.json"
+            applied.write_text(json.dumps({"kind": "List", "items": deployed}, default=str))
+            report = report_of("try", "-f", file, "--complete", f"kubectl apply -f {applied}")
+            yield file, report and report["assessment"]
+
+
+@pytest.mark.sampled
+def test_applying_what_is_deployed_is_ok(tmp_path):
+    found = dict(assessments(tmp_path))
+
+    assert len(found) > 200
+    assert {file: said for file, said in found.items() if not said or said["verdict"] != "ok"} == {}

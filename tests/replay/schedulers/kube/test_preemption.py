@@ -1,0 +1,60 @@
+"""Which pods would be evicted, and what is open about it."""
+
+from kschedx.model.api.release import Release, parse_release
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.replay.engine.attempt import Preemption
+from kschedx.replay.schedulers.kube.configuration import API_VERSION, KIND, parse_configuration
+from kschedx.replay.schedulers.kube.cycle import KubeScheduler
+from tests.builders import cluster, node, pod, pod_view
+
+START = "2026-03-01T10:00:00Z"
+
+
+def dry_run(waiting: PodView, *uids: str, version: str) -> Preemption:
+    """On a full node with a pod of 1 cpu for each UID."""
+    running = [
+        pod(name, requests={"cpu": "1"}, node="n1", started=START, metadata={"uid": uid})
+        for name, uid in zip("abcd", uids, strict=True)
+    ]
+    view = cluster(node("n1"), *running)
+    preemption = KubeScheduler(parse_release(version)).attempt(waiting, view).preemption
+    assert preemption is not None
+    return preemption
+
+
+def test_choice_among_equal_victims_is_reported_as_open_until_1_37() -> None:
+    waiting = pod_view(requests={"cpu": "1"}, priority=1)
+
+    (candidate,) = dry_run(waiting, "2", "1", "4", "3", version="1.37").candidates.values()
+
+    assert [victim.name for victim in candidate.victims] == ["d"]
+    assert [other.name for other in candidate.equivalent_pods] == ["a", "b", "c"]
+
+
+def test_victim_with_the_last_uid_is_chosen_from_1_38() -> None:
+    waiting = pod_view(requests={"cpu": "1"}, priority=1)
+
+    (candidate,) = dry_run(waiting, "2", "1", "4", "3", version="1.38").candidates.values()
+
+    assert [victim.name for victim in candidate.victims] == ["c"]
+    assert candidate.equivalent_pods == ()
+
+
+def test_no_node_is_nominated_if_an_unchecked_rule_may_reject_the_pod() -> None:
+    profile = {"plugins": {"filter": {"enabled": [{"name": "Coscheduling"}]}}}
+    configuration = parse_configuration(
+        {"apiVersion": API_VERSION, "kind": KIND, "profiles": [profile]}
+    )
+    running = pod("a", requests={"cpu": "4"}, node="n1", started=START)
+    waiting = pod_view(requests={"cpu": "1"}, priority=1)
+
+    attempt = KubeScheduler(Release(37), configuration).attempt(
+        waiting, cluster(node("n1"), running)
+    )
+
+    preemption = attempt.preemption
+    assert preemption is not None
+    assert (preemption.best, preemption.nominated) == (("n1",), ())
+    assert preemption.unknown_reason == (
+        "whether pods are evicted depends on Coscheduling, not checked here"
+    )

@@ -1,0 +1,27 @@
+"""What a session of Volcano tells about itself."""
+
+from __future__ import annotations
+
+from kschedx.replay.schedulers.volcano.configuration import VolcanoConfiguration
+from kschedx.replay.schedulers.volcano.scheduler import VolcanoScheduler
+from tests.conformance.volcano import cluster_of
+from tests.replay.schedulers.volcano.objects import gang, node, queue
+
+TWO_GANGS = [queue("q"), *gang("one", "1"), *gang("two", "1")]
+
+
+def test_session_reports_its_progress() -> None:
+    told: list[tuple[str, int, int]] = []
+    VolcanoScheduler(VolcanoConfiguration()).batch(
+        cluster_of([node("n1"), *TWO_GANGS]), lambda *progress: told.append(progress)
+    )
+
+    each_action = [("PodGroups", 0, 2), ("PodGroups", 1, 2)]
+    assert told == each_action * 2
+
+
+def test_choice_among_equal_nodes_is_marked_as_random() -> None:
+    scheduler = VolcanoScheduler(VolcanoConfiguration())
+
+    assert scheduler.batch(cluster_of([node("n1"), node("n2"), *TWO_GANGS])).by_chance
+    assert not scheduler.batch(cluster_of([node("n1"), *TWO_GANGS])).by_chance

@@ -1,0 +1,46 @@
+"""The fixes of a drain that gets stuck have no needless step, and explain a long duration."""
+
+import pytest
+
+from kschedx.answers.drain import DrainPlan, simulate_drain
+from tests.replay.simulate.clusters import (
+    budget,
+    choice,
+    cluster,
+    deployment,
+    node,
+    spread_over_nodes,
+)
+
+
+def fixes(*parts):
+    return simulate_drain(cluster(*parts), ["n1"], choice(), DrainPlan()).fixes
+
+
+@pytest.mark.sampled
+def test_a_remedy_that_was_tried_in_vain_is_no_step_of_a_fix():
+    found = fixes(
+        node("n1", "11"),
+        node("n2", "2"),
+        node("n3", "2"),
+        deployment("web", "1", "n2", "n1", "n3", **spread_over_nodes("web")),
+        budget("web", "web", maxUnavailable=0),
+        deployment("api", "3", "n1", "n1", "n1"),
+        budget("api", "api", minAvailable="50%"),
+    )
+
+    assert [fix.codes for fix in found] == [
+        ("add-node", "honor-taints-in-spread"),
+        ("add-node", "allow-one-eviction"),
+        ("restart-elsewhere", "restart-elsewhere", "add-node"),
+        ("add-node", "restart-elsewhere"),  # this restart leaves a pod Pending
+    ]
+
+
+def test_a_fix_says_where_its_minutes_come_from():
+    web = deployment("web", "1", "n1", "n2", terminationGracePeriodSeconds=300)
+
+    first, *_ = fixes(node("n1"), node("n2"), web, budget("web", "web", maxUnavailable=0))
+
+    assert 300 <= first.outcome.drain.seconds < 360
+    assert any(row.label == "Note" and "grace period of 5m" in row.text for row in first.rows)
