@@ -11,7 +11,7 @@ from kschedx.model.snapshot.files.decode import read_document
 from kschedx.model.snapshot.files.load import apply_server_defaults, read_files
 from kschedx.model.snapshot.files.sources import Document
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.what_if import ObjectName, apply_what_if
+from kschedx.replay.apiserver.with_without import ObjectName, apply_with_without
 
 
 def load(
@@ -28,7 +28,7 @@ def load(
     """
     base = read_files(sources, complete=complete)
     server = release(base.version) if callable(release) else release
-    return apply_server_defaults(apply_what_if(base, with_sources, without), server)
+    return apply_server_defaults(apply_with_without(base, with_sources, without), server)
 
 
 def read_text(content: bytes, name: str = "objects", *, complete: bool = False) -> Snapshot:

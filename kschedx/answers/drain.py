@@ -5,8 +5,8 @@ Events can happen in different orders, so several orders are simulated.
 
 from collections.abc import Iterable, Iterator, Sequence
 
+from kschedx.answers.change_fixes import fixes_of
 from kschedx.answers.limited import with_work_limit
-from kschedx.answers.options import options_of
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.targets import find_node
 from kschedx.answers.upgrade import describe_timing
@@ -16,8 +16,8 @@ from kschedx.base.words import OnProgress, format_count, join_names, no_progress
 from kschedx.changes.risks.outcomes import change_outcome
 from kschedx.changes.safety.assess import assess
 from kschedx.changes.safety.assessed import Assessed
-from kschedx.changes.safety.options.drain_advice import last_check
-from kschedx.changes.safety.options.options import Options
+from kschedx.changes.safety.fixes.change_fixes import ChangeFixes
+from kschedx.changes.safety.fixes.drain_advice import last_check
 from kschedx.changes.scenarios.drain.analysis import created_pods
 from kschedx.changes.scenarios.drain.description import describe
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, DrainOptions
@@ -82,7 +82,7 @@ def simulate_drain(
     if not plan.fixes:
         return report
     plan.on_settled(report, Settled.ROWS)
-    return drain_with_options(report, assessed, options_of(assessed, wants_all=True))
+    return drain_with_fixes(report, assessed, fixes_of(assessed, wants_all=True))
 
 
 def drain_report(assessed: Assessed, setup: Setup, plan: DrainPlan) -> DrainReport:
@@ -128,8 +128,8 @@ def drain_report(assessed: Assessed, setup: Setup, plan: DrainPlan) -> DrainRepo
     )
 
 
-def drain_with_options(report: DrainReport, assessed: Assessed, found: Options) -> DrainReport:
-    """Return the report with the options, and with where to look if a stuck drain has none."""
+def drain_with_fixes(report: DrainReport, assessed: Assessed, found: ChangeFixes) -> DrainReport:
+    """Return the report with the fixes, and with where to look if a stuck drain has none."""
     blockers = assessed.drain.blockers if assessed.drain else None
     if blockers is None:
         return replace(report, fixes=found.items)

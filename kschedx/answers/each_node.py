@@ -51,7 +51,7 @@ class EachCase(Record, dict=True):
     spread: ParallelMap = map_sequentially
     on_progress: OnProgress = no_progress
     on_settled: OnSettled[NodeCaseList] = ignore_unfinished
-    """The function that gets the report before the search for options."""
+    """The function that gets the report before the search for fixes."""
 
     def drains(self, plan: DrainPlan) -> NodeCaseList:
         """Simulate the drain of each node on its own."""
@@ -68,7 +68,7 @@ class EachCase(Record, dict=True):
             missing_flags=tuple(flags),
             leading_verdict=leading_verdict(report.workloads, results) if flags else None,
         )
-        return self._completed(report, cases, with_options=plan.fixes)
+        return self._completed(report, cases, with_fixes=plan.fixes)
 
     def failures(self, each: str | None, plan: FailurePlan) -> NodeCaseList:
         """Fail each node, or each value of a label. With None, fail each node and each zone."""
@@ -90,7 +90,7 @@ class EachCase(Record, dict=True):
         report = replace(
             report, prediction=about_failures(report.workloads, results), label=label or ""
         )
-        return self._completed(report, cases, with_options=plan.fixes)
+        return self._completed(report, cases, with_fixes=plan.fixes)
 
     @cached_property
     def _plane(self) -> ControlPlane:
@@ -162,19 +162,19 @@ class EachCase(Record, dict=True):
         )
 
     def _completed(
-        self, report: NodeCaseList, cases: Sequence[Case], *, with_options: bool
+        self, report: NodeCaseList, cases: Sequence[Case], *, with_fixes: bool
     ) -> NodeCaseList:
-        """Add the causes and the options of the workloads that a card shows in full."""
+        """Add the causes and the fixes of the workloads that a card shows in full."""
         self.on_settled(report, Settled.ROWS)
         wanted: dict[tuple[str, str], list[FragileWorkload]] = {}
         for each in report.shown_in_full:
-            if with_options or not each.risk.cause:
+            if with_fixes or not each.risk.cause:
                 wanted.setdefault((each.domain, each.cases[0]), []).append(each)
 
         def complete(case: Case) -> list[FragileWorkload]:
-            return case.completed(wanted[case.key], with_options=with_options)
+            return case.completed(wanted[case.key], with_fixes=with_fixes)
 
-        parts = self._map(complete, [case for case in cases if case.key in wanted], "options")
+        parts = self._map(complete, [case for case in cases if case.key in wanted], "fixes")
         completed = {identity_of(each): each for part in parts for each in part}
         return replace(
             report,

@@ -3,8 +3,8 @@
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from kschedx.answers.change_fixes import fixes_of
 from kschedx.answers.limited import with_work_limit
-from kschedx.answers.options import options_of
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.targets import find_node
 from kschedx.answers.upgrade import describe_timing
@@ -44,9 +44,9 @@ class FailurePlan(Record):
     by_zone: bool = False
     """Whether the nodes were chosen by their zone, so that even a single one stands for it."""
     on_settled: OnSettled[FailureReport] = ignore_unfinished
-    """The function that gets the report before the search for options."""
+    """The function that gets the report before the search for fixes."""
     all_fixes: bool = True
-    """Whether to search for the options that only --details and JSON show."""
+    """Whether to search for the fixes that only --details and JSON show."""
 
 
 @with_work_limit
@@ -84,7 +84,7 @@ def simulate_failure(
     if not plan.fixes:
         return report
     plan.on_settled(report, Settled.ROWS)
-    return replace(report, fixes=options_of(assessed, wants_all=plan.all_fixes).items)
+    return replace(report, fixes=fixes_of(assessed, wants_all=plan.all_fixes).items)
 
 
 def failure_of_nodes(

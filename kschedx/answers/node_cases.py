@@ -65,10 +65,10 @@ class Case(Record):
             )
 
     def completed(
-        self, wanted: Sequence[FragileWorkload], *, with_options: bool
+        self, wanted: Sequence[FragileWorkload], *, with_fixes: bool
     ) -> list[FragileWorkload]:
-        """Simulate the case again, to find the causes and first options of these workloads."""
-        from kschedx.changes.safety.options.search import first_option
+        """Simulate the case again, to find the causes and first fixes of these workloads."""
+        from kschedx.changes.safety.fixes.search import first_fix
 
         found = {identity_of(each): each for each in wanted}
         open_keys, for_all_blockers = set(found), None
@@ -80,12 +80,12 @@ class Case(Record):
                 open_keys.remove(key)
                 with work_limit_for(self.scenario.snapshot).applied():
                     explained = each.risk if risk.cause else stage.explained(each.risk)
-                    option = for_all_blockers if blocks else None
-                    if with_options and option is None:
-                        option = first_option(stage, risk)
-                if blocks and option and option.complete and len(option.edits) == 1:
-                    for_all_blockers = option  # the drain completes with it
-                found[key] = replace(found[key], risk=explained, option=option)
+                    fix = for_all_blockers if blocks else None
+                    if with_fixes and fix is None:
+                        fix = first_fix(stage, risk)
+                if blocks and fix and fix.complete and len(fix.edits) == 1:
+                    for_all_blockers = fix  # the drain completes with it
+                found[key] = replace(found[key], risk=explained, option=fix)
             if not open_keys:
                 break
         return list(found.values())

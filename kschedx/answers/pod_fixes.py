@@ -345,10 +345,10 @@ class PodFixSearch(Record, dict=True):
                 return Fixes(replacements, replays=len(replacements))
             if not evidence.placement.volumes or self.outcomes is None:
                 return None
-            from kschedx.changes.safety.options.search import options_for_rollout_of
+            from kschedx.changes.safety.fixes.search import fixes_for_rollout_of
 
             plane = self.outcomes.control_plane
-            return options_for_rollout_of(evidence.pod, evidence.snapshot, plane)
+            return fixes_for_rollout_of(evidence.pod, evidence.snapshot, plane)
         if Ability.BATCH in self.scheduler.abilities or not (first or is_fixable(evidence.attempt)):
             return None
         search = partial(fixes_for_pod, evidence.attempt, evidence.cluster, self.scheduler)

@@ -15,7 +15,7 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import OnProgress, no_progress
 from kschedx.diagnosis.explain.evidence import Evidence, Subject, workload_evidence
 from kschedx.diagnosis.explain.explanation import Explanation, explain
-from kschedx.diagnosis.explain.forecasts.what_if import deletion_among
+from kschedx.diagnosis.explain.forecasts.if_pods_leave import deletion_among
 from kschedx.diagnosis.explain.investigation import Investigation, investigate, leads_for
 from kschedx.diagnosis.explain.leads.lead import Lead
 from kschedx.diagnosis.explain.leads.warnings import reported_faults

@@ -4,14 +4,14 @@ from collections.abc import Sequence
 from operator import attrgetter
 from typing import Final
 
-from kschedx.answers.drain import DrainPlan, drain_report, drain_with_options
+from kschedx.answers.drain import DrainPlan, drain_report, drain_with_fixes
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.upgrade import (
     UpgradeOptions,
     describe_timing,
     rollout_report,
-    rollout_with_options,
+    rollout_with_fixes,
 )
 from kschedx.base.record import replace
 from kschedx.base.words import few_names
@@ -24,7 +24,7 @@ from kschedx.changes.risks.outcomes import change_outcome
 from kschedx.changes.risks.risk import ChangeOutcome, RiskCode, Verdict
 from kschedx.changes.safety.assess import assess
 from kschedx.changes.safety.assessed import Assessed
-from kschedx.changes.safety.options.options import Options
+from kschedx.changes.safety.fixes.change_fixes import ChangeFixes
 from kschedx.changes.safety.parts import script_in
 from kschedx.model.cluster.clock import format_rounded
 from kschedx.model.cluster.references import ObjectName
@@ -84,19 +84,19 @@ def try_script(
     if not options.fixes:
         return report
     on_settled(report, Settled.VERDICT if assessment.concerns else Settled.ROWS)
-    found = Options()
+    found = ChangeFixes()
     if assessment.risks or any(doubt.objects for doubt in assessment.doubts):
-        from kschedx.changes.safety.options.of_script import script_options  # an OK needs no search
+        from kschedx.changes.safety.fixes.of_script import script_fixes  # an OK needs no search
 
-        found = script_options(assessed, run, wants_all=options.all_fixes)
+        found = script_fixes(assessed, run, wants_all=options.all_fixes)
     more = *found.rows, *filter(None, [found.later_obstacle])
     return replace(
         report,
         rows=assessed.rows(*setup.doubt_rows(snapshot), *more),
         blamed=found.blamed,
         fixes=found.items,
-        rollout=rollout and rollout_with_options(rollout, assessed, found, options),
-        drain=drain and drain_with_options(drain, assessed, found),
+        rollout=rollout and rollout_with_fixes(rollout, assessed, found, options),
+        drain=drain and drain_with_fixes(drain, assessed, found),
     )
 
 

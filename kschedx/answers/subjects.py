@@ -186,7 +186,7 @@ def _tested_fixes(found: Investigation, manual: Fixes, replays: AllReplays) -> F
         is_stuck or isinstance(diagnosis, Refused | Suspended)
     ):
         return manual
-    from kschedx.changes.safety.options.refusals import RefusalProblem
+    from kschedx.changes.safety.fixes.refusals import RefusalProblem
 
     plane = control_plane_of(replays.setup, snapshot)
     plane.known_cluster = found.evidence.cluster

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
+from kschedx.answers.change_fixes import fixes_of
 from kschedx.answers.limited import with_work_limit
-from kschedx.answers.options import options_of
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.base.errors import KschedxError
 from kschedx.base.parallel import ParallelMap, map_sequentially
@@ -13,7 +13,7 @@ from kschedx.base.record import field, replace
 from kschedx.changes.safety.assess import assess
 from kschedx.changes.safety.assessed import Assessed, Depth
 from kschedx.changes.safety.assessed_rollout import AssessedRollout
-from kschedx.changes.safety.options.options import Options
+from kschedx.changes.safety.fixes.change_fixes import ChangeFixes
 from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.changes.scenarios.rollout.assumptions import assumption_on_grace, plain_assumptions
 from kschedx.changes.scenarios.rollout.change import (
@@ -111,8 +111,8 @@ def simulate_upgrade(
         return report
     # The search for a stuck rollout adds rows.
     options.on_settled(report, Settled.VERDICT if report.outcome.finding else Settled.ROWS)
-    return rollout_with_options(
-        report, assessed, options_of(assessed, wants_all=options.all_fixes), options
+    return rollout_with_fixes(
+        report, assessed, fixes_of(assessed, wants_all=options.all_fixes), options
     )
 
 
@@ -153,10 +153,10 @@ def rollout_report(assessed: Assessed, setup: Setup, options: UpgradeOptions) ->
     )
 
 
-def rollout_with_options(
-    report: RolloutReport, assessed: Assessed, found: Options, options: UpgradeOptions
+def rollout_with_fixes(
+    report: RolloutReport, assessed: Assessed, found: ChangeFixes, options: UpgradeOptions
 ) -> RolloutReport:
-    """Return the report with the options, and with where to look if a stuck rollout has none."""
+    """Return the report with the fixes, and with where to look if a stuck rollout has none."""
     analysis = assessed.rollouts[0]
     stuck = analysis.stuck
     unchanged = describe(analysis.after_wait) if report.waits_outside else stuck.run

@@ -17,7 +17,7 @@ from kschedx.base.record import replace
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.explanation import Obstacles, obstacles_of
-from kschedx.diagnosis.explain.forecasts.what_if import PreemptionSummary, PreemptionVerdict
+from kschedx.diagnosis.explain.forecasts.if_pods_leave import PreemptionSummary, PreemptionVerdict
 from kschedx.diagnosis.explain.investigation import investigate
 from kschedx.diagnosis.explain.rejections.blockers import Blocker
 from kschedx.diagnosis.explain.rejections.funnel import Stage

@@ -36,7 +36,7 @@ from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.cli.live_cluster import add_cluster_options
 from kschedx.cli.mcp_server import StrictServer
 from kschedx.cli.processes import spread
-from kschedx.cli.reading import Input, read_what_if, require_nodes
+from kschedx.cli.reading import Input, read_with_without, require_nodes
 from kschedx.cli.rereading import Rereader
 from kschedx.cli.script_programs import ScriptPrograms
 from kschedx.cli.simulate_drain import named_nodes
@@ -458,7 +458,7 @@ class Tools:
         """Return a copy of the cluster with the idea's changes, and sentences that say so."""
         default = idea.namespace or real.context_namespace or DEFAULT_NAMESPACE
         (raw,), sources = self._raw, self._cluster.sources
-        snapshot, changed = read_what_if(raw, sources, idea.text, idea.without or (), default)
+        snapshot, changed = read_with_without(raw, sources, idea.text, idea.without or (), default)
         notes = (f"Note: {note}." for note in snapshot.notes if note not in real.notes)
         return (
             replace(

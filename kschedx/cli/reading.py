@@ -79,15 +79,15 @@ def read(
     `with_operators`; for `Input.PODS`, only if the target is one. For `with_head_start`, see
     `HeadStart`. Only a command that `takes_excerpts` accepts objects with unknown fields. An
     `assumed` cluster is used instead of reading one. `on_raw` gets the snapshot before defaults
-    and admission, for `read_what_if`. Controllers react to --with and --without `with_reactions`.
-    A command that `writes` manifests compares them with objects of any kind.
+    and admission, for `read_with_without`. Controllers react to --with and --without
+    `with_reactions`. A command that `writes` manifests compares them with objects of any kind.
     Raises KschedxError if an option or the input cannot be used.
     """
     from kschedx.base.record import replace
     from kschedx.model.api.pod import Pod
     from kschedx.model.snapshot.files.load import read_files
     from kschedx.model.snapshot.kinds import OPERATED, find_kind, parse_object_name
-    from kschedx.replay.apiserver.what_if import apply_what_if
+    from kschedx.replay.apiserver.with_without import apply_with_without
 
     live = live or LiveCluster(sources)
     added = sources.with_files or ()
@@ -126,7 +126,7 @@ def read(
         )
     _require_kinds(base, need)
     with reading_bar(added, display) as on_read:
-        what_if = apply_what_if(base, added, without, limit, on_read, namespace=default)
+        what_if = apply_with_without(base, added, without, limit, on_read, namespace=default)
     if not takes_excerpts:
         _require_whole_objects(what_if)
     if need is Input.REPLAY:
@@ -149,7 +149,7 @@ def read(
     return snapshot, setup
 
 
-def read_what_if(
+def read_with_without(
     raw: "Snapshot", sources: Sources, text: str, without: Sequence[str], namespace: str
 ) -> "tuple[Snapshot, Setup]":
     """Apply `--with` and `--without` to a snapshot of `read`. `text` has the objects, not a path.
@@ -159,7 +159,7 @@ def read_what_if(
     from kschedx.model.api.pod import Pod
     from kschedx.model.snapshot.files.sources import Document
     from kschedx.model.snapshot.kinds import parse_object_name
-    from kschedx.replay.apiserver.what_if import apply_what_if
+    from kschedx.replay.apiserver.with_without import apply_with_without
 
     if text and not re.search(r"""\bkind["']?\s*:""", text):  # such as a path or a URL
         raise UsageError(
@@ -169,7 +169,7 @@ def read_what_if(
         )
     added = [Document("with_objects", text.encode(errors="replace"))] if text else []
     names = [parse_object_name(name, namespace) for name in without]
-    what_if = apply_what_if(raw, added, names, max_bytes(sources), namespace=namespace)
+    what_if = apply_with_without(raw, added, names, max_bytes(sources), namespace=namespace)
     _require_whole_objects(what_if)
     removed = (raw.get(Pod, key) for kind, key in names if kind is Pod)
     snapshot, setup = _prepare(what_if, filter(None, removed), _request(sources))
@@ -179,7 +179,7 @@ def read_what_if(
 def _with_reactions(
     base: "Snapshot", what_if: "Snapshot", prepared: "Snapshot", setup: "Setup"
 ) -> "tuple[Snapshot, Setup]":
-    from kschedx.answers.what_if import after_reactions, changed_objects
+    from kschedx.answers.with_without import after_reactions, changed_objects
 
     versions = changed_objects(base, what_if)
     return after_reactions(prepared, versions, setup) if versions else (prepared, setup)

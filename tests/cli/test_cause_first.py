@@ -10,7 +10,7 @@ import sys
 
 import pytest
 
-from kschedx.changes.safety.options import search
+from kschedx.changes.safety.fixes import search
 from tests import questions
 from tests.questions import ask
 
@@ -102,13 +102,13 @@ def test_cause_is_shown_during_the_search_and_ctrl_c_ends_quietly(target):
     ],
 )
 def test_verdict_of_a_change_is_shown_once_and_before_the_search(question, monkeypatch):
-    piped, options_for, shown = ask(*question.split()).out, search.options_for, []
+    piped, fixes_for, shown = ask(*question.split()).out, search.fixes_for, []
 
     def watched(*arguments):
         shown.append(COLOUR.sub("", sys.stdout.getvalue()))
-        return options_for(*arguments)
+        return fixes_for(*arguments)
 
-    monkeypatch.setattr(search, "options_for", watched)
+    monkeypatch.setattr(search, "fixes_for", watched)
     answer, _ = questions.in_terminal(*question.split())
 
     assert shown[0].startswith(piped.partition("\n\n")[0])

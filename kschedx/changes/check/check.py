@@ -43,7 +43,7 @@ def find(
     places = places_of(delivery.base or manifests) | places_of(manifests)
     concerns = assessed.further.concerns
     if depth.with_fixes and any(each.objects for each in concerns):
-        from kschedx.changes.safety.options.of_manifests import (
+        from kschedx.changes.safety.fixes.of_manifests import (
             with_corrected_origins,  # rarely needed
         )
 

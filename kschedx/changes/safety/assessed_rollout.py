@@ -9,7 +9,7 @@ from kschedx.changes.risks.outcomes import change_outcome
 from kschedx.changes.risks.risk import ChangeOutcome
 from kschedx.changes.safety.advice import for_author
 from kschedx.changes.safety.assessed import Assessed, Depth, assess_orders
-from kschedx.changes.safety.options.options import Options
+from kschedx.changes.safety.fixes.change_fixes import ChangeFixes
 from kschedx.changes.safety.suspects import STRATEGY, of_diagnosis
 from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome, RolloutRun
@@ -25,7 +25,7 @@ from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.unready_pods import Recovery
 
-OptionSearch = Callable[[Assessed], Options]
+FixSearch = Callable[[Assessed], ChangeFixes]
 _OUTCOMES: Final = {
     ChangeOutcome.STUCK: RolloutOutcome.DEADLOCK,
     ChangeOutcome.AT_RISK: RolloutOutcome.AT_RISK,
@@ -40,12 +40,12 @@ class AssessedRollout(Record, dict=True):
     """The rollout with the worst outcome in an assessed change."""
 
     assessed: Assessed
-    search: OptionSearch | None = None
-    """The function that finds its options, if they are wanted."""
+    search: FixSearch | None = None
+    """The function that finds its fixes, if they are wanted."""
 
     @classmethod
     def alone(
-        cls, rollout: Rollout, search: OptionSearch | None = None, dip: int | None = None
+        cls, rollout: Rollout, search: FixSearch | None = None, dip: int | None = None
     ) -> Self:
         """Assess one rollout of many: with no other pod arriving, and with no look ahead.
 
@@ -96,19 +96,19 @@ class AssessedRollout(Record, dict=True):
         return self.outcome is RolloutOutcome.HELD and self.analysis.worst.lasting_wait is not None
 
     @cached_property
-    def options(self) -> Options:
+    def found_fixes(self) -> ChangeFixes:
         has_risks = self.assessed.assessment.risks
-        return self.search(self.assessed) if self.search and has_risks else Options()
+        return self.search(self.assessed) if self.search and has_risks else ChangeFixes()
 
     @property
     def rows(self) -> tuple[Row, ...]:
-        later = [self.options.later_obstacle] if self.outcome.finding else []
+        later = [self.found_fixes.later_obstacle] if self.outcome.finding else []
         return in_label_order((*self.assessed.rows(), *filter(None, later)))
 
     @property
     def fixes(self) -> tuple[Fix, ...]:
         """The best changes of the manifests with which it completes, or else manual steps."""
-        full = (fix for fix in self.options.items if fix.complete or not fix.replayed)
+        full = (fix for fix in self.found_fixes.items if fix.complete or not fix.replayed)
         return tuple(map(_after_apply, for_author(full)))
 
     def suspects(self, item: Object) -> tuple[Suspect, ...]:
@@ -116,7 +116,7 @@ class AssessedRollout(Record, dict=True):
 
         The strategy comes first, if the rollout would complete with another one.
         """
-        edits = (edit for fix in self.options.items if fix.complete for edit in fix.edits)
+        edits = (edit for fix in self.found_fixes.items if fix.complete for edit in fix.edits)
         strategy = STRATEGY if any(edit.changes_strategy for edit in edits) else ()
         stuck = self.analysis.stuck
         found = None if stuck.run.thieves else stuck.pending  # another pod is at fault then

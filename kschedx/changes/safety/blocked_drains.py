@@ -98,7 +98,7 @@ def blocked_drains(applied: Applied, depth: Depth) -> Iterator[Risk]:
             continue
         if never_allows(budget.item.spec, budget.pods):
             origins.append(_never_allowing(budget))
-        # The trial of an option simulates no drains, as each takes as long as the trial itself.
+        # The trial of a fix simulates no drains, as each takes as long as the trial itself.
         elif (
             depth.explains
             and not budget.grows_back

@@ -34,7 +34,7 @@ def look_ahead(assessed: Assessed) -> Summary:
 
 
 def assess_one_order(run: Simulated, depth: Depth) -> Assessed:
-    """Assess the trial of an option: in one order of events, and without the causes of losses."""
+    """Assess the trial of a fix: in one order of events, and without the causes of losses."""
     depth = replace(depth, explains=0, known=Assessment(), as_it_stands=False)
     search = Search(1, complete=False, bound=1)
     return Assessed(

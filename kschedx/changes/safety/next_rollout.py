@@ -13,7 +13,7 @@ from kschedx.changes.deploy.gitops.targets import CHANGED, SAME, Target
 from kschedx.changes.risks.origin import NEXT_ROLLOUT, RiskOrigin
 from kschedx.changes.risks.risk import Concern, Doubt, Risk, RiskCode, RiskTopic
 from kschedx.changes.safety.assessed import Depth
-from kschedx.changes.safety.assessed_rollout import AssessedRollout, OptionSearch
+from kschedx.changes.safety.assessed_rollout import AssessedRollout, FixSearch
 from kschedx.changes.safety.suspects import STRATEGY
 from kschedx.changes.scenarios.pending_pod import pending_summary, with_autoscaler
 from kschedx.changes.scenarios.rollout.change import RESTARTED, differences
@@ -46,7 +46,7 @@ class NextRollouts(Record):
 
     applied: Applied
     depth: Depth
-    search: OptionSearch | None = None
+    search: FixSearch | None = None
 
     def concerns(self, stuck: Collection[ObjectName]) -> Iterator[Concern]:
         """Yield the workloads that lack room for the extra pod of a rollout, but for `stuck`."""
@@ -98,7 +98,7 @@ class NextRollouts(Record):
             yield Doubt.of(origin, is_about_outcome=False)
             return
         alone = None
-        if self.depth.explains:  # the trial of an option needs no cause
+        if self.depth.explains:  # the trial of a fix needs no cause
             rollout = Rollout(
                 applied.control_plane, _without_other_workloads(applied, target.owner), steps
             )

@@ -8,7 +8,7 @@ from kschedx.changes.deploy.gitops.targets import SAME
 from kschedx.changes.risks.origin import RiskOrigin
 from kschedx.changes.risks.risk import Concern, Doubt, Risk, RiskCode, RiskTopic
 from kschedx.changes.safety.assessed import Depth
-from kschedx.changes.safety.assessed_rollout import OptionSearch
+from kschedx.changes.safety.assessed_rollout import FixSearch
 from kschedx.changes.safety.blocked_drains import blocked_drains
 from kschedx.changes.safety.failed_starts import start_concern
 from kschedx.changes.safety.left_claims import left_claims
@@ -24,11 +24,11 @@ def concerns_in_written(
     applied: Applied,
     depth: Depth,
     stuck: Collection[ObjectName],
-    search: OptionSearch | None = None,
+    search: FixSearch | None = None,
 ) -> Iterator[Concern]:
     """Yield those of the next rollout, the next drain, and amounts that are not meant.
 
-    The workloads in `stuck` already lack pods. `search` finds the options for a later rollout.
+    The workloads in `stuck` already lack pods. `search` finds the fixes for a later rollout.
     """
     yield from NextRollouts(applied, depth, search).concerns(stuck)
     yield from blocked_drains(applied, depth)

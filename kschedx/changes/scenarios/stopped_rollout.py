@@ -34,13 +34,13 @@ def strategy_fix(pod: Pod, outcomes: Outcomes, replicas: int = 0) -> Fix | None:
     item, waiting = rollable_owner(pod, outcomes.cluster.snapshot), outcomes.of((), pod)
     if item is None or waiting is None or waiting.reaches_goal or waiting.not_checked:
         return None
-    options: list[Edits] = [(edit,) for edit in leaner_strategies(item)]
+    choices: list[Edits] = [(edit,) for edit in leaner_strategies(item)]
     if replicas and isinstance(item, Deployment):
         scale = ReduceReplicas(item.kind, key_of(item), item.replicas, replicas)
         leaner = strategies_without_surge(scale.apply_to_workload(item))
-        options[:0] = [(scale,), *((scale, strategy) for strategy in leaner)]
+        choices[:0] = [(scale,), *((scale, strategy) for strategy in leaner)]
     best, most = None, waiting.ready
-    for edits in options:
+    for edits in choices:
         fix = outcomes.tested(Fix(edits, steps=steps(edits, pod, outcomes.cluster)), pod)
         if fix.complete:
             return fix

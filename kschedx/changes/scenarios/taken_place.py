@@ -30,8 +30,8 @@ def fixes_for_taken_place(pod: Pod, competitor_key: str, outcomes: Outcomes) -> 
         return  # nothing would recreate it
     higher = higher_priorities(cluster.view(pod), cluster, [competitor.spec.node_name])
     above = (each for each in higher if each.priority > cluster.view(competitor).priority)
-    options: list[Edit] = [*_holds(competitor, outcomes), *islice(above, 1)]
-    for edit in options:
+    choices: list[Edit] = [*_holds(competitor, outcomes), *islice(above, 1)]
+    for edit in choices:
         fix = Fix((edit,), steps=steps([edit], pod, cluster), targeted=True)
         if (fix := outcomes.tested(fix, pod)).complete:
             yield fix

@@ -10,7 +10,7 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import few_names
 from kschedx.diagnosis.explain.autoscaling.events import with_events
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
-from kschedx.diagnosis.explain.forecasts.what_if import (
+from kschedx.diagnosis.explain.forecasts.if_pods_leave import (
     NOTHING,
     PreemptionSummary,
     WhatIf,

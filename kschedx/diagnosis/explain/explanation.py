@@ -11,9 +11,9 @@ from kschedx.base.record import Record, field, replace
 from kschedx.base.words import as_sentence, end_sentence, few_names
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
 from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.if_pods_leave import NOTHING, PreemptionSummary, WhatIf
 from kschedx.diagnosis.explain.forecasts.outlook import old_pods_outlook
 from kschedx.diagnosis.explain.forecasts.preemption_rows import higher_priority_rows
-from kschedx.diagnosis.explain.forecasts.what_if import NOTHING, PreemptionSummary, WhatIf
 from kschedx.diagnosis.explain.leads.lead import Lead
 from kschedx.diagnosis.explain.rejections.also_blocked import AlsoBlocked
 from kschedx.diagnosis.explain.rejections.blockers import (

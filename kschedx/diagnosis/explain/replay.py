@@ -7,7 +7,7 @@ from kschedx.base.caching import cached_for_last
 from kschedx.base.record import Record, replace
 from kschedx.diagnosis.explain.diagnoses.table import diagnose
 from kschedx.diagnosis.explain.evidence import Evidence, plain_evidence
-from kschedx.diagnosis.explain.forecasts.what_if import outdated, what_if
+from kschedx.diagnosis.explain.forecasts.if_pods_leave import outdated, what_if
 from kschedx.diagnosis.explain.rejections.also_blocked import also_blocked
 from kschedx.diagnosis.explain.rejections.blockers import causes_of
 from kschedx.diagnosis.explain.rejections.node_report import PodOnNode, evictions_on, node_report

@@ -6,7 +6,7 @@ from typing import Final
 from kschedx.base.record import Record, replace
 from kschedx.base.words import agree, few_names
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.what_if import may_recover
+from kschedx.diagnosis.explain.forecasts.if_pods_leave import may_recover
 from kschedx.diagnosis.explain.rejections.blockers import is_cordon
 from kschedx.diagnosis.explain.rejections.funnel import Stage, stage_of
 from kschedx.diagnosis.explain.rejections.funnel_rows import obstacle

@@ -4,7 +4,7 @@ import enum
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from kschedx.diagnosis.explain.forecasts.what_if import PreemptionSummary, WhatIf
+from kschedx.diagnosis.explain.forecasts.if_pods_leave import PreemptionSummary, WhatIf
 from kschedx.diagnosis.explain.reported.placement import Nomination, Placement
 from kschedx.diagnosis.explain.resources.room import daemon_requests
 from kschedx.model.cluster.kube_gangs import gang_of

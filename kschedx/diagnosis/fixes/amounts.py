@@ -21,9 +21,9 @@ def least(edits: Edits, is_enough: Callable[[Edits], bool]) -> Edits:
     for place in reversed(range(len(edits))):
         stop_if_out_of_work()
         before, after = edits[:place], edits[place + 1 :]
-        options = [(*before, *after)] if edits[1:] else []
-        options += ((*before, edit, *after) for edit in edits[place].milder())
+        choices = [(*before, *after)] if edits[1:] else []
+        choices += ((*before, edit, *after) for edit in edits[place].milder())
         # Most amounts are right already, which one simulation shows.
-        if options and is_enough(options[-1]):
-            edits = options[bisect_left(options[:-1], x=True, key=is_enough)]
+        if choices and is_enough(choices[-1]):
+            edits = choices[bisect_left(choices[:-1], x=True, key=is_enough)]
     return edits

@@ -203,18 +203,18 @@ def _per_node(
     for group in _groups(attempt, left_out)[:_MAX_GROUPS]:
         for trace in _closest(group, cluster):
             on = PodAndRejectingNode(attempt.pod, cluster.nodes[trace.node], cluster)
-            options = [list(propose(cause, on)) for cause in _causes(trace)]
+            choices = [list(propose(cause, on)) for cause in _causes(trace)]
             if on.node.lowest_priority < on.pod.priority:  # preemption may make the room
                 opening = (
                     edits
-                    for edits, cause in zip(options, _causes(trace), strict=True)
+                    for edits, cause in zip(choices, _causes(trace), strict=True)
                     if cause.outcome is not FilterResult.UNSCHEDULABLE
                 )
                 yield from filter(
                     None, [_merge_edits(tuple(edits[0] for edits in opening if edits))]
                 )
-            if all(options):
-                sets = (_merge_edits(chosen) for chosen in product(*options))
+            if all(choices):
+                sets = (_merge_edits(chosen) for chosen in product(*choices))
                 yield from islice(sorted(sets, key=_rank), _MAX_SETS_PER_NODE)
 
 

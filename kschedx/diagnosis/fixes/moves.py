@@ -202,7 +202,7 @@ class MoveSearch:
     def _free_together(self, state: _State, limit: int) -> Iterator[_State]:
         """Free a node for each waiting pod at once, as a moved pod would prefer the next one."""
         chosen: dict[str, Pods] = {}
-        for node, pods in self._options(state.waiting[0], state, limit - len(state.waiting) + 1):
+        for node, pods in self._choices(state.waiting[0], state, limit - len(state.waiting) + 1):
             chosen.setdefault(node, pods)
             if len(chosen) == len(state.waiting):
                 break
@@ -214,7 +214,7 @@ class MoveSearch:
 
     def _make_room(self, pod: PodView, state: _State, limit: int) -> Iterator[_State]:
         """Yield the states in which pods have moved, so that a node had room for this one."""
-        for node, pods in self._options(pod, state, limit - len(state.moves)):
+        for node, pods in self._choices(pod, state, limit - len(state.moves)):
             closed = self._with_cordons(state, (*state.cordoned, node))
             for moved in self._move_all(pods, closed, limit):
                 yield self._with_waiting_placed(self._with_cordons(moved, state.cordoned), node)
@@ -237,7 +237,7 @@ class MoveSearch:
 
     # What to try
 
-    def _options(self, pod: PodView, state: _State, left: int) -> Iterator[tuple[str, Pods]]:
+    def _choices(self, pod: PodView, state: _State, left: int) -> Iterator[tuple[str, Pods]]:
         """Yield a node and the pods to move off it: fewer pods first, and then cheaper ones."""
         cluster, moved = state.cluster, {move.pod for move in state.moves}
         for pods in self._suspects if not moved and pod in self.waiting else ():
@@ -247,16 +247,16 @@ class MoveSearch:
         nodes = [node for name, node in cluster.nodes.items() if name in names]
         for size in range(1, left + 1):
             charge(Units.NODE_OR_POD_PASSED * len(nodes))
-            options = [
+            choices = [
                 (node.name, pods)
                 for node in nodes
                 if self._may_fit(pod, node, size)
                 for pods in self._sets(pod, state, node, size)
                 if moved.isdisjoint(each.key for each in pods)
             ]
-            options.sort(key=lambda option: self._rank(option[1]))
+            choices.sort(key=lambda choice: self._rank(choice[1]))
             later = []
-            for name, pods in options:
+            for name, pods in choices:
                 stop_if_out_of_work()
                 homeless = sum(not self._room.has_place(each, name, cluster) for each in pods)
                 if not homeless:

@@ -29,20 +29,20 @@ def choose(
     asked about, or corrections. A fix for a second cause stays behind the one before it.
     Without `keeps_partial`, a complete fix replaces those that help only some pods.
     """
-    options = sorted(_with_followers(fixes), key=lambda each: (each[0].extra, sort_key(each[0])))
-    if not keeps_partial and any(first.complete and not first.extra for first, *_ in options):
-        options = [each for each in options if each[0].extra or not each[0].is_partial]
+    groups = sorted(_with_followers(fixes), key=lambda each: (each[0].extra, sort_key(each[0])))
+    if not keeps_partial and any(first.complete and not first.extra for first, *_ in groups):
+        groups = [each for each in groups if each[0].extra or not each[0].is_partial]
     shown, rest, sides = list[Fix](), list[Fix](), Counter[Side]()
-    for option in [[fix] for fix in pinned] + options:
-        first = option[0]
+    for group in [[fix] for fix in pinned] + groups:
+        first = group[0]
         if any(_does_the_same(first, fix) for fix in shown):
             continue
         has_place = len(shown) < MAX_SHOWN and sides[first.remedy_kind.side] < _MAX_PER_SIDE
         if has_place and not (first.extra or (shown and first.is_last_resort)):
             sides[first.remedy_kind.side] += 1
-            shown += option
+            shown += group
         else:
-            rest += option
+            rest += group
     numbered = enumerate((*shown, *rest))
     return tuple(replace(fix, is_detail=at >= min(MAX_SHOWN, len(shown))) for at, fix in numbered)
 
@@ -54,13 +54,13 @@ def _does_the_same(fix: Fix, other: Fix) -> bool:
 
 
 def _with_followers(fixes: Iterable[Fix]) -> Iterator[list[Fix]]:
-    option: list[Fix] = []
+    group: list[Fix] = []
     for fix in fixes:
-        if option and not fix.is_for_second_cause:
-            yield option
-            option = []
-        option.append(fix)
-    yield from filter(None, [option])
+        if group and not fix.is_for_second_cause:
+            yield group
+            group = []
+        group.append(fix)
+    yield from filter(None, [group])
 
 
 def would_be_shown(kind: RemedyKind, known: Sequence[Fix]) -> bool:

@@ -5,7 +5,7 @@ from typing import Final, Self
 
 from kschedx.base.published import Hidden, NodeNames
 from kschedx.base.record import Record
-from kschedx.diagnosis.explain.forecasts.what_if import Victim, victims_of
+from kschedx.diagnosis.explain.forecasts.if_pods_leave import Victim, victims_of
 from kschedx.model.cluster.references import PodReference
 from kschedx.replay.engine.attempt import Candidate
 

@@ -126,7 +126,7 @@ class FragileWorkload(Record):
     domain: str = ""
     """What they are names of, such as "zone"; empty for nodes."""
     option: Fix | None = None
-    """The first option. It is null if there is none, and for all but the worst workloads."""
+    """The first fix. It is null if there is none, and for all but the worst workloads."""
 
 
 class NodeCaseList(WhatIfReport, kw_only=True):
@@ -147,7 +147,7 @@ class NodeCaseList(WhatIfReport, kw_only=True):
 
     @property
     def shown_in_full(self) -> list[FragileWorkload]:
-        """The workloads that get a cause and an option: all that block, and the worst others."""
+        """The workloads that get a cause and a fix: all that block, and the worst others."""
         serious = [each for each in self.workloads if each.fragility.needs_action]
         blocking = sum(each.fragility is Fragility.BLOCKS for each in serious)
         return serious[: min(max(_MAX_IN_FULL, blocking + 2), _MAX_BLOCKERS_IN_FULL)]

@@ -40,10 +40,10 @@ def with_idle_commands(script, node):
 
 def findings(report):
     assessment = report["assessment"]
-    return assessment["verdict"], risks_of(report), assessment["doubts"], options_of(report)
+    return assessment["verdict"], risks_of(report), assessment["doubts"], fixes_of(report)
 
 
-def options_of(report):
+def fixes_of(report):
     """Return the edits of the options that the card shows. `check` has them in its findings."""
     fixes = (
         report["fixes"]
@@ -119,7 +119,7 @@ def test_a_script_has_the_risks_of_the_command_for_that_change(name):
         before, after = (tried(cluster, each) for each in with_idle_commands(script, node))
         assert in_cluster(after) == in_cluster(expected), script
         assert after["assessment"]["doubts"] == expected["assessment"]["doubts"], script
-        assert options_of(after) == options_of(expected), script
+        assert fixes_of(after) == fixes_of(expected), script
         assert findings(before) == findings(after), script
 
 
@@ -178,7 +178,7 @@ def test_three_commands_find_the_same_risks_and_options_in_a_manifest(workload, 
 
     assert risks_of(upgrade) == risks_of(expected)
     assert_same_in_check(checked, expected)
-    assert options_of(upgrade) == options_of(checked) == options_of(expected)
+    assert fixes_of(upgrade) == fixes_of(checked) == fixes_of(expected)
 
 
 @pytest.mark.sampled

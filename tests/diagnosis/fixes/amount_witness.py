@@ -6,8 +6,8 @@ from typing import NamedTuple
 from unittest import mock
 
 from kschedx.base.record import replace
-from kschedx.changes.safety.options.goal import Goal
-from kschedx.changes.safety.options.refusals import RefusalProblem
+from kschedx.changes.safety.fixes.goal import Goal
+from kschedx.changes.safety.fixes.refusals import RefusalProblem
 from kschedx.diagnosis.explain.kueue.fixes import AdmissionFixSearch, QueueingChange
 from kschedx.diagnosis.fixes import advice
 from kschedx.diagnosis.fixes.edits.added_nodes import AddNode

@@ -82,7 +82,7 @@ def _located(own: Summary, analysis: ManifestAnalysis) -> Iterator[Concern]:
     risks = (*(risk for risk in own.risks if not risk.origin), *unsimulated_risks(applied.delivery))
     for risk in Assessment.of(risks).risks:
         if name := risk.workload or first:
-            yield located(risk, name, _options(risk, applied) if analysis.depth.with_fixes else ())
+            yield located(risk, name, _fixes(risk, applied) if analysis.depth.with_fixes else ())
     yield from (located(doubt, first) for doubt in own.doubts if first)
 
 
@@ -102,10 +102,10 @@ def _of_possible_rollouts(applied: Applied, known: Sequence[Concern]) -> list[Co
     ]
 
 
-def _options(risk: Risk, applied: Applied) -> tuple[Fix, ...]:
-    from kschedx.changes.safety.manifests.options import options_against  # slow, and rarely needed
+def _fixes(risk: Risk, applied: Applied) -> tuple[Fix, ...]:
+    from kschedx.changes.safety.manifests.fixes import fixes_against  # slow, and rarely needed
 
-    return options_against(applied, [risk], (t.owner for t in applied.delivery.without_new_pods))
+    return fixes_against(applied, [risk], (t.owner for t in applied.delivery.without_new_pods))
 
 
 def _without_consequences(concerns: Sequence[Concern]) -> Iterator[Concern]:

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 from kschedx.base.record import Record, cached_property
 from kschedx.changes.deploy.gitops.applying import Applied
 from kschedx.changes.safety.assessed import Assessed, Depth
-from kschedx.changes.safety.assessed_rollout import OptionSearch
+from kschedx.changes.safety.assessed_rollout import FixSearch
+from kschedx.changes.safety.fixes.change_fixes import ChangeFixes
 from kschedx.changes.safety.manifests.new_pods import NewPods
 from kschedx.changes.safety.manifests.rollouts import WrittenRollout, uncertain_rollouts
-from kschedx.changes.safety.options.options import Options
 from kschedx.model.api.optional import LOCAL_QUEUE, QUEUE_LABEL
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.kinds import KUEUE
@@ -28,9 +28,9 @@ class ManifestAnalysis(Record, dict=True):
     depth: Depth
 
     @property
-    def search(self) -> OptionSearch | None:
-        """The function that finds the options for a rollout; None if they are not wanted."""
-        return _options if self.depth.with_fixes else None
+    def search(self) -> FixSearch | None:
+        """The function that finds the fixes for a rollout; None if they are not wanted."""
+        return _fixes if self.depth.with_fixes else None
 
     @cached_property
     def new_pods(self) -> NewPods:
@@ -70,7 +70,7 @@ class ManifestAnalysis(Record, dict=True):
         return self.kueue.judged if self.kueue else ()
 
 
-def _options(assessed: Assessed) -> Options:
-    from kschedx.changes.safety.options.search import find_options  # slow, and rarely needed
+def _fixes(assessed: Assessed) -> ChangeFixes:
+    from kschedx.changes.safety.fixes.search import find_fixes  # slow, and rarely needed
 
-    return find_options(assessed, wants_all=False)
+    return find_fixes(assessed, wants_all=False)

@@ -194,11 +194,11 @@ class NewPods(Record, dict=True):
                 self.applied, pending, wanted_pods(self.applied, pending.target)
             )
             if self.with_fixes:
-                from kschedx.changes.safety.manifests.options import (
-                    options_for_pods,  # slow, and rarely needed
+                from kschedx.changes.safety.manifests.fixes import (
+                    fixes_for_pods,  # slow, and rarely needed
                 )
 
-                fixes = options_for_pods(self.applied, pending.target)
+                fixes = fixes_for_pods(self.applied, pending.target)
                 origin = replace(
                     origin, fixes=fixes or pending.first.find_fixes(self._outcomes, more)
                 )

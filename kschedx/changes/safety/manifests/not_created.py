@@ -134,7 +134,7 @@ def _existing_hooks(delivery: Delivery) -> Iterator[RiskOrigin]:
 
 
 def _fixes(target: Target, applied: Applied) -> tuple[Fix, ...]:
-    from kschedx.changes.safety.options.refusals import RefusalProblem
+    from kschedx.changes.safety.fixes.refusals import RefusalProblem
 
     assert target.workload is not None
     owner, snapshot = recorded_for(target, applied.before), applied.after

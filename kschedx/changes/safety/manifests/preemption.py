@@ -50,8 +50,8 @@ def _of_new_pods(new_pods: NewPods) -> Iterator[Risk]:
         if target is not None and target.shown in new:
             preemptions.setdefault(target.shown, []).append(event)
     for name, events in preemptions.items():
-        from kschedx.changes.safety.manifests.options import (
-            options_against,  # slow, and rarely needed
+        from kschedx.changes.safety.manifests.fixes import (
+            fixes_against,  # slow, and rarely needed
         )
 
         target = applied.by_pod[events[0].pod.key]
@@ -76,7 +76,7 @@ def _of_new_pods(new_pods: NewPods) -> Iterator[Risk]:
             ),
             (*_harm_rows(applied, events, name.namespace), *victims),
             "That lasts until its pods have finished." if harmed and is_job else "",
-            fixes=options_against(applied, risks, [target.owner]) if new_pods.with_fixes else (),
+            fixes=fixes_against(applied, risks, [target.owner]) if new_pods.with_fixes else (),
             suspects=suspects.PRIORITY_CLASS,
             amount=len(nodes),
             effects=effects,

@@ -13,7 +13,7 @@ from kschedx.changes.deploy.gitops.targets import (
 )
 from kschedx.changes.risks.origin import RiskOrigin
 from kschedx.changes.risks.risk import Concern, Doubt, Risk, RiskTopic, would
-from kschedx.changes.safety.assessed_rollout import AssessedRollout, OptionSearch
+from kschedx.changes.safety.assessed_rollout import AssessedRollout, FixSearch
 from kschedx.changes.safety.failed_starts import start_origin, start_topic
 from kschedx.changes.safety.manifests.located import located
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome, RolloutRun
@@ -61,7 +61,7 @@ class WrittenRollout(Record):
         elif result.waits_outside:
             origin = self.origin(f"the rollout of {name} would be held", "wait")
             outlook = f"{origin.outlook} Whether that happens is not checked."
-            yield Doubt.of(replace(origin, outlook=outlook, fixes=result.options.items))
+            yield Doubt.of(replace(origin, outlook=outlook, fixes=result.found_fixes.items))
         elif result.outcome is RolloutOutcome.NOT_CHECKED:
             origin = self.origin(f"the rollout of {name} is not checked", OF_ROLLOUT)
             why = Row(Label.WHY, result.worst.reason, is_detail=True)
@@ -110,7 +110,7 @@ def deadlock_clause(name: ObjectName, result: AssessedRollout) -> str:
     return f"the rollout of {name} {verb} deadlock{result.worst.deadlock_point}"
 
 
-def uncertain_rollouts(applied: Applied, search: OptionSearch | None) -> Iterator[WrittenRollout]:
+def uncertain_rollouts(applied: Applied, search: FixSearch | None) -> Iterator[WrittenRollout]:
     """Yield the rollouts, but for those that are certain to complete without an outage."""
     changed = list(applied.changed)
     uncertain = [target for target in changed if not applied.is_certain_to_roll(target)]

@@ -8,7 +8,7 @@ from kschedx.base.words import few_names
 from kschedx.diagnosis.explain.autoscaling.refusal import refusal_clause
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.higher_priority import PriorityReplay
-from kschedx.diagnosis.explain.forecasts.what_if import ByHand, PreemptionVerdict
+from kschedx.diagnosis.explain.forecasts.if_pods_leave import ByHand, PreemptionVerdict
 from kschedx.diagnosis.explain.rejections.funnel import Stage
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.fixes.edits.edit import Wording

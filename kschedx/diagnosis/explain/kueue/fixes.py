@@ -232,12 +232,12 @@ def policies(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     within = {"withinClusterQueue": lower} if policy.within_cluster_queue == api.NEVER else {}
     reclaim = {"reclaimWithinCohort": lower} if policy.reclaim_within_cohort == api.NEVER else {}
     borrow = reclaim | {"borrowWithinCohort": lower}
-    options = [within, reclaim, {"reclaimWithinCohort": "Any"}, borrow, within | borrow]
-    for option in options if queue.spec.cohort_name else [within]:
-        if option and evidence.shortfalls and not evidence.never_fitting:
-            message = f"set {few_names([f'{k} to {to}' for k, to in option.items()])} in {name}"
-            nested = {key: {"policy": lower} for key in option if key == "borrowWithinCohort"}
-            yield _patch("set-preemption-policy", message, queue, {"preemption": option | nested})
+    choices = [within, reclaim, {"reclaimWithinCohort": "Any"}, borrow, within | borrow]
+    for choice in choices if queue.spec.cohort_name else [within]:
+        if choice and evidence.shortfalls and not evidence.never_fitting:
+            message = f"set {few_names([f'{k} to {to}' for k, to in choice.items()])} in {name}"
+            nested = {key: {"policy": lower} for key in choice if key == "borrowWithinCohort"}
+            yield _patch("set-preemption-policy", message, queue, {"preemption": choice | nested})
 
 
 def _quotas(queue: ClusterQueue, field: str, extra: Mapping[Slot, int]) -> Iterator[_Quota]:

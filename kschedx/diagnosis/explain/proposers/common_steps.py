@@ -7,9 +7,9 @@ from typing import Final
 from kschedx.base.record import replace
 from kschedx.base.words import agree, capitalized
 from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.if_pods_leave import PreemptionVerdict
 from kschedx.diagnosis.explain.forecasts.outlook import is_worth_waiting
 from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
-from kschedx.diagnosis.explain.forecasts.what_if import PreemptionVerdict
 from kschedx.diagnosis.explain.reported.recorded import quoted_reason
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.fixes import checks

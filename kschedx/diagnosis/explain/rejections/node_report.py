@@ -7,7 +7,7 @@ from typing import Final
 from kschedx.base.published import published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_names
-from kschedx.diagnosis.explain.forecasts.what_if import Victim, victims_of
+from kschedx.diagnosis.explain.forecasts.if_pods_leave import Victim, victims_of
 from kschedx.diagnosis.explain.rejections.also_blocked import assumptions
 from kschedx.diagnosis.explain.rejections.blockers import ReportedCause, causes_of
 from kschedx.diagnosis.explain.resources.room import NodeRoom, node_usage

@@ -3,7 +3,7 @@
 from typing import Final
 
 from kschedx.base.words import format_count, join_names
-from kschedx.diagnosis.explain.forecasts.what_if import Victim
+from kschedx.diagnosis.explain.forecasts.if_pods_leave import Victim
 from kschedx.output.render.text.card import render_card
 from kschedx.output.render.text.page import Page, Style, table, write_remainder, write_rows
 from kschedx.output.reports.cards.preempt import preempt_card

@@ -43,7 +43,7 @@ def fragile_entries(report: NodeCaseList, *, details: bool) -> Iterator[Entry]:
 
 
 def workload_entry(entry: FragileWorkload, noun: str) -> Entry:
-    """Return what harms one workload, for how long, why, and its first option."""
+    """Return what harms one workload, for how long, why, and its first fix."""
     risk = entry.risk
     event = " ".join(filter(None, (f"the {noun} of", entry.domain, few_names(entry.cases, "or"))))
     title = f"{risk.clause}, after {event}"
@@ -51,8 +51,8 @@ def workload_entry(entry: FragileWorkload, noun: str) -> Entry:
         title = f"{risk.workload} {would(is_certain=risk.is_certain)} block {event}"
     cause = risk.cause or (risk.clause if entry.fragility is Fragility.BLOCKS else "")
     rows = [Row(Label.WHY, cause, is_replayed=True)] if cause else []
-    if (option := entry.option) is not None:
-        rows.append(Row(Label.FIX, option.action + ("" if option.replayed else " (not simulated)")))
+    if (fix := entry.option) is not None:
+        rows.append(Row(Label.FIX, fix.action + ("" if fix.replayed else " (not simulated)")))
     return Entry(_WORDS[entry.fragility][0], title, rows=tuple(rows))
 
 

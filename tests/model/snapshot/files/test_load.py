@@ -16,7 +16,7 @@ from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.snapshot.files.load import read_files
 from kschedx.model.snapshot.files.sources import example_names
 from kschedx.model.snapshot.snapshot import Source
-from kschedx.replay.apiserver.what_if import apply_what_if
+from kschedx.replay.apiserver.with_without import apply_with_without
 from tests.loading import load
 
 RELEASE = Release(35)
@@ -114,7 +114,7 @@ def test_removing_an_unknown_object_is_an_error_with_a_hint(tmp_path: Path) -> N
     snapshot = read_files([written(tmp_path / "a.json", pod("api-7"))])
 
     with pytest.raises(KschedxError) as refused:
-        apply_what_if(snapshot, without=[(Pod, "default/api-6")])
+        apply_with_without(snapshot, without=[(Pod, "default/api-6")])
 
     assert refused.value.code == "no-such-object"
     assert refused.value.message == "cannot remove Pod default/api-6: not found"

@@ -13,7 +13,7 @@ from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.snapshot.files.load import read_files
 from kschedx.model.snapshot.files.manifests import read_manifests
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.what_if import apply_what_if
+from kschedx.replay.apiserver.with_without import apply_with_without
 
 POD = """
 apiVersion: v1
@@ -45,7 +45,7 @@ def test_number_in_a_text_field_of_a_manifest_is_an_error(tmp_path: Path) -> Non
     with pytest.raises(KschedxError, match="expected a string, found a number"):
         read_manifests([str(file)])
     with pytest.raises(KschedxError, match="expected a string, found a number"):
-        apply_what_if(Snapshot(), [str(file)])
+        apply_with_without(Snapshot(), [str(file)])
     file.write_text(file.read_text().replace("uid: a, ", ""))
     with pytest.raises(KschedxError, match="expected a string, found a number"):
         read_files([str(file)])

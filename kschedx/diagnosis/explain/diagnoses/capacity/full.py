@@ -13,9 +13,9 @@ from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
     too_little,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.if_pods_leave import PreemptionVerdict
 from kschedx.diagnosis.explain.forecasts.outlook import is_worth_waiting
 from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
-from kschedx.diagnosis.explain.forecasts.what_if import PreemptionVerdict
 from kschedx.diagnosis.explain.remark import Remark, remark
 from kschedx.diagnosis.explain.resources.requests import Source, request_origins
 from kschedx.diagnosis.explain.resources.room import reserving_pods

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from itertools import combinations
 from typing import Final
 
-from kschedx.changes.safety.options.goal import Goal
+from kschedx.changes.safety.fixes.goal import Goal
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.diagnosis.fixes.edits.edit import Edits
 from kschedx.diagnosis.fixes.edits.workloads import ScaleDown

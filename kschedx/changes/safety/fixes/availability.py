@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.changes.risks.risk import RiskCode
-from kschedx.changes.safety.options.goal import Goal, Option
-from kschedx.changes.safety.options.pending_pods import changed_nodes, more_room
+from kschedx.changes.safety.fixes.goal import Candidate, Goal
+from kschedx.changes.safety.fixes.pending_pods import changed_nodes, more_room
 from kschedx.changes.safety.parts import drain_in, script_in
 from kschedx.changes.safety.workload_risks import preemptors_of
 from kschedx.changes.scenarios.missing_pods import failure_of
@@ -87,15 +87,15 @@ def for_failed_job(goal: Goal) -> Iterator[Edits]:
         yield (RaiseBackoffLimit(key_of(job), job.status.failed + goal.risk.effect.evicted.max),)
 
 
-def for_preemption(goal: Goal) -> Iterator[Option | Edits]:
+def for_preemption(goal: Goal) -> Iterator[Candidate | Edits]:
     """Yield smaller requests or no preemption for the newcomer, and a priority for the victim."""
     world = goal.run.world
     for live in preemptors_of(goal.owner, world)[:1]:
         newcomer, priority = world.store.workload_of(live), live.view.priority
         if newcomer in world.subjects and (item := goal.item(newcomer)) is not None:
             cuts = _smaller_requests(item, world.initial.store.workloads.get(Owner.of(item)))
-            yield Option(tuple(cuts), owner=newcomer)
-            yield Option((NeverPreempt(min(priority, MAX_USER_PRIORITY), ""),), owner=newcomer)
+            yield Candidate(tuple(cuts), owner=newcomer)
+            yield Candidate((NeverPreempt(min(priority, MAX_USER_PRIORITY), ""),), owner=newcomer)
         if goal.risk.code is not RiskCode.LOSS:
             yield from more_room(goal)
         if isinstance(goal.item(), Rollable) and priority <= MAX_USER_PRIORITY:

@@ -24,7 +24,7 @@ from kschedx.replay.simulate.live_pod import LivePod
 
 
 def advice_for_rollout(stuck: StuckRollout, found: Sequence[Fix]) -> Iterator[Fix]:
-    """Yield the steps for a stuck rollout, beside the options that the search has `found`."""
+    """Yield the steps for a stuck rollout, beside the fixes that the search has `found`."""
     edits = (edit for fix in found for edit in fix.edits)
     only_drops_rules = all(isinstance(edit, PodEdit) and not edit.corrects for edit in edits)
     advice = list(_node_pool_steps(stuck)) if only_drops_rules else []

@@ -20,7 +20,7 @@ ObjectName = tuple[type[Object], str]
 """An object's type and its key in a Snapshot."""
 
 
-def apply_what_if(  # noqa: PLR0913 - each is an option
+def apply_with_without(  # noqa: PLR0913 - each is an option
     snapshot: Snapshot,
     with_sources: Sequence[str | Document] = (),
     without: Sequence[ObjectName] = (),

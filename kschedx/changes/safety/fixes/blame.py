@@ -12,7 +12,7 @@ from kschedx.changes.deploy.treatments import Treatment
 from kschedx.changes.risks.assessment import Assessment
 from kschedx.changes.risks.risk import Concern, Doubt, DoubtCode, Risk, RiskCode
 from kschedx.changes.safety.assessed import Assessed
-from kschedx.changes.safety.options.change_parts import ChangePart
+from kschedx.changes.safety.fixes.change_parts import ChangePart
 from kschedx.model.api.field_paths import leaves_in
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod

@@ -8,8 +8,8 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.changes.risks.risk import RiskCode
-from kschedx.changes.safety.options.goal import Goal, Option, Tried
-from kschedx.changes.safety.options.more_room import Ending, MoreRoom
+from kschedx.changes.safety.fixes.goal import Candidate, Goal, Tried
+from kschedx.changes.safety.fixes.more_room import Ending, MoreRoom
 from kschedx.changes.safety.parts import drain_in
 from kschedx.changes.safety.workload_risks import preemptors_of
 from kschedx.changes.scenarios.pending_pod import evidence_of, pending_summary, with_autoscaler
@@ -37,7 +37,7 @@ from kschedx.replay.simulate.live_pod import LivePod
 _MAX_NEW_NODES: Final = 200
 
 
-def as_for_pending_pod(goal: Goal, *, only_corrections: bool = False) -> Iterator[Option]:
+def as_for_pending_pod(goal: Goal, *, only_corrections: bool = False) -> Iterator[Candidate]:
     """Yield the edits of the template or the nodes with which `why` gets that pod a node."""
     if goal.rollout is not None:
         found = goal.rollout.pending
@@ -67,11 +67,11 @@ def as_for_pending_pod(goal: Goal, *, only_corrections: bool = False) -> Iterato
         return
     hints = Hints(found.edits, allows, never_met=evidence.never_met)
     for fix in fixes_for_pod(evidence.attempt, evidence.cluster, scheduler, hints=hints).items:
-        yield Option(fix.edits, model=fix)
+        yield Candidate(fix.edits, model=fix)
 
 
-def for_missing_pod(goal: Goal) -> Iterator[Option | Edits]:
-    """Yield the options for a workload that lacks a pod, and has no stuck rollout."""
+def for_missing_pod(goal: Goal) -> Iterator[Candidate | Edits]:
+    """Yield the fixes for a workload that lacks a pod, and has no stuck rollout."""
     if goal.rollout is not None or goal.drain is not None:
         return
     if isinstance(item := goal.item(), Rollable) and _pending(goal.without_edits, [goal.owner]):
@@ -81,30 +81,30 @@ def for_missing_pod(goal: Goal) -> Iterator[Option | Edits]:
     yield from more_room(goal)
 
 
-def more_room(goal: Goal) -> Iterator[Option]:
+def more_room(goal: Goal) -> Iterator[Candidate]:
     """Yield the moves or the nodes with which all workloads get their pods, or else this one."""
     owners = [goal.owner]
     if goal.rollout is None:
         owners += (each.owner for each in harmed_in(goal.run.effects) if each.owner != goal.owner)
     room = _room_for(goal, owners)
     if would_be_shown(RemedyKind.MOVE_POD, goal.working):
-        yield Option(room.find_moves(at_any_price=False), is_exact=True)
+        yield Candidate(room.find_moves(at_any_price=False), is_exact=True)
     if not workload_kind(goal.owner.kind).one_per_node and would_be_shown(
         RemedyKind.GROW_POOL, goal.working
     ):
         edits = room.find() or (_room_for(goal, owners[:1]).find() if owners[1:] else ())
         if goal.run.world.lost_zones:  # a new node must not be in the zone that fails
             edits = tuple(replace(e, in_zone=True) if isinstance(e, AddNode) else e for e in edits)
-        yield Option(edits, is_exact=True)
+        yield Candidate(edits, is_exact=True)
     if not goal.working and goal.rollout is not None:
-        yield Option(room.find_moves(at_any_price=True), is_exact=True)
+        yield Candidate(room.find_moves(at_any_price=True), is_exact=True)
 
 
 def _room_for(goal: Goal, owners: Sequence[Owner]) -> MoreRoom:
     world, plane = goal.run.world, goal.run.scenario.control_plane
 
     def simulate(edits: Edits) -> Ending:
-        tried = goal.simulate(Option(edits))
+        tried = goal.simulate(Candidate(edits))
         thieves = tried.rollout.run.thieves if tried.rollout else ()
         competitors = filter(None, (tried.run.world.store.pods.get(each.pod) for each in thieves))
         is_solved = tried.reaches_goal and not _pending(tried, owners[1:])
@@ -136,7 +136,7 @@ def _room_for(goal: Goal, owners: Sequence[Owner]) -> MoreRoom:
 
 
 def changed_nodes(goal: Goal) -> set[str]:
-    """Return the nodes that the change closes or removes. An option must not count on them."""
+    """Return the nodes that the change closes or removes. A fix must not count on them."""
     drain, now = drain_in(goal.run), goal.run.world.snapshot
     before = goal.cluster.snapshot
     changed = set(drain.maintenance.nodes if drain else ())

@@ -5,7 +5,7 @@ from functools import cache, partial
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.changes.safety.options.more_room import Ending, MoreRoom
+from kschedx.changes.safety.fixes.more_room import Ending, MoreRoom
 from kschedx.changes.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance
 from kschedx.changes.scenarios.pending_pod import evidence_of
 from kschedx.diagnosis.fixes.candidates import is_fixable

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from kschedx.base.record import replace
 from kschedx.changes.risks.risk import Risk, RiskCode
-from kschedx.changes.safety.options.goal import Goal, Option
+from kschedx.changes.safety.fixes.goal import Candidate, Goal
 from kschedx.changes.scenarios.failure import SimulatedFailure
 from kschedx.changes.scenarios.missing_pods import unreachable_volume
 from kschedx.diagnosis.fixes.edits.availability import RepairFailedNodes
@@ -17,7 +17,7 @@ from kschedx.replay.simulate.stopped_actors import runs_etcd
 from kschedx.replay.simulate.world import World
 
 
-def for_held_pods(goal: Goal) -> Iterator[Option]:
+def for_held_pods(goal: Goal) -> Iterator[Candidate]:
     """Yield the taint out-of-service for pods that are never evicted or never removed."""
     run = goal.run
     if not isinstance(run, SimulatedFailure):
@@ -25,7 +25,7 @@ def for_held_pods(goal: Goal) -> Iterator[Option]:
     world, failure = run.world, run.scenario
     if world.never_tainted or goal.owner in map(world.store.workload_of, run.held_pods):
         repaired = replace(failure, step=replace(failure.step, out_of_service=True))
-        yield Option((RepairFailedNodes(),), scenario=repaired)
+        yield Candidate((RepairFailedNodes(),), scenario=repaired)
 
 
 def has_volume_in_lost_zone(goal: Goal) -> bool:

@@ -1,4 +1,4 @@
-"""Extends the options for one stuck rollout to all workloads that are stuck for the same cause."""
+"""Extends the fixes for one stuck rollout to all workloads that are stuck for the same cause."""
 
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -6,8 +6,8 @@ from typing import Any
 
 from kschedx.base.record import replace
 from kschedx.base.words import agree, few_names, format_count
-from kschedx.changes.safety.options.goal import Goal, Option, Tried
-from kschedx.changes.safety.options.options import Options
+from kschedx.changes.safety.fixes.change_fixes import ChangeFixes
+from kschedx.changes.safety.fixes.goal import Candidate, Goal, Tried
 from kschedx.changes.safety.parts import rollouts_in
 from kschedx.diagnosis.fixes.edits.edit import apply_to_workload
 from kschedx.diagnosis.fixes.fix import Description, Fix
@@ -25,32 +25,32 @@ def has_same_cause(goal: Goal, other: Goal) -> bool:
 
 
 def for_same_cause(
-    found: Options, goal: Goal, alike: Sequence[Goal], search: Callable[[Goal], Options]
-) -> Options:
-    """Return the options with the like for the other workloads, or else with a note on those."""
+    found: ChangeFixes, goal: Goal, alike: Sequence[Goal], search: Callable[[Goal], ChangeFixes]
+) -> ChangeFixes:
+    """Return the fixes with the like for the other workloads, or else with a note on those."""
     if not alike:
         return found
-    of_others: dict[int, Options] = {}
+    of_others: dict[int, ChangeFixes] = {}
 
-    def own_options(other: Goal) -> Sequence[Fix]:
+    def own_fixes(other: Goal) -> Sequence[Fix]:
         if id(other) not in of_others:
             of_others[id(other)] = search(replace(other, wants_all=False))
         return of_others[id(other)].items
 
     fixes = (
-        _extended(fix, goal, alike, own_options) if fix.complete and not fix.is_detail else fix
+        _extended(fix, goal, alike, own_fixes) if fix.complete and not fix.is_detail else fix
         for fix in found.items
     )
     return replace(found, items=choose(fixes))
 
 
 def _extended(
-    fix: Fix, goal: Goal, alike: Sequence[Goal], options: Callable[[Goal], Sequence[Fix]]
+    fix: Fix, goal: Goal, alike: Sequence[Goal], fixes: Callable[[Goal], Sequence[Fix]]
 ) -> Fix:
-    tried = goal.simulate(Option(fix.edits))
+    tried = goal.simulate(Candidate(fix.edits))
     if not (left := _still_stuck(tried, alike)):
         return fix
-    likes = [next((e for e in options(other) if e.codes == fix.codes), None) for other in left]
+    likes = [next((e for e in fixes(other) if e.codes == fix.codes), None) for other in left]
     scenario, names = tried.run.scenario, [other.owner.name for other in left]
     for other, like in zip(left, likes, strict=True):
         amend: Callable[[Any], Any] = partial(apply_to_workload, like.edits if like else ())

@@ -7,7 +7,7 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.base.words import MAX_NAMES_LISTED, noun_and_names
-from kschedx.changes.safety.options.node_steps import drain_command, option_harm
+from kschedx.changes.safety.fixes.node_steps import drain_command, option_harm
 from kschedx.changes.scenarios.drain.kubectl import BlockReason
 from kschedx.changes.scenarios.drain.local_data import tied_node
 from kschedx.changes.scenarios.drain.maintenance import NodeReturn, SimulatedMaintenance

@@ -11,8 +11,8 @@ from kschedx.base.record import replace
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.risks.risk import Risk, RiskCode
 from kschedx.changes.safety.assessed import Depth
-from kschedx.changes.safety.options.goal import Goal, Option, Tried
-from kschedx.changes.safety.options.wording import with_next_rollout
+from kschedx.changes.safety.fixes.goal import Candidate, Goal, Tried
+from kschedx.changes.safety.fixes.wording import with_next_rollout
 from kschedx.changes.scenarios.pending_pod import evidence_of
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.diagnosis.explain.evidence import Subject, workload_evidence
@@ -131,7 +131,7 @@ class RefusalProblem(FixProblem[_Trial]):
 
     def _tried(self, edits: Edits) -> Tried:
         assert self._goal is not None
-        return self._goal.simulate(Option(edits, owner=Owner.of(self._item)))
+        return self._goal.simulate(Candidate(edits, owner=Owner.of(self._item)))
 
     def fixes(self, found: Investigation | None = None, *, new: bool = True) -> Fixes:
         """Return the fixes as the whole answer."""
@@ -198,7 +198,7 @@ class RefusalProblem(FixProblem[_Trial]):
     def _extended(self, trial: _Trial, refusal: CreationRefusal) -> Iterator[_Trial]:
         """Yield the trial with each edit that may end the refusal, the best first."""
         item, snapshot = self._apply(trial.edits)
-        options = list(edits_against(refusal, item, Admission(snapshot, self._plane.server)))
+        candidates = list(edits_against(refusal, item, Admission(snapshot, self._plane.server)))
         if refusal.code.endswith("-missing"):
             advice = self._investigate(refusal, item).manual_steps
             meant = (
@@ -208,7 +208,7 @@ class RefusalProblem(FixProblem[_Trial]):
                 if isinstance(correction, CorrectValue)
             )
             is_unread = refusal.code == NO_SERVICE_ACCOUNT
-            options += (
+            candidates += (
                 CorrectServiceAccount(correction) if is_unread else correction
                 for correction in meant
             )
@@ -218,11 +218,11 @@ class RefusalProblem(FixProblem[_Trial]):
             and isinstance(item, Rollable)
             and self._rolls
         ):
-            options += () if trial.edits else leaner_strategies(item)
+            candidates += () if trial.edits else leaner_strategies(item)
         ended = trial.ended | {(refusal.code, refusal.about)}
         raises = RaiseQuota in map(type, trial.edits)  # such a fix goes on that way
-        options.sort(key=lambda edit: (raises and type(edit) is not RaiseQuota, edit.remedy))
-        for edit in options:
+        candidates.sort(key=lambda edit: (raises and type(edit) is not RaiseQuota, edit.remedy))
+        for edit in candidates:
             # A later amount for a field replaces an earlier one of a quota, and would undo any
             # other.
             same = [other for other in trial.edits if _field(other) == _field(edit)]
@@ -268,7 +268,7 @@ class RefusalProblem(FixProblem[_Trial]):
 
     def _tested(self, edits: Edits) -> Fix:
         if self._goal is not None:
-            return self._goal.tested(self._tried(edits).option)
+            return self._goal.tested(self._tried(edits).candidate)
         fix = Fix(edits, may_fall_short=True).with_rows(_ACCEPTED, _NOT_SIMULATED)
         return replace(fix, harm=harm(edits, self._pod, self._cluster))
 
@@ -355,12 +355,12 @@ def for_refused_pod(goal: Goal, owner: Owner) -> Iterator[Fix]:
         before, objects={**before.objects, **{kind: now.all(kind) for kind in kinds}}
     )
     problem = RefusalProblem(item, snapshot, goal.run.scenario.control_plane, goal)
-    # To create again what the change deletes is no option.
+    # To create again what the change deletes is no fix.
     deletes = any(before.all(kind).keys() - now.all(kind).keys() for kind in NAMED.values())
     for fix in problem.search().items:
         if deletes and fix.remedy_kind is RemedyKind.CREATE_MISSING:
             continue
         if not fix.replayed:
             yield from advise(Fixes((fix,)), goal.pod(owner), goal.cluster, new=True).items
-        elif fix.complete or not goal.simulate(Option(fix.edits, owner=owner)).refusals:
+        elif fix.complete or not goal.simulate(Candidate(fix.edits, owner=owner)).refusals:
             yield fix

@@ -4,9 +4,9 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.changes.safety.options.goal import Goal, Option
-from kschedx.changes.safety.options.pending_pods import as_for_pending_pod, more_room
-from kschedx.changes.safety.options.scale_downs import scale_down_edits
+from kschedx.changes.safety.fixes.goal import Candidate, Goal
+from kschedx.changes.safety.fixes.pending_pods import as_for_pending_pod, more_room
+from kschedx.changes.safety.fixes.scale_downs import scale_down_edits
 from kschedx.changes.safety.parts import script_in
 from kschedx.changes.scenarios.rollout.report import FailedEdits, RolloutRun
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
@@ -32,8 +32,8 @@ _MAX_HELD_GROUPS: Final = 5
 """How often a fix may hold back further pods, which take the room in place of the first."""
 
 
-def for_stuck_rollout(goal: Goal) -> Iterator[Option | Edits]:
-    """Yield the options, the least effort first. Later ones depend on how earlier ones ended."""
+def for_stuck_rollout(goal: Goal) -> Iterator[Candidate | Edits]:
+    """Yield the fixes, the least effort first. Later ones depend on how earlier ones ended."""
     stuck = goal.rollout
     if stuck is None or stuck.worst.doubted_pods:
         return  # only a recovery helps such pods, and no simulation can show one
@@ -47,13 +47,13 @@ def for_stuck_rollout(goal: Goal) -> Iterator[Option | Edits]:
     yield from as_for_pending_pod(goal)
     yield from _priority_edits(goal, stuck)
     if stuck.new_pod is not None:
-        yield Option(
+        yield Candidate(
             (HoldNewPods(stuck.new_pod.owner),), scenario=replace(stuck.worst.rollout, arrivals={})
         )
     yield from _hold_edits(goal, stuck)
     yield from _partition_edits(stuck)
     yield from more_room(goal)
-    # A card shows such a loss only as its first option, and a large cluster always has a stranger.
+    # A card shows such a loss only as its first fix, and a large cluster always has a stranger.
     is_wanted = goal.wants_all and not Home(stuck.pod, stuck.cluster).speaks_of_pools
     if is_wanted or not any(fix.complete and not any(fix.losses) for fix in goal.working):
         yield from scale_down_edits(goal, stuck)
@@ -62,8 +62,8 @@ def for_stuck_rollout(goal: Goal) -> Iterator[Option | Edits]:
 def _hold_edits(goal: Goal, stuck: StuckRollout) -> Iterator[Edits]:
     """Yield the edit that holds back the fewest waiting pods with which the rollout gets room."""
 
-    def holding(pods: Iterable[str]) -> Option:
-        return Option((HoldPods(tuple(pods), gates=_supports_gates(stuck)),))
+    def holding(pods: Iterable[str]) -> Candidate:
+        return Candidate((HoldPods(tuple(pods), gates=_supports_gates(stuck)),))
 
     held = dict.fromkeys(_pending_competitors(stuck, stuck.run))
     if not held:
@@ -103,12 +103,12 @@ def _stuck_pod_edits(stuck: StuckRollout) -> Iterator[Edits]:
         yield (EndDeletion(ending[0].spec.node_name, keys, finalizers),)
 
 
-def _outdated_pod(goal: Goal, stuck: StuckRollout) -> Iterator[Option]:
+def _outdated_pod(goal: Goal, stuck: StuckRollout) -> Iterator[Candidate]:
     """Yield the deletion of a pod that keeps the template of an earlier line of the script."""
     script, live = script_in(goal.run), stuck.worst.stuck_pod
     if script and live and stuck.item.has_ordinals and live.created > 0 and live in stuck.worst.old:
         edit = RecreatePods((live.key,))
-        yield Option((edit,), scenario=script.scenario.followed_by_deletion(live.pod))
+        yield Candidate((edit,), scenario=script.scenario.followed_by_deletion(live.pod))
 
 
 def _placement_edits(stuck: StuckRollout) -> Iterator[Edits]:

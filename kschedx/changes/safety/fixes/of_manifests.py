@@ -10,9 +10,9 @@ from kschedx.changes.risks.origin import NEXT_ROLLOUT, Suspect
 from kschedx.changes.risks.risk import Concern, RiskTopic
 from kschedx.changes.safety.assess import assess
 from kschedx.changes.safety.assessed import Assessed
-from kschedx.changes.safety.options.blame import CorrectableChange
-from kschedx.changes.safety.options.change_parts import ChangePart, parts_of
-from kschedx.changes.safety.options.corrections import (
+from kschedx.changes.safety.fixes.blame import CorrectableChange
+from kschedx.changes.safety.fixes.change_parts import ChangePart, parts_of
+from kschedx.changes.safety.fixes.corrections import (
     Corrected,
     corrections_for,
     may_be_corrected,

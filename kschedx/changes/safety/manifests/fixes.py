@@ -1,4 +1,4 @@
-"""The options for what the new pods and objects of an apply cause. Rollouts bring their own."""
+"""The fixes for what the new pods and objects of an apply cause. Rollouts bring their own."""
 
 from collections.abc import Iterable, Sequence
 
@@ -8,8 +8,8 @@ from kschedx.changes.deploy.gitops.targets import SCALED, Target, workloads_of
 from kschedx.changes.risks.risk import Risk
 from kschedx.changes.safety.advice import for_author
 from kschedx.changes.safety.assessed import Depth
-from kschedx.changes.safety.options.goal import Goal
-from kschedx.changes.safety.options.search import PROPOSERS, options_for
+from kschedx.changes.safety.fixes.goal import Goal
+from kschedx.changes.safety.fixes.search import PROPOSERS, fixes_for
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.diagnosis.fixes.fix import Fix
 from kschedx.model.cluster.ownership import Owner
@@ -17,20 +17,20 @@ from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.scenario import PlainChange
 
 
-def options_against(
+def fixes_against(
     applied: Applied, risks: Sequence[Risk], changed: Iterable[Owner] = ()
 ) -> tuple[Fix, ...]:
-    """Return the options for the first of the risks that the new pods and objects cause."""
+    """Return the fixes for the first of the risks that the new pods and objects cause."""
     if not (risks and risks[0].code in PROPOSERS and risks[0].effect):
         return ()
     change = replace(applied.scenario.change(), subjects=frozenset(changed))
     simulated = PlainChange(applied.control_plane, applied.with_non_workloads, change).simulate()
     goal = Goal(risks[0], simulated, Depth(before=applied.before), risks, wants_all=False)
-    return for_author(options_for(goal).items)
+    return for_author(fixes_for(goal).items)
 
 
-def options_for_pods(applied: Applied, target: Target) -> tuple[Fix, ...]:
-    """Return the simulated options for a workload whose additional pods get no node."""
+def fixes_for_pods(applied: Applied, target: Target) -> tuple[Fix, ...]:
+    """Return the simulated fixes for a workload whose additional pods get no node."""
     if target.change != SCALED or target.rollable is None:
         return ()
     also = tuple(workloads_of(applied.new_or_scaled))
@@ -40,4 +40,4 @@ def options_for_pods(applied: Applied, target: Target) -> tuple[Fix, ...]:
     if simulated.succeeds:
         return ()
     goal = replace(Goal.of_rollout(StuckRollout(simulated)), wants_all=False)
-    return for_author(fix for fix in options_for(goal).items if fix.complete)
+    return for_author(fix for fix in fixes_for(goal).items if fix.complete)

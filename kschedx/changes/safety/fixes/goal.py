@@ -62,10 +62,10 @@ from kschedx.replay.simulate.scenario import PlainChange, Scenario, Simulated
 from kschedx.replay.simulate.world import World
 
 _CORRECTED: Final = (LimitRange, ResourceQuota)
-"""The kinds of limits that an option may correct after the script has written them."""
+"""The kinds of limits that a fix may correct after the script has written them."""
 
 
-class Option(Trial, kw_only=True):
+class Candidate(Trial, kw_only=True):
     """Edits that a proposer wants to have tried together with the change."""
 
     owner: Owner | None = None
@@ -88,7 +88,7 @@ class Goal(Record, dict=True):
     """The whole change, in an order of events that has the risk."""
     depth: Depth
     known: Sequence[Risk] = ()
-    """All risks that the change has without an option."""
+    """All risks that the change has without a fix."""
     rollout: StuckRollout | None = None
     """The stuck rollout, if that is the risk."""
     drain: DrainAnalysis | None = None
@@ -98,11 +98,11 @@ class Goal(Record, dict=True):
     orders: Sequence[Choices] = ()
     """The other orders of events that the assessment has tried."""
     wants_all: bool = True
-    """Whether options are wanted that a card does not show."""
+    """Whether fixes are wanted that a card does not show."""
     wanted: int = MAX_SHOWN
-    """The number of options that are shown, and so must hold in all orders of events."""
+    """The number of fixes that are shown, and so must hold in all orders of events."""
     working: list[Fix] = field(default_factory=list)
-    """The options so far."""
+    """The fixes so far."""
     failed: dict[tuple[str, ...], FailedEdits] = field(default_factory=dict)
     """The last failed trial of a stuck rollout with each kind of edits."""
     obstacles: dict[frozenset[Stage], Evidence] = field(default_factory=dict)
@@ -157,19 +157,19 @@ class Goal(Record, dict=True):
 
     @cached_property
     def without_edits(self) -> Tried:
-        return Tried(self, Option(()), self.run)
+        return Tried(self, Candidate(()), self.run)
 
-    def simulate(self, option: Option) -> Tried:
+    def simulate(self, candidate: Candidate) -> Tried:
         """Simulate the edited change in the order with the risk, and in the least favourable."""
-        if not option.edits:
+        if not candidate.edits:
             return self.without_edits
-        key = option.edits, option.owner or self.owner
+        key = candidate.edits, candidate.owner or self.owner
         if key not in self.tried:
             scenario, preparation = (
-                (option.scenario, None) if option.scenario else self._edited(*key)
+                (candidate.scenario, None) if candidate.scenario else self._edited(*key)
             )
             choices = self.run.world.choices
-            tried = Tried(self, option, scenario.simulate(choices.repeat()), preparation)
+            tried = Tried(self, candidate, scenario.simulate(choices.repeat()), preparation)
             if not choices.least_favourable and tried.reaches_goal:
                 other = replace(tried, part=scenario.simulate())
                 tried = tried if other.reaches_goal else other
@@ -219,15 +219,15 @@ class Goal(Record, dict=True):
         is_of_limit = isinstance(edit, RaiseQuota | RaiseDefaultLimit)
         return is_of_limit and bool(self.written_limits)
 
-    def is_as_good(self, option: Option, edits: Edits) -> bool:
-        """Return whether other edits reach the goal as far and as cheaply as the option."""
-        first, other = self.simulate(option), self.simulate(replace(option, edits=edits))
+    def is_as_good(self, candidate: Candidate, edits: Edits) -> bool:
+        """Return whether other edits reach the goal as far and as cheaply as the fix."""
+        first, other = self.simulate(candidate), self.simulate(replace(candidate, edits=edits))
         if not (first.reaches_goal and other.reaches_goal) or first is other:
             return other.reaches_goal
         if self.rollout is None or first.rollout is None or other.rollout is None:
             return len(other.risks) <= len(first.risks)
         outcome = other.outcome
-        cuts = {edit.resource for edit in option.edits if isinstance(edit, LowerRequest)}
+        cuts = {edit.resource for edit in candidate.edits if isinstance(edit, LowerRequest)}
         if (
             cuts
             and (pending := self.rollout.pending)
@@ -239,15 +239,17 @@ class Goal(Record, dict=True):
             and first.rollout.run.outcome is other.rollout.run.outcome
         )
 
-    def tested(self, option: Option) -> Fix:
-        """Return the option as a fix, with its outcome and any reason not to make it."""
-        tried, edits, model = self.simulate(option), option.edits, option.model
+    def tested(self, candidate: Candidate) -> Fix:
+        """Return the fix as a fix, with its outcome and any reason not to make it."""
+        tried, edits, model = self.simulate(candidate), candidate.edits, candidate.model
         fix = (
             Fix(edits)
             .with_outcome(tried.outcome)
             .with_rows(*(model.description.rows if model else ()))
         )
-        fix = replace(fix, stated_kind=self.kind_of(option), displaced_count=len(tried.unfinished))
+        fix = replace(
+            fix, stated_kind=self.kind_of(candidate), displaced_count=len(tried.unfinished)
+        )
         fix = replace(
             fix, may_fall_short=tried.rollout is not None and tried.outcome.stop is not None
         )
@@ -255,21 +257,21 @@ class Goal(Record, dict=True):
             anyway = {each.workload: each.after.min for each in harmed_in(self.run.effects)}
             still = [e for e in harmed_in(fix.effects) if anyway.get(e.workload) == e.after.min]
             fix = replace(fix, short_anyway=len(still))
-        return fix.with_harm(harm(() if model else edits, self.pod(option.owner), self.cluster))
+        return fix.with_harm(harm(() if model else edits, self.pod(candidate.owner), self.cluster))
 
-    def kind_of(self, option: Option) -> RemedyKind:
-        if option.model is not None and not isinstance(option.edits[0], LowerAmount):
-            return option.model.remedy_kind
-        return kind_in(option.edits, self.cluster)
+    def kind_of(self, candidate: Candidate) -> RemedyKind:
+        if candidate.model is not None and not isinstance(candidate.edits[0], LowerAmount):
+            return candidate.model.remedy_kind
+        return kind_in(candidate.edits, self.cluster)
 
 
 class Tried(Record, dict=True):
-    """The change with the edits of one option, in one order of events."""
+    """The change with the edits of one fix, in one order of events."""
 
     goal: Goal
-    option: Option
+    candidate: Candidate
     part: Simulated
-    """The run of the option's scenario, which may be one part of a script."""
+    """The run of the fix's scenario, which may be one part of a script."""
     preparation: Simulated | None = None
     """The rollout that the edits start before the change."""
 
@@ -279,12 +281,12 @@ class Tried(Record, dict=True):
 
     @property
     def owner(self) -> Owner:
-        return self.option.owner or self.goal.owner
+        return self.candidate.owner or self.goal.owner
 
     @cached_property
     def rollout(self) -> StuckRollout | None:
         """The run of the rollout that the goal is to complete; None for any other goal."""
-        if self.goal.rollout is None or not self.option.edits:
+        if self.goal.rollout is None or not self.candidate.edits:
             return self.goal.rollout
         found = rollouts_in(self.run).get(self.goal.owner)
         return StuckRollout(found) if found else None
@@ -295,7 +297,7 @@ class Tried(Record, dict=True):
 
     @cached_property
     def assessed(self) -> Assessed:
-        if self.goal.assessed is not None and not self.option.edits:
+        if self.goal.assessed is not None and not self.candidate.edits:
             return self.goal.assessed
         return assess_one_order(self.run, self.goal.depth)
 
@@ -309,7 +311,7 @@ class Tried(Record, dict=True):
 
     @property
     def defeats_change(self) -> bool:
-        """Whether the option gets a command refused, which would remove any risk of it."""
+        """Whether the fix gets a command refused, which would remove any risk of it."""
         if self.goal.drain or not script_in(self.run):
             return False  # these reach their goal only if they are carried out
         refused = {risk.key for risk in self.risks if risk.code is RiskCode.REFUSED}
@@ -370,7 +372,7 @@ class Tried(Record, dict=True):
 
     @cached_property
     def holds_in_all_orders(self) -> bool:
-        """Whether the option reaches the goal in the other orders, while work is left."""
+        """Whether the fix reaches the goal in the other orders, while work is left."""
         is_enough = extra_work_limit()
         orders = takewhile(lambda _: not is_enough(), self.goal.orders)
         runs = (self.part.scenario.simulate(order.repeat()) for order in orders)
@@ -384,7 +386,7 @@ class Tried(Record, dict=True):
     @cached_property
     def outcome(self) -> Outcome:
         """How far the edited workload gets, as the rows of a fix and its JSON tell it."""
-        before, edits = self.goal.run.world.initial, self.option.edits
+        before, edits = self.goal.run.world.initial, self.candidate.edits
         failing = []
         if self.rollout is not None:
             outcome = workload_outcome(self.rollout.worst, before)

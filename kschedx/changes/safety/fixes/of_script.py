@@ -1,4 +1,4 @@
-"""The options for a script: its corrections, and then those of the search."""
+"""The fixes for a script: its corrections, and then those of the search."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -7,24 +7,24 @@ from kschedx.base.record import replace
 from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.safety.assess import assess
 from kschedx.changes.safety.assessed import Assessed
-from kschedx.changes.safety.options.blame import CorrectableChange
-from kschedx.changes.safety.options.change_parts import script_parts
-from kschedx.changes.safety.options.correction_wording import blame_rows
-from kschedx.changes.safety.options.corrections import (
+from kschedx.changes.safety.fixes.blame import CorrectableChange
+from kschedx.changes.safety.fixes.change_fixes import ChangeFixes
+from kschedx.changes.safety.fixes.change_parts import script_parts
+from kschedx.changes.safety.fixes.correction_wording import blame_rows
+from kschedx.changes.safety.fixes.corrections import (
     Corrected,
     corrections_for,
     may_be_corrected,
     with_corrections,
 )
-from kschedx.changes.safety.options.options import Options
-from kschedx.changes.safety.options.search import find_options
+from kschedx.changes.safety.fixes.search import find_fixes
 from kschedx.replay.apiserver.corrections import Correction
 
 _QUICK: Final = {"order": "worst", "new_pods": False}
 
 
-def script_options(assessed: Assessed, run: SimulatedScript, *, wants_all: bool) -> Options:
-    """Return the options for the worst risk of a script, and the part that is to blame for it."""
+def script_fixes(assessed: Assessed, run: SimulatedScript, *, wants_all: bool) -> ChangeFixes:
+    """Return the fixes for the worst risk of a script, and the part that is to blame for it."""
     script = run.scenario.with_step(ends_with=None)
     depth = replace(assessed.depth, undo=False, explains=0, with_fixes=False)
 
@@ -36,7 +36,9 @@ def script_options(assessed: Assessed, run: SimulatedScript, *, wants_all: bool)
     concerns = assessed.assessment.concerns
     worst = [each for each in concerns if may_be_corrected(each)][:1]
     corrected = corrections_for(change, worst[0]) if worst else Corrected()
-    found = find_options(assessed, wants_all=wants_all) if assessed.assessment.risks else Options()
+    found = (
+        find_fixes(assessed, wants_all=wants_all) if assessed.assessment.risks else ChangeFixes()
+    )
     found = replace(
         found,
         items=with_corrections(found.items, corrected),
@@ -44,7 +46,7 @@ def script_options(assessed: Assessed, run: SimulatedScript, *, wants_all: bool)
         rows=tuple(blame_rows(corrected.blamed, has_lines=run.has_lines)),
     )
     if all(command.program == "helm" for command in run.commands if command.may_change):
-        from kschedx.changes.safety.options.helm_values import in_terms_of_values
+        from kschedx.changes.safety.fixes.helm_values import in_terms_of_values
 
         concern = next(iter(worst), concerns[0])
         return in_terms_of_values(found, concern, assessed, run, corrected)

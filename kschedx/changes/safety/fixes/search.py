@@ -1,4 +1,4 @@
-"""The one search for options: each is tried by simulating the whole change with its edits."""
+"""The one search for fixes: each is tried by simulating the whole change with its edits."""
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
@@ -11,26 +11,26 @@ from kschedx.changes.risks.origin import NEXT_ROLLOUT
 from kschedx.changes.risks.outcomes import change_outcome
 from kschedx.changes.risks.risk import ChangeOutcome, Risk, RiskCode
 from kschedx.changes.safety.assessed import Assessed
-from kschedx.changes.safety.options import availability
-from kschedx.changes.safety.options.drain_advice import manual_fixes
-from kschedx.changes.safety.options.drains import advice_for_drain, for_stuck_drain
-from kschedx.changes.safety.options.failures import (
+from kschedx.changes.safety.fixes import availability
+from kschedx.changes.safety.fixes.change_fixes import ChangeFixes
+from kschedx.changes.safety.fixes.drain_advice import manual_fixes
+from kschedx.changes.safety.fixes.drains import advice_for_drain, for_stuck_drain
+from kschedx.changes.safety.fixes.failures import (
     advice_for_failure,
     for_held_pods,
     has_volume_in_lost_zone,
 )
-from kschedx.changes.safety.options.goal import Goal, Option, Tried
-from kschedx.changes.safety.options.options import Options
-from kschedx.changes.safety.options.pending_pods import for_missing_pod, later_obstacle, more_room
-from kschedx.changes.safety.options.refusals import for_refused_pod
-from kschedx.changes.safety.options.rollout_advice import (
+from kschedx.changes.safety.fixes.goal import Candidate, Goal, Tried
+from kschedx.changes.safety.fixes.pending_pods import for_missing_pod, later_obstacle, more_room
+from kschedx.changes.safety.fixes.refusals import for_refused_pod
+from kschedx.changes.safety.fixes.rollout_advice import (
     advice_for_rollout,
     rollback_of,
     steps_to_go_on,
 )
-from kschedx.changes.safety.options.rollouts import for_stuck_rollout
-from kschedx.changes.safety.options.same_cause import for_same_cause, has_same_cause
-from kschedx.changes.safety.options.wording import worded
+from kschedx.changes.safety.fixes.rollouts import for_stuck_rollout
+from kschedx.changes.safety.fixes.same_cause import for_same_cause, has_same_cause
+from kschedx.changes.safety.fixes.wording import worded
 from kschedx.changes.scenarios.rollout.report import FailedEdits, RolloutOutcome
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.diagnosis.fixes.advice import advise
@@ -53,7 +53,7 @@ from kschedx.replay.simulate.orders import MAX_RUNS
 from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.webhook_endpoints import EndpointRefusal
 
-Proposer = Callable[[Goal], Iterable[Option | Edits]]
+Proposer = Callable[[Goal], Iterable[Candidate | Edits]]
 PROPOSERS: Final[Mapping[RiskCode, Sequence[Proposer]]] = {
     RiskCode.REFUSED: (for_stuck_rollout, for_stuck_drain),
     RiskCode.STUCK: (for_stuck_rollout, for_stuck_drain, for_missing_pod),
@@ -72,29 +72,29 @@ PROPOSERS: Final[Mapping[RiskCode, Sequence[Proposer]]] = {
     RiskCode.NO_ROLLOUT: (availability.for_next_rollout,),
 }
 _MAX_GOALS: Final = 8
-"""If the worst risk has no option, this many risks are tried in all."""
+"""If the worst risk has no fix, this many risks are tried in all."""
 _MAX_REFUSED: Final = 2
 
 
-class ChangeProblem(FixProblem[Option]):
+class ChangeProblem(FixProblem[Candidate]):
     """The search problem of removing one risk of any change."""
 
     def __init__(self, goal: Goal) -> None:
         self.goal = goal
 
-    def trials(self) -> Iterator[Option]:
+    def trials(self) -> Iterator[Candidate]:
         goal = self.goal
         if goal.risk.code is RiskCode.LOSS and has_volume_in_lost_zone(goal):
             return  # every trial would fail
         for proposer in PROPOSERS[goal.risk.code]:
             for each in proposer(goal):
-                option = each if isinstance(each, Option) else Option(each)
-                if not (option.edits and are_supported(option.edits, goal.cluster.snapshot)):
+                candidate = each if isinstance(each, Candidate) else Candidate(each)
+                if not (candidate.edits and are_supported(candidate.edits, goal.cluster.snapshot)):
                     continue
-                if goal.drain or would_be_shown(goal.kind_of(option), goal.working):
-                    yield option
+                if goal.drain or would_be_shown(goal.kind_of(candidate), goal.working):
+                    yield candidate
 
-    def replay(self, trial: Option) -> Fix | None:
+    def replay(self, trial: Candidate) -> Fix | None:
         goal, edits = self.goal, trial.edits
         is_enough = partial(goal.is_as_good, trial)
         if not (trial.scenario or trial.is_exact):
@@ -121,17 +121,17 @@ class ChangeProblem(FixProblem[Option]):
         return fix.complete and (self.goal.rollout is None or not any(fix.losses))
 
 
-def find_options(assessed: Assessed, *, wants_all: bool = True) -> Options:
-    """Return the options for the worst risk that has any, the best first."""
-    first = Options()
+def find_fixes(assessed: Assessed, *, wants_all: bool = True) -> ChangeFixes:
+    """Return the fixes for the worst risk that has any, the best first."""
+    first = ChangeFixes()
     with Allowance(SearchKind.FIXES):
         goals = islice(goals_of(assessed, wants_all=wants_all), _MAX_GOALS)
         for goal in goals:
-            if (found := options_for(goal, assessed)).items:
+            if (found := fixes_for(goal, assessed)).items:
                 alike = (
                     [each for each in goals if has_same_cause(goal, each)] if goal.rollout else []
                 )
-                return for_same_cause(found, goal, alike, options_for)
+                return for_same_cause(found, goal, alike, fixes_for)
             first = first if first.is_for_stop else found
     advice = [fix for each in assessed.rollouts[:1] for fix in steps_to_go_on(each.stuck)]
     if assessed.drain and not assessed.drain.blockers:
@@ -144,13 +144,13 @@ def find_options(assessed: Assessed, *, wants_all: bool = True) -> Options:
     return replace(first, items=choose(advice))
 
 
-def first_option(assessed: Assessed, risk: Risk) -> Fix | None:
-    """Return the best option for one risk of a change; None if there is none."""
+def first_fix(assessed: Assessed, risk: Risk) -> Fix | None:
+    """Return the best fix for one risk of a change; None if there is none."""
     with Allowance(SearchKind.FIXES):
         for goal in goals_of(assessed, wants_all=False):
             if goal.risk.key != risk.key:
                 continue
-            if found := options_for(replace(goal, wanted=1), assessed).items:
+            if found := fixes_for(replace(goal, wanted=1), assessed).items:
                 return found[0]
     return next(advice_for_failure(risk, assessed.worst.world), None)
 
@@ -190,8 +190,8 @@ def goals_of(assessed: Assessed, *, wants_all: bool) -> Iterator[Goal]:
             yield goal(risk, run, assessed=assessed if has_restarts else None)
 
 
-def options_for(goal: Goal, assessed: Assessed | None = None) -> Options:
-    """Search for the options that reach one goal, and add the advice that is not simulated."""
+def fixes_for(goal: Goal, assessed: Assessed | None = None) -> ChangeFixes:
+    """Search for the fixes that reach one goal, and add the advice that is not simulated."""
     fixes, stuck = list(_for_refused_pods(goal)), goal.rollout
     found = Fixes()
     if not (
@@ -222,11 +222,11 @@ def options_for(goal: Goal, assessed: Assessed | None = None) -> Options:
     helping = {fix.codes for fix in items}
     avoid = Fixes(avoid=tuple(fix for fix in found.avoid if goal.drain or fix.codes not in helping))
     rollouts = {
-        fix.edits: goal.simulate(Option(fix.edits)).rollout
+        fix.edits: goal.simulate(Candidate(fix.edits)).rollout
         for fix in items
         if stuck and fix.replayed
     }
-    return Options(
+    return ChangeFixes(
         items,
         advise(avoid, goal.pod(), goal.cluster, namespace=None if stuck else "").avoid,
         found.replays,
@@ -239,7 +239,7 @@ def options_for(goal: Goal, assessed: Assessed | None = None) -> Options:
 
 
 def _kept_in_all_orders(fixes: list[Fix], goal: Goal, tried: Mapping[Edits, Tried]) -> list[Fix]:
-    """Leave out the options for a card whose promise another order of events breaks."""
+    """Leave out the fixes for a card whose promise another order of events breaks."""
     kept: set[Edits] = set()
     while shown := [fix for fix in choose(fixes)[: goal.wanted] if fix.edits not in kept]:
         for fix in shown:
@@ -250,18 +250,18 @@ def _kept_in_all_orders(fixes: list[Fix], goal: Goal, tried: Mapping[Edits, Trie
     return fixes
 
 
-def options_for_rollout_of(pod: Pod, snapshot: Snapshot, plane: ControlPlane) -> Fixes | None:
-    """Return the options for the rollout that a Pending pod is part of; None if it is not stuck."""
+def fixes_for_rollout_of(pod: Pod, snapshot: Snapshot, plane: ControlPlane) -> Fixes | None:
+    """Return the fixes for the rollout that a Pending pod is part of; None if it is not stuck."""
     item = rollable_owner(pod, snapshot)
     stuck = StuckRollout(Rollout(plane, snapshot, [item]).simulate()) if item else None
     if stuck is None or stuck.run.outcome is not RolloutOutcome.DEADLOCK:
         return None
-    found = options_for(Goal.of_rollout(stuck))
+    found = fixes_for(Goal.of_rollout(stuck))
     return Fixes(found.items, found.avoid, found.replays, found.limit_hit)
 
 
 def _for_refused_pods(goal: Goal) -> Iterator[Fix]:
-    """Yield the options that end the refusal of new pods. A drain may wait for several."""
+    """Yield the fixes that end the refusal of new pods. A drain may wait for several."""
     refusals = dict(zip([goal.owner], goal.without_edits.refusals, strict=False))
     if blockers := goal.blockers:
         refusals = {
@@ -278,7 +278,7 @@ def _for_refused_pods(goal: Goal) -> Iterator[Fix]:
 
 
 def _worth_extending(goal: Goal, found: Sequence[Fix]) -> list[Edits]:
-    """Return the edits of the best option for what is stuck, and those of a rollout's new nodes."""
+    """Return the edits of the best fix for what is stuck, and those of a rollout's new nodes."""
     best = [fix.edits for fix in sorted(found, key=sort_key)[:1]]
     if goal.rollout is None:
         return best if goal.drain else []
@@ -287,8 +287,8 @@ def _worth_extending(goal: Goal, found: Sequence[Fix]) -> list[Edits]:
 
 
 def _without_losses(goal: Goal, edits: Edits, found: Sequence[Fix]) -> Iterator[Fix]:
-    """Yield an option for what is stuck with more edits, if it leaves a workload down."""
-    best = goal.simulate(Option(edits))
+    """Yield a fix for what is stuck with more edits, if it leaves a workload down."""
+    best = goal.simulate(Candidate(edits))
     is_refused = goal.risk.code is RiskCode.REFUSED
     only_flags = is_refused and [edit.code for edit in edits] == [AddDrainOptions.code]
     losses = (
@@ -301,15 +301,15 @@ def _without_losses(goal: Goal, edits: Edits, found: Sequence[Fix]) -> Iterator[
     # The rollout may need no other edit once it has the room.
     base = best if goal.drain else goal.without_edits
     further = Goal(loss, base.run, goal.depth, best.risks)
-    for option in chain(availability.for_preemption(further), more_room(further)):
+    for candidate in chain(availability.for_preemption(further), more_room(further)):
         if (
-            isinstance(option, Option)
-            and option.edits
-            and (fix := ChangeProblem(further).replay(option))
+            isinstance(candidate, Candidate)
+            and candidate.edits
+            and (fix := ChangeProblem(further).replay(candidate))
         ):
-            run = further.simulate(replace(option, edits=fix.edits)).run
-            made = *steps(fix.edits, goal.pod(), goal.cluster), *base.option.steps
-            both = Option((*fix.edits, *base.option.edits), scenario=run.scenario, steps=made)
+            run = further.simulate(replace(candidate, edits=fix.edits)).run
+            made = *steps(fix.edits, goal.pod(), goal.cluster), *base.candidate.steps
+            both = Candidate((*fix.edits, *base.candidate.edits), scenario=run.scenario, steps=made)
             if (
                 all(both.edits != other.edits for other in found)
                 and goal.simulate(both).reaches_goal

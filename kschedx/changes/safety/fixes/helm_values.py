@@ -1,4 +1,4 @@
-"""Gives the options for a Helm command in its own terms: Helm would undo a patch."""
+"""Gives the fixes for a Helm command in its own terms: Helm would undo a patch."""
 
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
@@ -14,11 +14,11 @@ from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.risks.risk import Concern, RiskCode
 from kschedx.changes.safety.assess import assess
 from kschedx.changes.safety.assessed import Assessed
-from kschedx.changes.safety.options.blame import is_gone
-from kschedx.changes.safety.options.change_parts import is_public
-from kschedx.changes.safety.options.correction_wording import what_is_left, with_result
-from kschedx.changes.safety.options.corrections import Corrected, may_be_corrected
-from kschedx.changes.safety.options.options import Options
+from kschedx.changes.safety.fixes.blame import is_gone
+from kschedx.changes.safety.fixes.change_fixes import ChangeFixes
+from kschedx.changes.safety.fixes.change_parts import is_public
+from kschedx.changes.safety.fixes.correction_wording import what_is_left, with_result
+from kschedx.changes.safety.fixes.corrections import Corrected, may_be_corrected
 from kschedx.diagnosis.fixes.edits.availability import KeepReplicas
 from kschedx.diagnosis.fixes.edits.edit import Edits, Step, apply_all
 from kschedx.diagnosis.fixes.edits.own_change import CorrectChange, KeepObject, TakeBack
@@ -50,9 +50,13 @@ _NEVER_MEANT: Final = (RiskCode.REFUSED, RiskCode.DATA_LOSS, RiskCode.EMPTY_CLAI
 
 
 def in_terms_of_values(
-    found: Options, concern: Concern, assessed: Assessed, run: SimulatedScript, corrected: Corrected
-) -> Options:
-    """Return the options with the arguments that make them, each rendered and assessed."""
+    found: ChangeFixes,
+    concern: Concern,
+    assessed: Assessed,
+    run: SimulatedScript,
+    corrected: Corrected,
+) -> ChangeFixes:
+    """Return the fixes with the arguments that make them, each rendered and assessed."""
     upgrades = [end.command.upgrade for end in run.ends if isinstance(end.command, Rendering)]
     places = {name.namespace for name in concern.objects}
     near = (each for each in reversed(upgrades) if each.release.namespace in places)
@@ -66,7 +70,7 @@ def in_terms_of_values(
     usable: list[Fix] = []
     others = list(found.items)
     with Allowance(SearchKind.HELM_VALUES):
-        for fix in search.options(found.items, corrected, others):
+        for fix in search.fixes(found.items, corrected, others):
             if not fix.helm_arguments or fix.helm_arguments not in [
                 u.helm_arguments for u in usable
             ]:
@@ -83,13 +87,11 @@ class _ValueSearch(Record, dict=True):
     assessed: Assessed
     run: SimulatedScript
 
-    def options(
-        self, fixes: Sequence[Fix], corrected: Corrected, others: list[Fix]
-    ) -> Iterator[Fix]:
-        """Yield the options that the user can make. Their models are taken out of `others`."""
+    def fixes(self, fixes: Sequence[Fix], corrected: Corrected, others: list[Fix]) -> Iterator[Fix]:
+        """Yield the fixes that the user can make. Their models are taken out of `others`."""
         if self.upgrade.renderer.forgets_values(self.upgrade.base):
             edit = CorrectChange("keep the values that the release has now")
-            yield from filter(None, [self._new_option(edit, (_REUSE,))])
+            yield from filter(None, [self._new_fix(edit, (_REUSE,))])
         is_unexplained = not corrected.first and not any(part.path for part in corrected.parts)
         if is_unexplained and self.concern.code in _NEVER_MEANT:
             yield from self._taken_back(CorrectChange)
@@ -105,7 +107,7 @@ class _ValueSearch(Record, dict=True):
             yield from self._taken_back(TakeBack)
 
     def _made(self, fix: Fix) -> Iterator[Fix]:
-        """Yield the ways in which the user of a chart can make an option."""
+        """Yield the ways in which the user of a chart can make a fix."""
         edit, goals = fix.edits[0], self._goals(fix)
         if not (goals or isinstance(edit, CorrectChange)):
             yield self._with_revision(fix)
@@ -119,7 +121,7 @@ class _ValueSearch(Record, dict=True):
             yield _with_annotations(fix, [each.name for each in edit.corrections])
 
     def _goals(self, fix: Fix) -> dict[ObjectName, Any]:
-        """Return the objects of the chart as an option wants them."""
+        """Return the objects of the chart as a fix wants them."""
         manifests, goals = self.upgrade.manifests(), dict[ObjectName, Any]()
         for step in fix.steps:
             name = step.target and ObjectName(
@@ -143,12 +145,12 @@ class _ValueSearch(Record, dict=True):
             edit = kind(f"give {key_text(key)} its earlier value")
             for arguments in ways_to_set(key, value, values, may_print):
                 if self.upgrade.manifests(arguments) not in ({}, self.upgrade.manifests()):
-                    if fix := self._new_option(edit, arguments):
+                    if fix := self._new_fix(edit, arguments):
                         yield fix
                         return
                     break
 
-    def _new_option(self, edit: CorrectChange, arguments: Arguments) -> Fix | None:
+    def _new_fix(self, edit: CorrectChange, arguments: Arguments) -> Fix | None:
         trial = self._trial(arguments)
         return self._with_arguments(Fix((edit,)), arguments, trial) if trial else None
 
@@ -247,7 +249,7 @@ def _patch_of(step: Step) -> Sequence[Operation]:
 
 
 def _with_annotations(fix: Fix, names: Sequence[ObjectName]) -> Fix:
-    """Return the option as the annotation for which an upgrade leaves an object in the cluster."""
+    """Return the fix as the annotation for which an upgrade leaves an object in the cluster."""
     mark = "=".join(HELM.keep[0])
     commands = (
         kubectl(

@@ -1,4 +1,4 @@
-"""The words for a part of a change that is to blame, and for the options that correct it."""
+"""The words for a part of a change that is to blame, and for the fixes that correct it."""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -9,7 +9,7 @@ from kschedx.changes.risks.assessment import Assessment
 from kschedx.changes.risks.blamed_part import BlamedPart
 from kschedx.changes.risks.risk import Concern, Doubt, RiskCode, Verdict
 from kschedx.changes.safety.assessed import Assessed
-from kschedx.changes.safety.options.change_parts import ChangePart
+from kschedx.changes.safety.fixes.change_parts import ChangePart
 from kschedx.changes.scenarios.rollout.description import workload_outcome
 from kschedx.diagnosis.fixes.diffs import Diff, diff_of
 from kschedx.diagnosis.fixes.edits.edit import Step
@@ -37,7 +37,7 @@ _RESULTS: Final = {
 
 
 class Replacement(Record):
-    """A part of the change, and what an option writes in its place."""
+    """A part of the change, and what a fix writes in its place."""
 
     part: ChangePart
     corrections: tuple[Correction, ...]
@@ -97,7 +97,7 @@ def as_fix(
     before: Assessed,
     after: Assessed,
 ) -> Fix:
-    """Return an option that was assessed together with the change."""
+    """Return a fix that was assessed together with the change."""
     clause = _clause(replacements)
     edit = kind(clause, tuple(c for each in replacements for c in each.corrections))
     steps, diffs = list[Step](), list[Diff]()
@@ -112,7 +112,7 @@ def as_fix(
 
 
 def with_result(fix: Fix, concern: Concern, before: Assessed, after: Assessed) -> Fix:
-    """Add what the assessment of the change with an option has shown."""
+    """Add what the assessment of the change with a fix has shown."""
     owners = [Owner(*name.parts) for name in concern.objects]
     rollouts = {each.worst.owner: each.worst for each in after.rollouts}
     run = next(filter(None, map(rollouts.get, owners)), None)
@@ -131,7 +131,7 @@ def with_result(fix: Fix, concern: Concern, before: Assessed, after: Assessed) -
 
 
 def what_is_left(before: Assessment, after: Assessment) -> Iterator[Row]:
-    """Yield the risks and doubts that an option adds, and the risks that it does not remove."""
+    """Yield the risks and doubts that a fix adds, and the risks that it does not remove."""
     known: set[object] = {risk.key for risk in before.risks} | {d.message for d in before.doubts}
     added = [risk for risk in after.risks if risk.key not in known]
     left = [risk for risk in after.risks if risk.key in known]
@@ -180,7 +180,7 @@ def _step_and_diff(own: Sequence[Replacement], edit: CorrectChange) -> tuple[Ste
 
 
 def keep_volumes(parts: Sequence[ChangePart], cluster: Snapshot) -> Iterator[Fix]:
-    """Yield the option that lets the volumes of deleted claims outlive them."""
+    """Yield the fix that lets the volumes of deleted claims outlive them."""
     claims = (part.write.old for part in parts if part.is_deletion)
     bound = (each.spec.volume_name for each in claims if isinstance(each, PersistentVolumeClaim))
     volumes = filter(None, (cluster.get(PersistentVolume, name) for name in bound))

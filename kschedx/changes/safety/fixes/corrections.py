@@ -1,4 +1,4 @@
-"""The options that correct the change itself: a similar name, the earlier value, a kept object."""
+"""The fixes that correct the change itself: a similar name, the earlier value, a kept object."""
 
 from collections.abc import Iterator, Sequence
 from itertools import filterfalse
@@ -9,9 +9,9 @@ from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.deploy.treatments import Treatment
 from kschedx.changes.risks.blamed_part import BlamedPart
 from kschedx.changes.risks.risk import Concern, Doubt, DoubtCode, Risk, RiskCode, RiskTopic
-from kschedx.changes.safety.options.blame import LASTING, Blame, CorrectableChange, is_gone
-from kschedx.changes.safety.options.change_parts import ChangePart
-from kschedx.changes.safety.options.correction_wording import (
+from kschedx.changes.safety.fixes.blame import LASTING, Blame, CorrectableChange, is_gone
+from kschedx.changes.safety.fixes.change_parts import ChangePart
+from kschedx.changes.safety.fixes.correction_wording import (
     Replacement,
     as_fix,
     blamed_part,
@@ -40,11 +40,11 @@ class Corrected(Record):
 
     blamed: tuple[BlamedPart, ...] = ()
     first: tuple[Fix, ...] = ()
-    """The options that correct a mistake. They come before all others."""
+    """The fixes that correct a mistake. They come before all others."""
     last: tuple[Fix, ...] = ()
-    """The option that gives up what is to blame, although that is no mistake."""
+    """The fix that gives up what is to blame, although that is no mistake."""
     parts: tuple[ChangePart, ...] = ()
-    """The parts that the first option changes, in all objects."""
+    """The parts that the first fix changes, in all objects."""
 
     def is_about(self, concern: Concern) -> bool:
         return any(part.name in concern.objects for part in self.parts)
@@ -58,7 +58,7 @@ def may_be_corrected(concern: Concern) -> bool:
 def corrections_for(
     change: CorrectableChange, concern: Concern, *, only_mistakes: bool = False
 ) -> Corrected:
-    """Return the parts to blame for a concern, and the options that follow from them."""
+    """Return the parts to blame for a concern, and the fixes that follow from them."""
     search = _Search(Blame(change, concern))
     found = Corrected()
     with Allowance(SearchKind.BLAME):
@@ -199,7 +199,7 @@ class _Search(Record):
     def _tested(
         self, replacements: Sequence[Replacement], kind: type[CorrectChange] = CorrectChange
     ) -> tuple[Fix, tuple[ChangePart, ...]] | None:
-        """Return the option and its parts, if the concern is then gone in all orders of events."""
+        """Return the fix and its parts, if the concern is then gone in all orders of events."""
         change, concern = self.blame.change, self.blame.concern
         corrections = [correction for each in replacements for correction in each.corrections]
         trial = change.trial(corrections, in_all_orders=True)

@@ -5,8 +5,8 @@ from itertools import islice
 from typing import Final, cast
 
 from kschedx.base.record import Record, field, replace
-from kschedx.changes.safety.options.drain_advice import manual_fixes, with_advice_on_budget
-from kschedx.changes.safety.options.drain_remedies import (
+from kschedx.changes.safety.fixes.drain_advice import manual_fixes, with_advice_on_budget
+from kschedx.changes.safety.fixes.drain_remedies import (
     PREFERRED_REMEDIES,
     REMEDIES,
     DrainTrial,
@@ -14,7 +14,7 @@ from kschedx.changes.safety.options.drain_remedies import (
     Remedy,
     edit_identity,
 )
-from kschedx.changes.safety.options.goal import Goal, Option
+from kschedx.changes.safety.fixes.goal import Candidate, Goal
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, UnevictedPod
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.changes.scenarios.drain.variants import never_leaves, with_quick_stops
@@ -23,11 +23,11 @@ from kschedx.diagnosis.fixes.fix import Fix
 from kschedx.diagnosis.fixes.remedy_kinds import RemedyKind
 
 _MAX_DEPTH: Final = 5
-"""Maximum number of remedies, such as adding a node, that one option combines."""
+"""Maximum number of remedies, such as adding a node, that one fix combines."""
 
 
-def for_stuck_drain(goal: Goal) -> Iterator[Option]:
-    """Yield an option for each remedy, and --disable-eviction as the last resort."""
+def for_stuck_drain(goal: Goal) -> Iterator[Candidate]:
+    """Yield a fix for each remedy, and --disable-eviction as the last resort."""
     blockers = goal.blockers
     if blockers is None or not _is_stuck(blockers.stuck):
         return
@@ -36,7 +36,7 @@ def for_stuck_drain(goal: Goal) -> Iterator[Option]:
     if goal.wanted == 1 and (best := chains.unbeatable()):
         yield from best
         return
-    yield from chains.options()
+    yield from chains.candidates()
     plan = stuck.maintenance
     drained = plan.nodes if plan.replacement is None else (stuck.stopped_at,)
     has_other_node = not plan.cluster.nodes.keys() <= set(drained)
@@ -46,11 +46,13 @@ def for_stuck_drain(goal: Goal) -> Iterator[Option]:
         and not is_managed
         and not (has_other_node and advice_for_drain(goal, goal.working))
     ):
-        yield from islice(_Chains(goal, stuck, blocking, (Remedies.bypass_budgets,)).options(), 1)
+        yield from islice(
+            _Chains(goal, stuck, blocking, (Remedies.bypass_budgets,)).candidates(), 1
+        )
 
 
 def advice_for_drain(goal: Goal, found: Sequence[Fix]) -> Sequence[Fix]:
-    """Return the options that were `found`, with the advice that cannot be simulated."""
+    """Return the fixes that were `found`, with the advice that cannot be simulated."""
     if goal.drain is None or (blockers := goal.drain.blockers) is None:
         return found
     first = blockers.with_options if blockers.has_budget_behind_options else blockers.stuck
@@ -74,33 +76,33 @@ class _Chains(Record):
     goal: Goal
     stuck: SimulatedMaintenance
     blocking: Sequence[UnevictedPod]
-    """A pod for each budget that stops the drain, so that one option can deal with all."""
+    """A pod for each budget that stops the drain, so that one fix can deal with all."""
     remedies: Sequence[Remedy]
     rooms: dict[object, list[Edits]] = field(default_factory=dict)
 
-    def options(self) -> Iterator[Option]:
+    def candidates(self) -> Iterator[Candidate]:
         empty = DrainTrial((), plan=self.stuck.maintenance, preferred=self.remedies[0])
         for remedy in self.remedies:
             yield from self._completed(replace(empty, preferred=remedy))
-        # If an option also works without one of its edits, the search drops the longer one.
+        # If a fix also works without one of its edits, the search drops the longer one.
         for fix in self.goal.working:  # the list grows meanwhile
             every = frozenset(map(edit_identity, fix.edits))
             for edit in sorted(every, key=repr) if 1 < len(every) <= _MAX_DEPTH else ():
                 yield from self._completed(replace(empty, only=every - {edit}))
 
-    def unbeatable(self) -> list[Option]:
-        """Return the options that come before any which the other remedies could give."""
-        goal, options = self.goal, replace(self, remedies=PREFERRED_REMEDIES).options()
+    def unbeatable(self) -> list[Candidate]:
+        """Return the fixes that come before any which the other remedies could give."""
+        goal, candidates = self.goal, replace(self, remedies=PREFERRED_REMEDIES).candidates()
 
-        def is_flawless(option: Option) -> bool:
-            fix = goal.tested(option)
+        def is_flawless(candidate: Candidate) -> bool:
+            fix = goal.tested(candidate)
             is_harmless = fix.complete and not (fix.harm or any(fix.losses))
-            return is_harmless and goal.simulate(option).holds_in_all_orders
+            return is_harmless and goal.simulate(candidate).holds_in_all_orders
 
-        preferred = (each for each in options if goal.kind_of(each) < RemedyKind.STEP_ASIDE)
+        preferred = (each for each in candidates if goal.kind_of(each) < RemedyKind.STEP_ASIDE)
         return list(filter(is_flawless, preferred))
 
-    def _completed(self, trial: DrainTrial) -> Iterator[Option]:
+    def _completed(self, trial: DrainTrial) -> Iterator[Candidate]:
         """Add edits until no pod blocks the drain."""
         simulated = self.stuck
         # What the budgets need only shows once kubectl has its flags.
@@ -113,17 +115,17 @@ class _Chains(Record):
             if (longer := self._extend_for_all(trial, simulated, others)) is None:
                 return
             trial = longer
-            option, simulated = self._simulate(trial)
+            candidate, simulated = self._simulate(trial)
             if not _is_stuck(simulated):
                 # Without its preferred remedy, a trial only repeats what the first one has tried.
                 if trial.used_preferred or trial.preferred == self.remedies[0]:
-                    yield option
+                    yield candidate
                 return
 
-    def _simulate(self, trial: DrainTrial) -> tuple[Option, SimulatedMaintenance]:
+    def _simulate(self, trial: DrainTrial) -> tuple[Candidate, SimulatedMaintenance]:
         """Simulate a trial. A grace period beyond a service's time limit is no fault of it."""
-        option = Option(trial.edits, scenario=trial.plan, steps=trial.steps)
-        simulated = cast("SimulatedMaintenance", self.goal.simulate(option).part)
+        candidate = Candidate(trial.edits, scenario=trial.plan, steps=trial.steps)
+        simulated = cast("SimulatedMaintenance", self.goal.simulate(candidate).part)
         if (
             trial.plan.replacement
             and not with_quick_stops(self.stuck)
@@ -131,7 +133,7 @@ class _Chains(Record):
         ):
             del self.goal.tried[trial.edits, self.goal.owner]
             return self._simulate(replace(trial, plan=quick))
-        return option, simulated
+        return candidate, simulated
 
     def _extend_for_all(
         self, trial: DrainTrial, simulated: SimulatedMaintenance, others: Sequence[UnevictedPod]

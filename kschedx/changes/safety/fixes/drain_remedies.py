@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from typing import Final
 
 from kschedx.base.record import Record, replace
-from kschedx.changes.safety.options.drain_room import (
+from kschedx.changes.safety.fixes.drain_room import (
     competitors_for_new_node,
     looser_rules,
     room_for_drain,
@@ -327,7 +327,7 @@ class Remedies(Record):
             yield from self._with_room(Remedies._find_nodes)
 
     def _find_nodes(self) -> list[Edits]:
-        stuck, plan, options = self.simulated, self.plan, list[Edits]()
+        stuck, plan, choices = self.simulated, self.plan, list[Edits]()
         room_for = room_for_drain(stuck, plan)
         if stuck.awaited:
             for_all = room_for(
@@ -339,8 +339,8 @@ class Remedies(Record):
             ).find()
             alone = room_for(lambda run: run.awaited).find()
             adds = any(isinstance(edit, AddNode) for edit in alone)
-            options = [for_all] if for_all and adds else [for_all, alone]
-        return options if any(options) else [room_for(lambda run: run.left_pending).find()]
+            choices = [for_all] if for_all and adds else [for_all, alone]
+        return choices if any(choices) else [room_for(lambda run: run.left_pending).find()]
 
     def move_pods(self) -> Iterator[DrainTrial]:
         """Move a few replicas between the other nodes, so that the evicted pods find room."""

@@ -1,4 +1,4 @@
-"""Options: what the search has found for a change."""
+"""What the search has found for a change."""
 
 from collections.abc import Mapping
 
@@ -10,13 +10,13 @@ from kschedx.diagnosis.fixes.fix import Fixes
 from kschedx.diagnosis.rows.row import Row
 
 
-class Options(Fixes, kw_only=True):
-    """The options for one risk, with what the search has learned about a stuck rollout."""
+class ChangeFixes(Fixes, kw_only=True):
+    """The fixes for one risk, with what the search has learned about a stuck rollout."""
 
     is_for_stop: bool = False
     """Whether the risk is a rollout or a drain that gets stuck."""
     runs: Mapping[Edits, RolloutRun] = field(default_factory=dict)
-    """The stuck rollout with the edits of each option."""
+    """The stuck rollout with the edits of each fix."""
     failed: tuple[FailedEdits, ...] = ()
     """For each kind of edits that never helped it, the last trial and why that failed."""
     later_obstacle: Row | None = None

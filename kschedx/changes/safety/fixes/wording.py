@@ -1,4 +1,4 @@
-"""Turns a tried option into advice: its steps, its result, and the risks that it adds."""
+"""Turns a tried fix into advice: its steps, its result, and the risks that it adds."""
 
 from collections.abc import Iterator, Sequence
 from functools import partial
@@ -8,8 +8,8 @@ from kschedx.base.record import replace
 from kschedx.base.words import agree, few_names, format_count, join_names
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.risks.risk import Risk, RiskCode
-from kschedx.changes.safety.options.goal import Goal, Tried
-from kschedx.changes.safety.options.node_steps import with_node_steps
+from kschedx.changes.safety.fixes.goal import Goal, Tried
+from kschedx.changes.safety.fixes.node_steps import with_node_steps
 from kschedx.changes.scenarios.drain.damage import long_grace_period
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.diagnosis.fixes.advice import advise
@@ -43,7 +43,7 @@ _LONG_SECONDS: Final = 120
 """A fix states a longer duration of a drain only if it can say where the time comes from."""
 _MAX_HARM_ROWS: Final = 2
 _MANY_WORKLOADS: Final = 8
-"""An option that leaves this many with the same risk is only an example, and one will do."""
+"""A fix that leaves this many with the same risk is only an example, and one will do."""
 _IN_OUTCOME: Final = (RiskCode.LOSS, RiskCode.OUTAGE, RiskCode.PREEMPTION, RiskCode.DATA_LOSS)
 """The risks that the rows of a stuck rollout or drain have anyway."""
 _RESULTS: Final = {
@@ -115,7 +115,7 @@ def _advised(fix: Fix, tried: Tried) -> Fix:
     goal, edits, stuck = tried.goal, fix.edits, tried.goal.rollout
     cluster, item, pod = goal.cluster, goal.item(tried.owner), goal.pod(tried.owner)
     is_written = tried.owner in goal.run.world.subjects
-    corrects = tried.option.model is not None or isinstance(edits[0], LowerRequest)
+    corrects = tried.candidate.model is not None or isinstance(edits[0], LowerRequest)
     if goal.without_edits.refusals and stuck is not None and stuck.changes_workload:
         corrects = isinstance(edits[0], PodEdit)
     with_advice = partial(advise, new=is_written, namespace="")
@@ -193,7 +193,7 @@ def _for_drain(fix: Fix, tried: Tried) -> Fix:
         if isinstance(edit, BeforeDrain) and edit.owner in drain.unfinished
         else step
         for edit, step in zip(
-            fix.edits, tried.option.steps or steps(fix.edits, pod, goal.cluster), strict=False
+            fix.edits, tried.candidate.steps or steps(fix.edits, pod, goal.cluster), strict=False
         )
     )
     found = Fixes((replace(fix, outcome=outcome, steps=tuple(made)),))
@@ -246,7 +246,7 @@ def _result(tried: Tried) -> Iterator[Row]:
 
 
 def _added_harm(tried: Tried, said: Sequence[RiskCode] = ()) -> Iterator[Row]:
-    """Yield the risks that the change has only with the option."""
+    """Yield the risks that the change has only with the fix."""
     known = {risk.key for risk in (*tried.goal.known, *tried.goal.without_edits.risks)}
     added = [risk for risk in tried.risks if risk.key not in known and risk.code not in said]
     for risk in [each for each in added if _is_rest_of_loss(each, tried.goal)]:
@@ -262,7 +262,7 @@ def _added_harm(tried: Tried, said: Sequence[RiskCode] = ()) -> Iterator[Row]:
 
 
 def _is_rest_of_loss(risk: Risk, goal: Goal) -> bool:
-    """Return whether an outage is no deeper than the loss that the option has turned into it."""
+    """Return whether an outage is no deeper than the loss that the fix has turned into it."""
     if risk.code is not RiskCode.OUTAGE or risk.effect is None:
         return False
     losses = (each.effect for each in goal.known if each.key == (RiskCode.LOSS, risk.workload))
