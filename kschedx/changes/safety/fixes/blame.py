@@ -17,6 +17,7 @@ from kschedx.model.api.field_paths import leaves_in
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.existing_names import NamingField
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.corrections import Correction
 
@@ -43,6 +44,7 @@ class CorrectableChange(Record, dict=True):
     parts: Sequence[ChangePart]
     reassess: Reassess
     trials: dict[str, Assessed] = field(default_factory=dict)
+    names_by_part: dict[object, list[NamingField]] = field(default_factory=dict)
 
     @property
     def after(self) -> Snapshot:
@@ -52,6 +54,13 @@ class CorrectableChange(Record, dict=True):
     @property
     def trial_count(self) -> int:
         return len(self.trials)
+
+    def wrong_names(self, part: ChangePart) -> list[NamingField]:
+        """Return the new values of a part that name nothing. Each concern asks for all parts."""
+        key = id(part.write), part.path
+        if key not in self.names_by_part:
+            self.names_by_part[key] = list(part.wrong_names(self.after))
+        return self.names_by_part[key]
 
     def trial(self, corrections: Sequence[Correction], *, in_all_orders: bool) -> Assessed:
         key = repr((in_all_orders, [(each, each.value) for each in corrections]))
@@ -95,7 +104,7 @@ class Blame(Record, dict=True):
         words += [*part.path[-1:]] if is_own else [part.name.name]
         return (
             not (part.is_deletion and self.is_named(part.name.name)),
-            not (is_own and part.path and any(part.wrong_names(self.change.after))),
+            not (is_own and part.path and self.change.wrong_names(part)),
             not any(map(self.is_named, words)),
             not (is_own or part.is_deletion),
             part.treatment is not Treatment.SIMULATED,

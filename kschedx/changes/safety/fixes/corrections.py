@@ -126,19 +126,19 @@ class _Search(Record):
 
     def _is_mistake(self, part: ChangePart) -> bool:
         """Return whether a part names nothing or is refused, and so is not wanted as it is."""
-        concern, after = self.blame.concern, self.blame.change.after
+        concern, change = self.blame.concern, self.blame.change
         if isinstance(concern, Doubt):  # the new name may well exist
             return part.is_typo
         if not part.path:
             is_meant = isinstance(part.write.old, Namespace | Node | Pod | Workload)
             return (part.is_deletion and not is_meant) or part.name.kind in CONFIG_KINDS
         if concern.topic is RiskTopic.IMMUTABLE_FIELD:  # `check` has ways to make such a change
-            return part.is_typo or (not part.is_addition and any(part.wrong_names(after)))
+            return part.is_typo or (not part.is_addition and bool(change.wrong_names(part)))
         if concern.code is RiskCode.REFUSED or part.name.kind in CONFIG_KINDS:
             return True
         if isinstance(part.write.old, Node):
             return part.is_typo
-        if any(part.wrong_names(after)):
+        if change.wrong_names(part):
             return not part.is_addition
         return bool(MAY_BE_REFUSED.search(dotted(part.path))) or self._stops_start(concern)
 
@@ -150,8 +150,8 @@ class _Search(Record):
     def _at_name(self, part: ChangePart) -> ChangePart:
         if refused := next(part.refused_fields(), None):
             return refused[0]
-        wrong = next(part.wrong_names(self.blame.change.after), None) if part.path else None
-        return part.at(wrong.path) if wrong else part
+        wrong = self.blame.change.wrong_names(part) if part.path else []
+        return part.at(wrong[0].path) if wrong else part
 
     def _similar_names(self) -> Iterator[list[Replacement]]:
         """Yield each misspelt name with its correction, wherever the change has it."""
@@ -161,7 +161,7 @@ class _Search(Record):
             for leaf, word in (each for each in part.refused_fields() if each[1]):
                 fixed = Correction(part.name, part.line, leaf.path, word)
                 by_names.setdefault((leaf.new, word), []).append(Replacement(leaf, (fixed,)))
-            for wrong in () if part.write.refusals else part.wrong_names(self.blame.change.after):
+            for wrong in () if part.write.refusals else self.blame.change.wrong_names(part):
                 if wrong.value not in deleted and (meant := wrong.correction()):
                     leaf, fixed = part.at(wrong.path), Correction(part.name, part.line, *meant)
                     gone = (
