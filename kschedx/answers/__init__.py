@@ -1,4 +1,4 @@
 """The functions that compute the result of each CLI command.
 
-Only this package combines kschedx's lower-level packages.
+Code belongs here if it combines the lower packages into the report of a command.
 """

@@ -67,7 +67,7 @@ class SearchKind(enum.StrEnum):
     BLAME = "blame"
     """The search for the part of a change that causes a risk."""
     HELM_VALUES = "helm-values"
-    """The search for the values of a chart that make an option."""
+    """The search for the values of a chart that make a fix."""
     MOVES = "moves"
     NODE_POOL_CHANGES = "node-pool-changes"
     ROLLOUT_OF_FIX = "rollout-of-fix"

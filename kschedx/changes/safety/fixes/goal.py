@@ -240,7 +240,7 @@ class Goal(Record, dict=True):
         )
 
     def tested(self, candidate: Candidate) -> Fix:
-        """Return the fix as a fix, with its outcome and any reason not to make it."""
+        """Return the candidate as a fix, with its outcome and any reason not to make it."""
         tried, edits, model = self.simulate(candidate), candidate.edits, candidate.model
         fix = (
             Fix(edits)
