@@ -6,20 +6,22 @@ from dataclasses import dataclass
 from typing import Any, Self
 
 Json = Mapping[str, Any]
+_RESULTS = ("winners", "margins", "nominated", "decidedBy", "evicted")
+"""The fields with the result of `score` and `preempt`."""
 
 
 @dataclass(frozen=True)
 class Findings:
     """The parts of a report that a case can state."""
 
+    report: Json
     codes: list[str]
     """The codes of the diagnoses, or the rules of the findings of `check`."""
-    fixes: Sequence[Json]
-    source: Json
-    """The fields at which the path of a fact begins."""
+    fix_lists: Sequence[Sequence[Json]]
+    """The fixes for each subject that has any."""
     outcome: str = ""
-    diagnosis: Json | None = None
-    """The first diagnosis of `why`."""
+    subjects: Sequence[Json] = ()
+    """What has a diagnosis: the explanations of `why` and its workload, or a report itself."""
 
     @classmethod
     def of(cls, report: Json) -> Self:
@@ -28,30 +30,81 @@ class Findings:
                 return cls._of_why(report)
             case "CheckReport":
                 rules = [finding["rule"] for finding in report["findings"]]
-                fixes = [fix for finding in report["findings"] for fix in finding["fixes"]]
-                return cls(rules, fixes, report, report["outcome"])
+                fixes = [finding["fixes"] for finding in report["findings"]]
+                return cls(report, rules, fixes, report["outcome"])
             case "PodGroupReport":
-                return cls([], _items(report["fixes"]), report, report["group"]["state"])
+                return cls(report, [], [_items(report["fixes"])], report["group"]["state"])
             case "PreemptReport":
-                return cls([], _items(report["fixes"]), report)
-            case "RolloutList":
-                return cls([], [], report, report["outcome"])
+                return cls(report, [], [_items(report["fixes"])])
             case _:
-                return cls([], report["fixes"], report, report["outcome"])
+                return cls(report, [], [report.get("fixes", ())], report.get("outcome", ""))
 
     @classmethod
     def _of_why(cls, report: Json) -> Self:
-        subjects, workload = list(report["explanations"]), report["workload"]
-        fixes = subjects[0]["fixes"] if subjects else report["creationFixes"]
+        subjects, workload = [*report["explanations"], *report["admissions"]], report["workload"]
+        fixes = [each["fixes"] for each in subjects] or [report["creationFixes"]]
         if workload and workload["diagnosis"]["code"] != "has-pending-pods":
             subjects.append(workload)
-        diagnosis = subjects[0]["diagnosis"]
-        return cls(
-            [subject["diagnosis"]["code"] for subject in subjects],
-            _items(fixes),
-            ChainMap(diagnosis["facts"], subjects[0]),
-            diagnosis=diagnosis,
-        )
+        codes = [subject["diagnosis"]["code"] for subject in subjects]
+        return cls(report, codes, list(map(_items, fixes)), subjects=subjects)
+
+    @property
+    def diagnosis(self) -> Json | None:
+        """The first diagnosis of `why`."""
+        return self.subjects[0]["diagnosis"] if self.subjects else None
+
+    @property
+    def source(self) -> Json:
+        """The fields at which the path of a fact begins."""
+        return ChainMap(self.diagnosis["facts"], self.subjects[0]) if self.subjects else self.report
+
+    @property
+    def fixes(self) -> Sequence[Json]:
+        """The fixes of the first subject of `why`, or else all."""
+        lists = self.fix_lists[:1] if self.subjects else self.fix_lists
+        return [fix for fixes in lists for fix in fixes]
+
+    @property
+    def first_fixes(self) -> list[Json]:
+        return [fixes[0] for fixes in self.fix_lists if fixes]
+
+    @property
+    def verdict(self) -> str:
+        return self._assessment.get("verdict", "")
+
+    @property
+    def risks(self) -> list[str]:
+        """The code and the workload of each risk, such as "outage shop/web"."""
+        return [
+            "{} {namespace}/{name}".format(risk["code"], **risk["workload"])
+            if risk["workload"]
+            else risk["code"]
+            for risk in self._assessment.get("risks", ())
+        ]
+
+    @property
+    def doubts(self) -> list[str]:
+        return [doubt["code"] for doubt in self._assessment.get("doubts", ())]
+
+    @property
+    def _assessment(self) -> Json:
+        return self.report.get("assessment") or {}
+
+    @property
+    def summary(self) -> Json:
+        """The codes and facts that a golden file keeps of a report. A new field is not in it."""
+        stated = {
+            "verdict": self.verdict,
+            "outcome": self.outcome,
+            "codes": self.codes,
+            "facts": [subject["diagnosis"]["facts"] for subject in self.subjects],
+            "lead": self.lead,
+            "risks": self.risks,
+            "doubts": self.doubts,
+            **{name: self.report.get(name) for name in _RESULTS},
+            "fixes": [" ".join(_kind_of(fix)) for fixes in self.fix_lists for fix in fixes],
+        }
+        return {name: value for name, value in stated.items() if value}
 
     @property
     def lead(self) -> list[str]:
@@ -62,9 +115,7 @@ class Findings:
     @property
     def kind_of_first_fix(self) -> list[str]:
         """The `remedyKind` of fix 1, and the codes of its steps."""
-        if not self.fixes:
-            return []
-        return [self.fixes[0]["remedyKind"], *(step["code"] for step in self.fixes[0]["steps"])]
+        return _kind_of(self.fixes[0]) if self.fixes else []
 
     def fact(self, path: str) -> Any:
         """Return the value at a path, such as `claim` or `worst.blocked.0.why`."""
@@ -72,6 +123,10 @@ class Findings:
         for part in path.split("."):
             value = value[int(part) if isinstance(value, list) else part]
         return value
+
+
+def _kind_of(fix: Json) -> list[str]:
+    return [fix["remedyKind"], *(step["code"] for step in fix["steps"])]
 
 
 def _items(fixes: Json | None) -> Sequence[Json]:

@@ -6,6 +6,7 @@ import json
 from unittest import mock
 
 from tests.case_files import FIXTURES
+from tests.cases.findings import Findings
 from tests.questions import ask, shared_reading
 
 FOLDER = FIXTURES / "safety"
@@ -38,9 +39,4 @@ def tried(cluster, script, *options):
 
 def risks_of(report):
     """Return the code and the workload of each risk, such as "outage shop/web"."""
-    return {
-        "{} {namespace}/{name}".format(risk["code"], **risk["workload"])
-        if risk["workload"]
-        else risk["code"]
-        for risk in report["assessment"]["risks"]
-    }
+    return set(Findings.of(report).risks)

@@ -39,22 +39,30 @@ def aged(record: Raw) -> Raw:
     return dump
 
 
-def commands(record: Raw, folder: Path) -> dict[str, tuple[str, ...]]:
-    """Writes the files, and returns the arguments for each way to ask."""
-    dump, snapshot, base, new = (
-        folder / name for name in ("dump.json", "snapshot.json", "base.yaml", "new.yaml")
-    )
+def write_files(record: Raw, folder: Path) -> tuple[tuple[str, ...], str, str]:
+    """Return the options that read the dump, and the paths of the old and the new manifests."""
+    dump, base, new = (folder / name for name in ("dump.json", "base.yaml", "new.yaml"))
     dump.write_text(json.dumps(aged(record)))
     base.write_text(record["base"])
     new.write_text(record["new"])
-    cluster = ("-f", str(dump), "--complete", "--k8s-version", record["version"])
+    return ("-f", str(dump), "--complete", "--k8s-version", record["version"]), str(base), str(new)
+
+
+def check_of(manifests: str) -> tuple[str, ...]:
+    return "check", manifests, "-n", NAMESPACE, "--no-config"
+
+
+def commands(record: Raw, folder: Path) -> dict[str, tuple[str, ...]]:
+    """Writes the files, and returns the arguments for each way to ask."""
+    cluster, base, new = write_files(record, folder)
+    snapshot = folder / "snapshot.json"
     kschedx("snapshot", str(snapshot), *cluster)
     nodes = sum(item["kind"] == "Node" for item in record["dump"]["items"])
-    check = ("check", str(new), "-n", NAMESPACE, "--no-config")
+    check = check_of(new)
     return {
-        "snapshot and base": (*check, "--base", str(base), "-f", str(snapshot)),
+        "snapshot and base": (*check, "--base", base, "-f", str(snapshot)),
         "dump alone": (*check, *cluster),
-        NO_CLUSTER: (*check, "--base", str(base), "--no-cluster", "--nodes", str(nodes)),
+        NO_CLUSTER: (*check, "--base", base, "--no-cluster", "--nodes", str(nodes)),
     }
 
 

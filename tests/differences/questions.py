@@ -1,0 +1,68 @@
+"""All recorded questions, as command lines that write JSON."""
+
+import hashlib
+import json
+from collections.abc import Iterator
+from functools import cache
+from pathlib import Path
+from typing import NamedTuple
+
+from tests.case_files import FIXTURES, UPGRADE_CASES
+from tests.cases import expected_volcano
+from tests.changes.safety import recordings
+from tests.changes.safety.changes import CHANGES
+from tests.judges.helm import record, verdicts
+from tests.questions import QUESTIONS
+from tests.work.large_clusters import LARGE_QUESTIONS, arguments_of
+
+
+class Question(NamedTuple):
+    arguments: tuple[str, ...]
+    input: str = ""
+
+    @classmethod
+    def of(cls, command: str, *arguments: str, text: str = "") -> "Question":
+        return cls((command, "-o", "json", *arguments, *(["-"] if text else [])), text)
+
+    @property
+    def digest(self) -> str:
+        """A name that changes with the question, and with any file that it reads."""
+        words = [_digest_of_file(word) or word for word in self.arguments]
+        return hashlib.sha256(json.dumps([words, self.input]).encode()).hexdigest()
+
+
+@cache
+def _digest_of_file(word: str) -> str:
+    is_file = word.startswith("/") and Path(word).is_file()
+    return hashlib.sha256(Path(word).read_bytes()).hexdigest() if is_file else ""
+
+
+def recorded_questions(folder: Path) -> Iterator[tuple[str, Question]]:
+    """Yield each question with its name. Files that are not fixtures are written to `folder`."""
+    for name, arguments in QUESTIONS.items():
+        yield name, Question.of(*arguments)
+    for name, case in UPGRADE_CASES.items():
+        cluster = "-f", str(FIXTURES / "cases" / name / "cluster.yaml"), "--complete"
+        yield f"rollouts/{name}", Question.of("simulate-upgrade", *case.arguments, *cluster)
+    for name, expected in expected_volcano.EXPECTED.items():
+        cluster = "-f", str(expected_volcano.CASES / name / "cluster.yaml"), "--complete"
+        yield f"volcano/{name}", Question.of("why", expected.target, *cluster)
+    for name, change in CHANGES.items():
+        command, *words = change.command.split()
+        cluster = "-f", change.file, "--complete"
+        yield f"verdicts/{name}", Question.of(command, *cluster, *words, text=change.input)
+    for name, script in recordings.RECORDED.items():
+        options = *recordings.cluster_of(name), *recordings.TIMING
+        yield f"scripts/{name}", Question.of("try", *options, text=script["script"])
+    yield from _helm_upgrades(folder)
+    for name in LARGE_QUESTIONS:
+        yield f"large/{name}", Question.of(*arguments_of(name, folder))
+
+
+def _helm_upgrades(folder: Path) -> Iterator[tuple[str, Question]]:
+    for path in sorted(FIXTURES.glob("upgrades/helm-*.jsonl.gz")):
+        for upgrade in record.read(path):
+            name = f"upgrades/{path.name.removesuffix('.jsonl.gz')}/{upgrade['seed']}"
+            (folder / name).mkdir(parents=True, exist_ok=True)
+            cluster, base, new = verdicts.write_files(upgrade, folder / name)
+            yield name, Question.of(*verdicts.check_of(new), "--base", base, *cluster)
