@@ -1,7 +1,8 @@
 # make try    see an answer: installs into .venv and asks why a pod of a bundled example is Pending
-# make test   install with the development tools; run the quick tests and a sample of the slow ones
+# make test   install with the development tools; run all tests but the slow ones, with a sample of the recordings
 # make test-all  run all tests; make test-rest runs those that make test leaves out
-# make lint   style, types and layers
+# make lint   style, types, layers, the rules of the layout, and links in the docs
+# make differences BASE=COMMIT  list the answers that differ from those of that commit; ONLY=words asks fewer questions
 # make bench  measure time and memory for work of many sizes, and write docs/benchmarks.md
 # make lock   choose the newest versions of all dependencies that pyproject.toml allows
 # make generated  write anew what is made from the code: schemas, golden reports, tables in docs; lower the ceilings of work
@@ -14,6 +15,7 @@
 
 PYTHON ?= python3
 VENV ?= .venv
+BASE ?= HEAD
 EXAMPLE ?= example:volumes
 TRY ?= why shop/db-1 -f $(EXAMPLE)
 
@@ -25,7 +27,7 @@ unexport PYTHONDONTWRITEBYTECODE
 made := $(VENV)/.made-by-$(subst /,_,$(PYTHON))
 packaging := pyproject.toml requirements.txt requirements-dev.txt kschedx/__init__.py $(wildcard completions/*)
 
-.PHONY: try test test-rest test-all lint bench lock generated picture dist clean
+.PHONY: try test test-rest test-all lint differences bench lock generated picture dist clean
 .DELETE_ON_ERROR:
 
 try: $(VENV)/.installed
@@ -36,13 +38,17 @@ test: PART = sample
 test-rest: PART = rest
 test-all: PART = all
 test test-rest test-all: $(VENV)/.installed-dev
-	$(VENV)/bin/python -m pytest -n auto --dist worksteal --part $(PART) $(PYTEST_ARGS)
+	$(VENV)/bin/python -m pytest -n auto --dist worksteal --part $(PART) --ignore tests/lint $(PYTEST_ARGS)
 
 lint: $(VENV)/.installed-dev
 	$(VENV)/bin/ruff check .
 	$(VENV)/bin/ruff format --check .
 	$(VENV)/bin/mypy
 	$(VENV)/bin/lint-imports
+	$(VENV)/bin/python -m pytest -q tests/lint
+
+differences: $(VENV)/.installed-dev
+	$(VENV)/bin/python -m tests.differences $(BASE) $(ONLY)
 
 bench: $(VENV)/.installed-dev
 	$(VENV)/bin/python -m benchmarks $(BENCH_ARGS)

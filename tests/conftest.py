@@ -1,13 +1,14 @@
 """What all tests share: goldens, the sample, and how Hypothesis draws."""
 
 import gc
+import json
 import os
 from collections import Counter
 from collections.abc import Callable, Generator, Iterator
 
 import pytest
 from _pytest.runner import runtestprotocol
-from hypothesis import is_hypothesis_test, settings
+from hypothesis import settings
 from hypothesis.internal.conjecture import providers
 
 from kschedx.cli import garbage_collection
@@ -15,9 +16,26 @@ from kschedx.cli.subcommand import Subcommand
 from kschedx.replay.schedulers.kube import cycle
 from kschedx.replay.schedulers.kube.profile import Profile
 from tests.case_files import GOLDENS
+from tests.cases.findings import Findings
 from tests.laws import ALL_EXAMPLES
 from tests.output.render.schemas import checked
 from tests.sample import is_in_sample, question_of
+
+WHOLE_REPORTS = (
+    "drain/drain.json",
+    "preempt/evicts.json",
+    "queues/queues.json",
+    "queues/research.json",
+    "queues/train.json",
+    "score/fits-several.json",
+    "why/devices/training.json",
+    "why/pending/all.json",
+    "why/pending/api-7-worker-2.json",
+    "why/pending/statefulset-api.json",
+    "why/volumes/db-1.json",
+    "../cases/statefulset-freed-room-taken-by-a-waiting-pod/report.json",
+)
+"""The reports whose golden files have every field. Keep them few: a new field rewrites them."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -45,21 +63,19 @@ def pytest_collection() -> Generator[None, object, object]:
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Keep the tests of --part. Hypothesis' laws are in both parts, with fewer examples in one.
+    """Keep the tests of --part.
 
     Tests of the same question run one after the other, so that one process answers it for all.
     Those that go through all answers come last.
     """
     items.sort(key=_question_of)
     part = config.getoption("--part")
+    sample, rest = [], []
+    for item in items:
+        (sample if is_in_sample(item) else rest).append(item)
     if part != "all":
-        wanted = {"sample": is_in_sample, "rest": _is_in_rest}[part]
-        config.hook.pytest_deselected(items=[item for item in items if not wanted(item)])
-        items[:] = filter(wanted, items)
-
-
-def _is_in_rest(item: pytest.Item) -> bool:
-    return not is_in_sample(item) or is_hypothesis_test(item.obj)
+        items[:], left_out = (sample, rest) if part == "sample" else (rest, sample)
+        config.hook.pytest_deselected(items=left_out)
 
 
 def pytest_runtest_protocol(item: pytest.Item, nextitem: pytest.Item | None) -> bool | None:
@@ -133,7 +149,7 @@ def pytest_xdist_auto_num_workers(config: pytest.Config) -> int | None:
 def pytest_configure(config: pytest.Config) -> None:
     """Laws use the same examples in every run unless --random-laws is given."""
     gc.set_threshold(3000, 30, 100)  # free young cycles soon, and seldom scan what is shared
-    count = ALL_EXAMPLES // {"sample": 5, "rest": 2, "all": 1}[config.getoption("--part")]
+    count = ALL_EXAMPLES if config.getoption("--part") == "all" else ALL_EXAMPLES // 2
     usual = settings(max_examples=count, deadline=None)
     settings.register_profile("repeatable", usual, derandomize=True, database=None)
     settings.register_profile("random", usual, derandomize=False, print_blob=True)
@@ -148,18 +164,22 @@ def pytest_configure(config: pytest.Config) -> None:
 def golden(request: pytest.FixtureRequest) -> Callable[[str, str], None]:
     """`golden("why/pending.txt", text)`: the text equals that file; a missing one fails.
 
-    JSON keeps to its published schema, too.
+    JSON keeps to its published schema, too. Unless it is one of WHOLE_REPORTS, its file has only
+    its codes and facts, and ends with .facts.json.
     """
     update = request.config.getoption("--update-goldens")
 
     def compare(name: str, text: str) -> None:
         path = GOLDENS / name
         if path.suffix == ".json":
-            checked(text)
+            report = checked(text)
+            if name not in WHOLE_REPORTS:
+                path = path.with_suffix(".facts.json")
+                text = json.dumps(Findings.of(report).summary, indent=2, ensure_ascii=False) + "\n"
         if update:
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(text, encoding="utf-8")
-        assert path.is_file(), f"{name} is missing: pytest --update-goldens writes it"
+        assert path.is_file(), f"{path.name} is missing: pytest --update-goldens writes it"
         assert text == path.read_text(encoding="utf-8")
 
     return compare

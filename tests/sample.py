@@ -1,4 +1,4 @@
-"""Which tests `make test` runs: all, but of those marked `sampled` only a fixed tenth."""
+"""Which tests `make test` runs: none that is `slow`, and a fixed tenth of `sampled` inputs."""
 
 from typing import Final
 from zlib import crc32
@@ -27,8 +27,12 @@ def question_of(item: pytest.Item) -> str:
 def is_in_sample(item: pytest.Item) -> bool:
     """All laws take the same cases, and so share their answers."""
     parameters = _parameters(item)
+    if item.get_closest_marker("slow"):
+        return False
     if not item.get_closest_marker("sampled") or parameters.get("family") == ALWAYS:
         return True
+    if not parameters:
+        raise pytest.UsageError(f"{item.nodeid} has no inputs to sample. Mark it slow, if it is.")
     if "part" in parameters:
         return parameters["part"] == 0
     return part_of(question_of(item) or item.name) == 0

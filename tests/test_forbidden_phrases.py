@@ -23,6 +23,7 @@ def input_of(name):
     return "".join(path.read_text() for path in files)
 
 
+@pytest.mark.slow
 def test_only_words_that_nothing_has_are_faded():
     assert faded("will not fix itself|the zorbling (pod|node)") == ["the zorbling"]
     assert faded("the zorbling", given="message: the zorbling has failed") == []
@@ -48,7 +49,7 @@ def absent_phrases(source):
                 yield phrase
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_assertions_forbid_what_kschedx_can_write():
     sources = {path: path.read_text() for path in FIXTURES.parent.rglob("test_*.py")}
 

@@ -23,6 +23,7 @@ from tests.builders import RELEASE, node, pod, replay
 from tests.questions import QUESTIONS, answer_to, ask, read_once
 
 WHY = [name for name, question in QUESTIONS.items() if question[0] == "why"]
+SIMULATIONS = [name for name, question in QUESTIONS.items() if "simulate" in question[0]]
 UNAVAILABLE = re.compile(r"\b(cordoned|not [Rr]eady|does not respond|do not respond|unreachable)\b")
 SECOND_CAUSE = re.compile(r"Even with|, and ")
 ADDED = re.compile(r"add (one|\d+) nodes? like (\S+) \([^)]*\)(?:, but with (\S+)=(\S+))?")
@@ -161,9 +162,8 @@ def count_placed(cluster):
     return len(placed)
 
 
-@pytest.mark.sampled
-@pytest.mark.parametrize("name", WHY)
-def test_added_nodes_place_the_promised_pods_and_one_fewer_does_not(name):
+def nodes_added_for_pods(name):
+    """Yield each fix of `why` that only adds nodes for existing pods, with its edits."""
     report = report_of(name)
     explanation = only_pod(report)
     if explanation is None or not report["scheduler"].startswith("kube-scheduler"):
@@ -172,25 +172,45 @@ def test_added_nodes_place_the_promised_pods_and_one_fewer_does_not(name):
     for fix in (explanation["fixes"] or {}).get("items", ()):
         # Pods that are not created yet are left to the law on amounts, which simulates them.
         if (edits := added_by(fix, cluster)) and (fix["placedCount"] or 1) <= len(cluster.waiting):
-            promised = count_placed(cluster) + (fix["placedCount"] or 1) + fix["otherPlacedCount"]
-
-            placed, *with_fewer = map(count_placed, with_and_with_one_fewer(edits, cluster))
-
-            assert placed >= promised > max(with_fewer)
+            yield fix, edits
 
 
-@pytest.mark.parametrize("name", [name for name in QUESTIONS if "simulate" in QUESTIONS[name][0]])
+def nodes_added_for_simulation(name):
+    """Return the edits of each fix of a simulation that only adds nodes."""
+    found = (added_by(fix, cluster_of(name)) for fix in report_of(name).get("fixes", ()))
+    return list(filter(None, found))
+
+
+@pytest.mark.parametrize(
+    ("names", "added"),
+    [(WHY, nodes_added_for_pods), (SIMULATIONS, nodes_added_for_simulation)],
+    ids=["why", "simulations"],
+)
+def test_some_case_meets_the_condition_of_the_law_on_added_nodes(names, added):
+    assert any(list(added(name)) for name in names)
+
+
+@pytest.mark.sampled
+@pytest.mark.parametrize("name", WHY)
+def test_added_nodes_place_the_promised_pods_and_one_fewer_does_not(name):
+    for fix, edits in nodes_added_for_pods(name):
+        cluster = cluster_of(name)
+        promised = count_placed(cluster) + (fix["placedCount"] or 1) + fix["otherPlacedCount"]
+
+        placed, *with_fewer = map(count_placed, with_and_with_one_fewer(edits, cluster))
+
+        assert placed >= promised > max(with_fewer)
+
+
+@pytest.mark.parametrize("name", SIMULATIONS)
 def test_added_nodes_let_a_simulation_end_well_and_one_fewer_does_not(name):
-    cluster = cluster_of(name)
-    for fix in report_of(name).get("fixes", ()):
-        # Pods that are not created yet are left to the law on amounts, which simulates them.
-        if (edits := added_by(fix, cluster)) and (fix["placedCount"] or 1) <= len(cluster.waiting):
-            variants = with_and_with_one_fewer(edits, cluster)
+    for edits in nodes_added_for_simulation(name):
+        variants = with_and_with_one_fewer(edits, cluster_of(name))
 
-            answers = (ask_about(name, each.snapshot) for each in variants)
-            fails, *with_fewer = (bool(code) or "stay" in it["message"] for code, it in answers)
+        answers = (ask_about(name, each.snapshot) for each in variants)
+        fails, *with_fewer = (bool(code) or "stay" in it["message"] for code, it in answers)
 
-            assert (fails, set(with_fewer)) == (False, {True})
+        assert (fails, set(with_fewer)) == (False, {True})
 
 
 # What is unrelated

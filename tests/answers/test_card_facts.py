@@ -17,8 +17,6 @@ from tests.replay.simulate.clusters import Raw, budget, deployment, pod, statefu
 from tests.replay.simulate.drains import ZONE, answer, pool, with_volumes
 from tests.screens import Screen
 
-pytestmark = pytest.mark.sampled
-
 MI, GI = 1 << 20, 1 << 30
 SURGE = {"strategy": {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}}
 

@@ -37,7 +37,6 @@ def test_entries_and_their_order(versions):
         assert list(items.applied_to(part, "a/")) == [key for key in plain if key[0] == "a"]
 
 
-@pytest.mark.sampled
 def test_any_two_versions_are_compared(versions):
     for before, old in versions:
         for after, new in versions:

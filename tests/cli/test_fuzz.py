@@ -11,7 +11,6 @@ from tests.judges.fuzz.cases import Case, draw_case
 from tests.judges.fuzz.limited import Worker
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("number", range(10))
 def test_broken_input_gets_an_answer_or_an_error(number: int, tmp_path: Path) -> None:
     with Worker(tmp_path) as worker:

@@ -217,7 +217,6 @@ def test_a_pipe_that_closes_during_an_unbuffered_write_is_noticed() -> None:
     assert process.returncode == 141
 
 
-@pytest.mark.sampled
 def test_completion_for_kubectl_ends_quietly_in_a_closed_pipe() -> None:
     script = "from kschedx.cli.kubectl_plugin import kubectl_complete; kubectl_complete()"
     reader, writer = os.pipe()
@@ -230,7 +229,6 @@ def test_completion_for_kubectl_ends_quietly_in_a_closed_pipe() -> None:
     assert (process.returncode, process.stderr) == (0, b"")
 
 
-@pytest.mark.sampled
 def test_closed_standard_output_is_not_an_error() -> None:
     command = 'exec "$0" -m kschedx why prod/api-7 -f example:pending --no-fixes >&-'
     process = subprocess.run(
@@ -240,7 +238,6 @@ def test_closed_standard_output_is_not_an_error() -> None:
     assert (process.returncode, process.stderr) == (0, "")
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(("file", "code"), [("example:pending", 0), ("no-such-file", 3)])
 def test_closed_standard_error_changes_no_answer(file: str, code: int) -> None:
     command = f'exec "$0" -m kschedx why prod/api-7 -f {file} --no-fixes 2>&-'
@@ -251,7 +248,6 @@ def test_closed_standard_error_changes_no_answer(file: str, code: int) -> None:
     assert (process.returncode, "Pending" in process.stdout) == (code, code == 0)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     "arguments", [["--version"], ["--help"], ["why", "prod/api-7", "-f", "example:pending", "-q"]]
 )

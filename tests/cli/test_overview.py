@@ -13,8 +13,6 @@ from tests.questions import ask
 from tests.replay.simulate.clusters import Raw, deployment, node, pod, stateful_set
 from tests.screens import Screen, flat
 
-pytestmark = pytest.mark.sampled
-
 Why = Callable[..., str]
 FULL = [node("n1"), pod("old", "4", on="n1")]
 NO_CPU = "the nodes have too little free cpu"
@@ -108,6 +106,7 @@ def test_headline_counts_missing_pods_beside_those_that_wait_for_kueue(why: Why)
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["a{}", "a{}" + "-long" * 10], ids=["short", "long"])
 def test_many_causes_fit_one_screen_and_the_rest_is_counted(why: Why, name: str) -> None:
     items = [node("n1"), *(gated(name.format(number)) for number in range(60))]

@@ -95,7 +95,7 @@ def victims(outcome):
     return {each["workload"]["name"]: len(each["pods"]) for each in outcome["evictions"]}
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_present_priority_is_answered_for_all_waiting_pods(preempt):
     screen = preempt("middle", 3)
 
@@ -107,7 +107,7 @@ def test_present_priority_is_answered_for_all_waiting_pods(preempt):
     assert "PodDisruptionBudget scorer" in card.rows["Preemption"]
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_priority_that_helps_all_is_offered_if_the_present_one_helps_some(preempt):
     fixes = json.loads(preempt("middle", 3, "-o", "json"))["fixes"]["items"]
 
@@ -116,6 +116,7 @@ def test_priority_that_helps_all_is_offered_if_the_present_one_helps_some(preemp
     assert fix["outcome"]["reachesGoal"]
 
 
+@pytest.mark.slow
 def test_json_has_the_outcome_beside_the_dry_run_for_one_pod(preempt):
     report = json.loads(preempt("low", 4, "--priority-class", "top", "-o", "json"))
 
@@ -126,7 +127,7 @@ def test_json_has_the_outcome_beside_the_dry_run_for_one_pod(preempt):
     assert len(report["evicted"]) == 1
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("count", "name", "placed"), [(2, "middle", 2), (3, "high", 3), (4, "middle", 2)]
 )
@@ -138,6 +139,6 @@ def test_lowest_priority_that_helps_all_is_named_or_else_the_lowest_that_helps(
     assert (higher["priorityClass"], higher["outcome"]["placed"]) == (name, placed)
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_page_has_the_victims_of_all_waiting_pods(preempt):
     assert "both pods of Deployment scorer" in preempt("middle", 3, "-o", "html")

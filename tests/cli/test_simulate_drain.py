@@ -14,8 +14,6 @@ from tests.form import form_faults
 from tests.replay.simulate.clusters import Raw, budget, daemon_set, deployment, node, pod
 from tests.screens import Screen, flat
 
-pytestmark = pytest.mark.sampled
-
 
 def held(item: Raw) -> Raw:
     """The pod, deleted long ago, with a finalizer that nobody removes."""
@@ -294,6 +292,7 @@ def test_a_finalizer_is_blamed_not_the_kubelet(ask: Any) -> None:
     assert "kubelet" not in out
 
 
+@pytest.mark.slow
 def test_new_nodes_of_an_upgrade_have_the_devices_of_the_old_ones(
     capsys: pytest.CaptureFixture[str],
 ) -> None:

@@ -108,7 +108,7 @@ def test_wrong_question_gets_one_sentence(arguments, code, said):
     assert said in answer.err
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("option", "harmless", "completing"),
     [

@@ -29,7 +29,7 @@ sys.exit(status)
 """
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "arguments", [["--help"], ["--version"], [], ["--no-such-option"], ["why", "--help"]]
 )
@@ -40,7 +40,7 @@ def test_help_and_completion_import_no_heavy_library(arguments: list[str]) -> No
     assert [name for name in HEAVY if name in loaded] == []
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_an_answer_loads_only_the_libraries_that_it_needs() -> None:
     arguments = ["why", "prod/api-7", "-f", "example:pending", "-o", "json", "--no-fixes"]
     loaded = loaded_by(arguments)
@@ -53,7 +53,7 @@ def test_an_answer_loads_only_the_libraries_that_it_needs() -> None:
     ] == []
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_a_command_in_plain_words_loads_no_parser_for_bash() -> None:
     loaded = loaded_by(["try", "-f", "example:upgrade", "kubectl", "get", "nodes"])
 
@@ -61,7 +61,7 @@ def test_a_command_in_plain_words_loads_no_parser_for_bash() -> None:
     assert "tree_sitter" not in loaded
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_a_small_why_loads_no_slow_library_that_it_does_not_use(tmp_path: Path) -> None:
     cluster = tmp_path / "cluster.json"
     write_list(cluster, large.cluster(nodes=10, pods=100))
@@ -72,7 +72,7 @@ def test_a_small_why_loads_no_slow_library_that_it_does_not_use(tmp_path: Path) 
     assert {"hashlib", "pydantic", "ssl", "tempfile", "yaml", "zipfile"}.isdisjoint(loaded)
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_modules_of_why_load_neither_the_fixes_of_rollouts_nor_the_code_for_manifests() -> None:
     modules = (
         "kschedx.answers.why, kschedx.output.render.text.why, kschedx.output.render.text.pod_groups"
@@ -84,7 +84,7 @@ def test_modules_of_why_load_neither_the_fixes_of_rollouts_nor_the_code_for_mani
     assert "kschedx.model.snapshot.files.manifests" not in ended.stderr
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_an_answer_loads_no_code_for_products_that_the_cluster_lacks() -> None:
     loaded = modules_loaded_by(["why", "prod/api-7", "-f", "example:pending"])
     unneeded = (
@@ -123,7 +123,7 @@ def test_an_answer_loads_no_code_for_products_that_the_cluster_lacks() -> None:
     assert [name for name in loaded if name.startswith(unneeded)] == []
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "question",
     [
@@ -143,7 +143,7 @@ def test_no_command_loads_volcano_kueue_or_devices_for_a_cluster_without_them(qu
     assert list(filter(OPTIONAL.search, loaded)) == []
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_empty_lists_of_a_live_cluster_load_none_of_them_either(tmp_path):
     with tls_server(empty_lists) as (address, _):
         trust = {"server": address, "insecure-skip-tls-verify": True}
@@ -154,7 +154,7 @@ def test_empty_lists_of_a_live_cluster_load_none_of_them_either(tmp_path):
     assert list(filter(OPTIONAL.search, loaded)) == []
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @pytest.mark.parametrize("example", ["devices", "gang", "kueue"])
 def test_code_that_is_loaded_late_gives_the_same_answer(example):
     question = ["why", "-f", f"example:{example}", "-o", "json"]
@@ -167,7 +167,7 @@ def test_code_that_is_loaded_late_gives_the_same_answer(example):
     )
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_modules_of_a_simulation_load_neither_all_diagnoses_nor_yaml() -> None:
     modules = (
         "kschedx.answers.upgrade, kschedx.output.render.text.upgrade, "

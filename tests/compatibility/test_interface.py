@@ -22,6 +22,7 @@ def promised() -> set[str]:
     }
 
 
+@pytest.mark.slow
 def test_every_released_name_still_exists(today: set[str]) -> None:
     assert sorted(promised() - today - possible_codes()) == []
 
@@ -37,7 +38,6 @@ def test_every_current_name_is_in_the_list_of_released_names(
     assert sorted(today - promised()) == []
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("command", "former", "current"),
     [

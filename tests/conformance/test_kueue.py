@@ -22,6 +22,7 @@ def cases(family: str) -> list[Any]:
     return lines(VECTORS / f"{family}.cases.jsonl.gz")
 
 
+@pytest.mark.slow
 def test_550_cases_are_recorded_beside_those_that_showed_bugs() -> None:
     assert sum(len(cases(family)) for family in FAMILIES if family != "found") == 550
 
@@ -61,7 +62,7 @@ def verdicts(snapshot: Snapshot) -> list[Any]:
     ]
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @pytest.mark.parametrize("family", FAMILIES)
 def test_saved_and_redacted_snapshots_give_the_same_verdicts(family: str) -> None:
     for case in cases(family):

@@ -53,7 +53,7 @@ def ends(name):
             yield before, real, after["min"], after["max"]
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @pytest.mark.parametrize("name", RECORDED)
 def test_no_loss_is_missing_or_invented(name):
     wrong = [
@@ -65,7 +65,7 @@ def test_no_loss_is_missing_or_invented(name):
     assert wrong == []
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_real_counts_of_scripts_are_within_narrow_ranges():
     counts = [
         (low <= each <= high, high - low)
@@ -79,11 +79,12 @@ def test_real_counts_of_scripts_are_within_narrow_ranges():
     assert sum(width for _, width in counts) <= len(counts)
 
 
+@pytest.mark.slow
 def test_pods_may_be_replaced_before_kubectl_has_deleted_the_last():
     assert effects("S11")["shop/cart"]["after"] == {"min": 2, "max": 4}
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_largest_request_is_the_one_that_completed():
     cluster = "-f", str(PACKED / "cluster.json.gz"), "--complete"
     out = ask("simulate-upgrade", "sts/monitoring/loki", "--requests=cpu=max", *cluster).out

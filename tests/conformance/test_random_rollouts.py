@@ -41,7 +41,7 @@ def test_recorded_rollout_matches_one_simulated_order(
     assert [] in (differences(record, end) for end in orders)
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_recorded_rollouts_match_the_reported_order_except_the_listed_ones() -> None:
     records = _records("rollouts-mixed-1.35.jsonl.gz")
 

@@ -48,7 +48,6 @@ def set_limit(monkeypatch, units):
     monkeypatch.setattr(work, "MAX_WORK_PER_POD", 0)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("command", COMMANDS)
 def test_answer_keeps_its_verdict_and_names_the_search_that_was_cut_short(command, monkeypatch):
     whole = run(command, "-o", "json")
@@ -64,7 +63,6 @@ def test_answer_keeps_its_verdict_and_names_the_search_that_was_cut_short(comman
     assert NOTE in flat(run(command, "-o", "html").out)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("units", [2_000, 8_000, 30_000, 100_000])
 def test_fix_has_the_same_number_in_every_view_at_any_limit(units, monkeypatch):
     set_limit(monkeypatch, units)

@@ -38,14 +38,16 @@ def add_to_table(path, start, import_line, row):
 
 def package_with_toy(folder, *, controller):
     package = Path(shutil.copytree(Path(kschedx.__file__).parent, folder / "kschedx"))
-    shutil.copy(TOY / "toyset_type.py", package / "api/workloads/toyset.py")
+    shutil.copy(TOY / "toyset_type.py", package / "model/api/workloads/toyset.py")
     import_type = "from kschedx.model.api.workloads.toyset import ToySet"
     row = 'Kind(ToySet, ("apps.example.com",), "toysets", custom=True)'
-    add_to_table(package / "snapshot/kinds.py", "Kind(Job,", import_type, row)
+    add_to_table(package / "model/snapshot/kinds.py", "Kind(Job,", import_type, row)
     if controller:
-        shutil.copy(TOY / "toyset_controller.py", package / "simulate/controllers/toyset.py")
+        shutil.copy(TOY / "toyset_controller.py", package / "replay/simulate/controllers/toyset.py")
         row = 'ToySet: _named("toyset.ToySetController")'
-        add_to_table(package / "simulate/controllers/kinds.py", "DaemonSet:", import_type, row)
+        add_to_table(
+            package / "replay/simulate/controllers/kinds.py", "DaemonSet:", import_type, row
+        )
     return folder
 
 
@@ -110,7 +112,7 @@ def findings(report):
     return [(finding["rule"], finding["message"]) for finding in report["findings"]]
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_why_explains_the_pods_and_patches_the_template(complete):
     _, report = complete("why toyset/web", cluster("5", ""))
 
@@ -159,7 +161,6 @@ def test_snapshot_keeps_the_kind(complete):
     assert (item["apiVersion"], item["spec"]["replicas"]) == (API_VERSION, 1)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("manifest", [case[0] for case in CHECKS.values()], ids=CHECKS)
 def test_check_without_a_controller_is_not_checked(half_added, manifest):
     command = "check manifest.json --fail-on not-checked"

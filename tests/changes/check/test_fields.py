@@ -15,8 +15,6 @@ from tests.changes.check.rules.objects import CLAIM, TWO, USES_CLAIM, claim, quo
 from tests.changes.check.sets import budget, cluster, manifests, node, report, workload
 from tests.questions import ask
 
-pytestmark = pytest.mark.sampled
-
 HOST = "kubernetes.io/hostname"
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 OWN = {"topologyKey": HOST, "labelSelector": {"matchLabels": {"app": "x"}}}

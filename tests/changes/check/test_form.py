@@ -12,9 +12,8 @@ from tests.form import form_faults, too_wide
 from tests.questions import answer_to
 from tests.screens import Screen
 
-pytestmark = pytest.mark.sampled
 
-
+@pytest.mark.slow
 @pytest.mark.parametrize(("code", "name"), CASES)
 def test_findings_follow_the_form(code, name, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

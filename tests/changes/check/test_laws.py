@@ -47,6 +47,7 @@ def sets(draw: st.DrawFn) -> list[str]:
 LAW = costly_law(examples=25, random_examples=25)
 
 
+@pytest.mark.slow
 @LAW
 @given(sets())
 def test_a_set_checked_with_itself_as_base_finds_nothing(parts: list[str]) -> None:
@@ -57,7 +58,7 @@ def test_a_set_checked_with_itself_as_base_finds_nothing(parts: list[str]) -> No
     assert told.in_base == len(report(CLUSTER, new, CheckSettings(node_loss=True)).findings)
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @LAW
 @given(sets())
 def test_what_a_baseline_accepts_is_not_told_again(parts: list[str]) -> None:
@@ -69,6 +70,7 @@ def test_what_a_baseline_accepts_is_not_told_again(parts: list[str]) -> None:
     assert (told.findings, told.accepted) == ((), len(first.findings))
 
 
+@pytest.mark.slow
 @LAW
 @given(sets())
 def test_the_same_set_gives_the_same_report(parts: list[str]) -> None:
@@ -78,7 +80,7 @@ def test_the_same_set_gives_the_same_report(parts: list[str]) -> None:
     assert keys[0] == keys[1]
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_what_gets_worse_is_told() -> None:
     old = manifests(workload("Deployment", "x", 3, "2"))
     new = manifests(workload("Deployment", "x", 4, "2"))

@@ -7,8 +7,6 @@ import pytest
 from kschedx.cli.main import run
 from tests.changes.check.sets import budget, document, workload
 
-pytestmark = pytest.mark.sampled
-
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 RECREATE = {"strategy": {"type": "Recreate"}}
 DATA = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
@@ -200,6 +198,7 @@ def test_new_volume_is_bound_to_a_new_claim_in_a_real_cluster(tmp_path, named):
     assert run(["check", str(file), "-f", "example:volumes", "--fail-on", "warning"]) == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("key", "helps"), [("kubernetes.io/hostname", True), ("topology.kubernetes.io/zone", False)]
 )

@@ -124,7 +124,6 @@ def test_a_pool_with_another_scheduler_is_not_checked(found, manifests):
     assert [rule for rule, _ in found(NODES, manifests)] == ["not-checked"]
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("competitors", [[], [pod("waiting", "3")]], ids=["completes", "deadlock"])
 @pytest.mark.parametrize("name", RUNNING)
 def test_check_says_if_a_rollout_is_known_only_from_the_source(run, name, competitors):

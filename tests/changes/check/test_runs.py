@@ -10,8 +10,6 @@ from tests.changes.check.resources import NODES, TAINTED, TOLERATIONS, cpu
 from tests.replay.simulate.clusters import pod
 from tests.replay.simulate.operators import owned, resource
 
-pytestmark = pytest.mark.sampled
-
 ARGO = "argoproj.io/v1alpha1"
 SSD = {"disk": "ssd"}
 ERROR, UNKNOWN = "unschedulable", "not-checked"
@@ -208,6 +206,7 @@ TRAIN_JOBS = {
 CASES = WORKFLOWS | TRAIN_JOBS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("cluster", "manifest", "expected"), CASES.values(), ids=CASES.keys())
 def test_a_run_is_an_error_only_if_that_is_certain(found, cluster, manifest, expected):
     assert sorted(found(cluster, [manifest])) == expected

@@ -5,8 +5,6 @@ import pytest
 from tests.replay.simulate.clusters import node, pod
 from tests.replay.simulate.operators import owned, resource
 
-pytestmark = pytest.mark.sampled
-
 HOST = "kubernetes.io/hostname"
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 SMALL = node("small", "2")

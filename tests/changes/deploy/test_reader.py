@@ -115,14 +115,13 @@ def test_commands_name_their_cluster():
     assert (script.context, script.kubeconfig) == ("a", "b")
 
 
-@pytest.mark.sampled
 @settings(max_examples=100)
 @given(st.lists(st.text("ab '\"\\$`#&;|<>(){},~=\n\té"), min_size=1))
 def test_quoted_words_come_back_unchanged(given_words):
     assert words(shlex.join(given_words)) == [given_words]
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @settings(max_examples=100, deadline=None)
 @given(st.integers(0, 10**9))
 def test_any_script_gets_an_answer_or_an_error_and_starts_nothing(seed):

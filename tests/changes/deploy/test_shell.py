@@ -33,7 +33,7 @@ def refusal(script):
     return raised.value
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_generated_scripts_expand_as_in_bash():
     if not has_judge():
         pytest.skip("needs bash 4.2 or newer, and GNU xargs")
@@ -41,7 +41,6 @@ def test_generated_scripts_expand_as_in_bash():
     assert list(differences(200, "fixed")) == []
 
 
-@pytest.mark.sampled
 def test_damaged_scripts_are_read_or_refused():
     for draw in map(Random, range(100)):
         with suppress(KschedxError):
@@ -171,7 +170,6 @@ def test_refusal_lists_every_line_with_a_hint():
     assert all(part.hint in tried(script).err for part in parts)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("script", "limit"),
     [

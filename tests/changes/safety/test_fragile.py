@@ -107,7 +107,6 @@ def test_every_blocker_of_one_node_is_listed_with_an_option(tmp_path):
     assert report["message"].endswith("1 of 2 nodes cannot be drained, for 3 reasons.")
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("blockers", [(), blocking("ledger", "a0")], ids=["free", "blocked"])
 def test_missing_flag_is_named_once_and_hides_nothing(tmp_path, blockers):
     pods = *daemon_set("agent", "100m", "a0", "a1", "a2"), *deployment("web", "1", "a1", "a1")
@@ -174,7 +173,7 @@ def test_nodes_that_run_only_etcd_count_for_its_majority(tmp_path, failed, verdi
     assert cluster.report(f"simulate-failure {failed}")["assessment"]["verdict"] == verdict
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["node-0048", "node-0057"])
 def test_option_of_a_blocker_is_the_first_of_the_full_search(tmp_path, name):
     objects = list(platform.cluster(nodes=60))

@@ -25,7 +25,7 @@ CLUSTERS = {
     **{f"safety/{seed}": cluster_of(seed)[1] for seed in ("1", "4711")},
     **{
         f"simulated/{path.parent.name}": str(path.with_name("cluster.yaml"))
-        for path in sorted(FIXTURES.glob("cases/*/report.json"))
+        for path in sorted(FIXTURES.glob("cases/*/question.json"))
     },
 }
 MAX_PER_CLUSTER = 2
@@ -157,7 +157,7 @@ def _none(spec):
     spec["replicas"] = 0
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @pytest.mark.parametrize("edit", [_image, _huge, _many, _none])
 @pytest.mark.parametrize("workload", ["web", "ledger", "reports", "payments", "mysql", "valkey"])
 def test_three_commands_find_the_same_risks_and_options_in_a_manifest(workload, edit, tmp_path):
@@ -181,7 +181,7 @@ def test_three_commands_find_the_same_risks_and_options_in_a_manifest(workload, 
     assert fixes_of(upgrade) == fixes_of(checked) == fixes_of(expected)
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_lists_have_the_risks_of_their_single_questions():
     cluster = cluster_of("1")
 
@@ -195,7 +195,7 @@ def test_lists_have_the_risks_of_their_single_questions():
         assert risks_of(each) == risks_of(alone)
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_deleted_nodes_have_the_risks_of_failed_ones():
     cluster, zone = ("-f", "example:pools", "--no-fixes"), "topology.kubernetes.io/zone=eu-west-1a"
 

@@ -86,7 +86,6 @@ WITH_SECRETS = {
 }
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("case", WITH_SECRETS)
 def test_no_output_has_the_value_of_a_secret(case):
     change = Change(input=f"{WITH_SECRETS[case]}\nkubectl rollout restart deploy/ledger -n app")

@@ -164,7 +164,7 @@ def test_each_diagnosis_is_in_a_table_once():
     assert [kind for kind in kinds if not re.fullmatch("[a-z]+(-[a-z]+)*", kind.code)] == []
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_each_diagnosis_has_a_case_and_the_page_is_current():
     assert [kind.code for kind in pod_diagnoses() if kind.code not in examples()] == []
     assert [kind.code for kind in WORKLOAD_DIAGNOSES if kind.code not in workload_examples()] == []

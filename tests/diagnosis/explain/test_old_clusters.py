@@ -34,7 +34,6 @@ def refused(item, message):
     return item
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(("version", "is_offered"), [("v1.25.9", False), ("v1.26.0", True)])
 @pytest.mark.parametrize(
     "command", ["why deploy/web", "simulate-upgrade deploy/web", "simulate-drain b"]

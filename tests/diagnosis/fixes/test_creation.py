@@ -14,8 +14,6 @@ from tests.questions import FIXTURES, Answer, ask
 from tests.replay.simulate.clusters import deployment, node
 from tests.screens import flat
 
-pytestmark = pytest.mark.sampled
-
 CLUSTER = FIXTURES / "admission" / "refusals.json.gz"
 REFUSED = [name for name, case in REFUSALS.items() if case.fixes != ("resume",)]
 NO_EDITS = ("manual-step", "undo-rollout")

@@ -34,7 +34,6 @@ def cluster_with(folder, kind, *more):
     return str(path)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("kind", "spec", "has_patch"),
     [

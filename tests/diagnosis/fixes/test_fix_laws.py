@@ -8,7 +8,7 @@ from tests.diagnosis.fixes.fix_laws import FEW, cheaper, drawn, misordered, unke
 from tests.sample import PARTS
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @pytest.mark.parametrize("part", PARTS)
 def test_every_fix_followed_with_kubectl_gets_the_pod_its_node(part: int) -> None:
     cases = islice(drawn("law"), 50 * part, 50 * (part + 1))

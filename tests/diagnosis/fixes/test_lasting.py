@@ -76,7 +76,6 @@ BY_MANAGER = {
 }
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("case", DELIVERED | BY_MANAGER)
 def test_fix_names_the_deploy_tool_also_in_a_snapshot(case: str, tmp_path: Path) -> None:
     marks, name, has_command = (DELIVERED | BY_MANAGER)[case]
@@ -92,7 +91,6 @@ def test_fix_names_the_deploy_tool_also_in_a_snapshot(case: str, tmp_path: Path)
         assert fix["diffs"][0]["lines"] == ['- cpu: "5"', '+ cpu: "4"']
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("case", DELIVERED)
 def test_redaction_keeps_the_marks_and_replaces_their_names(case: str, tmp_path: Path) -> None:
     marks, name, has_command = DELIVERED[case]
@@ -114,7 +112,6 @@ def test_each_fix_of_the_workload_names_the_deploy_tool_once(tmp_path: Path) -> 
     assert [place.count("Helm release acme") for place in places] == [1, 1]
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("workload", "pod", "names"),
     [

@@ -3,8 +3,6 @@
 import json
 from unittest import mock
 
-import pytest
-
 from benchmarks.clusters import large
 from benchmarks.clusters.objects import write_list
 from kschedx.replay.simulate.chance import VictimSearch
@@ -38,7 +36,6 @@ def test_other_forms_keep_the_fixes_beside_a_harmless_wait():
     assert "kubectl uncordon n1" in ask(*HARMLESS_WAIT, "--fix", "2").out
 
 
-@pytest.mark.sampled
 def test_no_orders_are_sampled_for_a_partial_fix_beside_a_complete_one(tmp_path):
     write_list(tmp_path / "cluster.json", large.cluster(nodes=10, pods=100))
 

@@ -27,7 +27,6 @@ def codes(*objects: Object) -> list[str]:
     return ["+".join(fix.codes) for fix in fixes_for(*objects).items]
 
 
-@pytest.mark.sampled
 def test_lower_request_comes_before_a_node_that_no_command_adds() -> None:
     full = node("a"), pod("other", requests={"cpu": "2"}, node="a")
 

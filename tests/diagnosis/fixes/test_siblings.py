@@ -58,7 +58,7 @@ def full(count: int, nodes: int = 1, cpu: str = "4") -> tuple[Fix, ...]:
     return fixes.items
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_many_are_counted_too() -> None:
     fix = first_fix(*(waiting(f"p{i:03}") for i in range(400)))
 
@@ -70,13 +70,14 @@ def test_new_nodes_are_for_all_of_them() -> None:
     assert progress(full(29)[0]) == (15, 29, 29)
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_estimate_for_very_many_is_simulated() -> None:
     fix = full(601)[0]
 
     assert (progress(fix), fix.is_estimate) == ((301, 601, 601), False)
 
 
+@pytest.mark.slow
 def test_large_cluster_gets_the_number_of_nodes_too() -> None:
     fix = full(3, 1001)[0]
 

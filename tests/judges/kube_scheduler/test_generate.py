@@ -71,7 +71,7 @@ def test_no_two_programs_share_a_family() -> None:
     assert len(names) == len(set(names))  # cases are compared by id
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @pytest.mark.parametrize("program", PROGRAMS)
 @pytest.mark.parametrize("as_module", [False, True])
 def test_same_seed_gives_the_same_bytes(program: str, as_module: bool) -> None:
@@ -96,7 +96,7 @@ def test_same_seed_gives_the_same_bytes(program: str, as_module: bool) -> None:
     assert [json.loads(line)["id"] for line in runs[1]] == [f"{family}-s-{i}" for i in range(3)]
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @pytest.mark.parametrize("program", PROGRAMS)
 @pytest.mark.parametrize("arguments", [[], ["x", "s"], ["nothing", "s", "1"], ["ports", "s", "x"]])
 def test_wrong_arguments_name_the_families(program: str, arguments: list[str]) -> None:

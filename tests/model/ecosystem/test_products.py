@@ -11,8 +11,6 @@ from kschedx.model.snapshot.files.convert import convert
 from tests.model.ecosystem.products import CASES, items_of
 from tests.questions import ask
 
-pytestmark = pytest.mark.sampled
-
 OVERRIDE = "spec.override.statefulSet.spec.template.spec"
 
 

@@ -28,7 +28,7 @@ from tests.model.repository.trees import (
     write,
 )
 
-pytestmark = [needs_programs, pytest.mark.sampled]
+pytestmark = needs_programs
 WORDS = ("", ".", "..", "./", "/", "*", "web", "../web", "web.yaml", "a=.", "{{x}}", "${X}")
 ODD = (*WORDS, *([word] for word in WORDS), None, True, 0, 7, [], {}, [{}], [None], {"web": "."})
 WORKLOAD = {"apps/web/kustomization.yaml": "resources: [web.yaml]", "apps/web/web.yaml": None}
@@ -76,6 +76,7 @@ def with_odd_field(path, text, chance):
     return as_yaml(with_field(value, f"spec.{field}", chance.choice(ODD)))
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("seed", range(int(os.environ.get("KSCHEDX_TREES", "20"))))
 def test_a_fault_gives_a_finding_or_is_not_checked(seed):
     chance, files = random.Random(seed), dict(TREES[seed % len(TREES)])

@@ -27,7 +27,7 @@ from tests.model.repository.trees import (
     write,
 )
 
-pytestmark = [needs_programs, pytest.mark.sampled]
+pytestmark = needs_programs
 
 REMOTE = "https://example.invalid/install.yaml"
 PATCH = "{apiVersion: v1, kind: ConfigMap, metadata: {name: remote}, data: {a: b}}"
@@ -86,6 +86,7 @@ def generated(chance):
     return files, {target: faults[target]}
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("seed", range(int(os.environ.get("KSCHEDX_TREES", "20"))))
 def test_a_readme_passes_and_a_fault_does_not(seed):
     chance = random.Random(seed)

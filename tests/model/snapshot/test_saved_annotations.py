@@ -36,6 +36,6 @@ def annotations_read():
                 yield key
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_every_annotation_that_is_read_is_saved_or_has_a_reason():
     assert set(annotations_read()) - ANNOTATIONS.keys() == NOT_SAVED.keys()

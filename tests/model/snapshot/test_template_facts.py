@@ -65,7 +65,6 @@ CHANGES: dict[str, tuple[Raw, str, str]] = {
 """The new fields of a container, how that change is told, and how a snapshot tells it."""
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(("fields", "told", "from_snapshot"), CHANGES.values(), ids=CHANGES)
 def test_change_gives_the_same_lead_after_saving(
     fields: Raw, told: str, from_snapshot: str, tmp_path: Path

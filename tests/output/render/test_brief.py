@@ -48,7 +48,6 @@ def statements_of(question: tuple[str, ...]) -> list[dict[str, Any]]:
     return list(json.loads(render_brief(report_of(question)))["statements"])
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("question", CARDS)
 def test_answer_begins_with_the_verdict_the_risks_and_the_rows(question: tuple[str, ...]) -> None:
     card: Card = CARDS[question](report_of(question))
@@ -63,7 +62,6 @@ def test_answer_begins_with_the_verdict_the_risks_and_the_rows(question: tuple[s
     assert not card.outlook or card.outlook in [each["text"] for each in statements]
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("question", [*CARDS, *OTHERS])
 def test_every_proof_resolves_and_no_text_is_repeated(question: tuple[str, ...]) -> None:
     statements = statements_of(question)

@@ -74,7 +74,7 @@ def files(tmp_path, monkeypatch):
     Path("mistake.json").write_text(json.dumps(wrong))
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SCREENS)
 def test_screen_follows_the_form_and_equals_its_golden_file(name, golden):
     screen = ask(*SCREENS[name].split()).out
@@ -83,7 +83,7 @@ def test_screen_follows_the_form_and_equals_its_golden_file(name, golden):
     golden(f"screens/{name}.txt", f"$ kschedx {SCREENS[name]}\n{screen}")
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SCREENS)
 def test_screen_at_80_columns_equals_its_golden_file(name, golden):
     screen = on_terminal(SCREENS[name].split(), columns=80)

@@ -48,7 +48,6 @@ def text_of(name: str) -> str:
     return json.dumps(json_schema(name, *reports), indent=2) + "\n"
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("name", sorted(set(COMMANDS.values())))
 def test_the_published_schema_is_current(name: str) -> None:
     text = (SCHEMAS / f"{name}.json").read_text(encoding="utf-8")

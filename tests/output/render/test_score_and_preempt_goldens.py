@@ -128,7 +128,6 @@ def test_preempt_output_equals_the_golden_files(golden: Golden, name: str) -> No
     golden(f"preempt/{name}.json", render_json(report))
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("width", [60, 80, 200])
 def test_no_line_is_too_long(width: int) -> None:
     for name in CLUSTERS:

@@ -95,7 +95,7 @@ def test_drain_has_no_table_if_each_workload_lacks_just_one_pod_for_a_while() ->
     assert flat(render_drain(report, Style(details=True))).count(" 2 1 2 ") == 2
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_drain_of_many_workloads_counts_the_damage_that_it_does_not_list() -> None:
     workloads = [deployment(f"{LONG}-{number}", "1m", "n1") for number in range(100)]
     report = simulate_drain(

@@ -52,7 +52,7 @@ def assessments(folder):
             yield file, report and report["assessment"]
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 def test_applying_what_is_deployed_is_ok(tmp_path):
     found = dict(assessments(tmp_path))
 

@@ -29,8 +29,6 @@ from tests.replay.autoscalers.cloud_clusters import (
 from tests.replay.simulate.clusters import budget, deployment
 from tests.screens import Screen
 
-pytestmark = pytest.mark.sampled
-
 EKS_GROUP = "eks-web-0a1b2c3d-1111-2222-3333-444455556666"
 EKS_UPDATE = (
     "aws eks update-nodegroup-config --region eu-west-1 --cluster-name prod --nodegroup-name web "
@@ -533,6 +531,7 @@ SPECIAL_POOLS = [
 ]
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(("cloud", "needs", "part", "end"), SPECIAL_POOLS)
 def test_pool_of_special_nodes_has_its_options(cloud, needs, part, end, why):
     command = new_pool(why, [PLAIN_NODES[cloud]], **needs).commands[0]

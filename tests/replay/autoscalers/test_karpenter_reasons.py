@@ -46,7 +46,6 @@ def test_answer_says_when_no_work_is_left_for_a_search_of_fixes(monkeypatch) -> 
     assert "limits.cpu" not in card["fixes"]
 
 
-@pytest.mark.sampled
 def test_answer_says_when_the_search_for_a_higher_limit_has_run_out(tmp_path, monkeypatch):
     """Other pods take whatever a higher limit allows, and each instance type suggests a limit."""
     monkeypatch.setattr("kschedx.base.work.MAX_WORK", 1_000_000)

@@ -8,8 +8,6 @@ from tests.diagnosis.explain.cards import parts_of
 from tests.questions import ask
 from tests.replay.autoscalers.node_pools import CAPACITY, NOW, TYPE, ZONE, item, node_pool
 
-pytestmark = pytest.mark.sampled
-
 LIMIT, ENDS = "limits.cpu of NodePool web", "It will fix itself:"
 ROOM = {"capacity": {"cpu": "4", "memory": "16Gi", "pods": "58"}}
 ROOM["allocatable"] = {**ROOM["capacity"], "cpu": "3920m"}

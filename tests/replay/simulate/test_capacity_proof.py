@@ -38,6 +38,7 @@ def _outcome(snapshot: Snapshot, name: str = "web") -> RolloutOutcome:
     return simulate_upgrade(snapshot, steps, choice(), options()).outcome
 
 
+@pytest.mark.slow
 @conditional_law(examples=60)
 @given(clusters())
 def test_proved_rollout_completes_in_every_order(snapshot: Snapshot) -> None:
@@ -46,7 +47,7 @@ def test_proved_rollout_completes_in_every_order(snapshot: Snapshot) -> None:
     assert _outcome(snapshot) is RolloutOutcome.COMPLETES
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @conditional_law(examples=60)
 @given(crowded())
 def test_proved_rollout_completes_with_any_new_pod(snapshot: Snapshot) -> None:

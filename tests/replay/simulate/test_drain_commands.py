@@ -61,7 +61,6 @@ def test_new_replica_is_awaited_in_a_way_that_its_strategy_allows(strategy: str,
     assert got.blocks == [("Run", f"kubectl cordon n1 && {scale} && kubectl {wait}")]
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("blockers", [single("auth"), []], ids=["budget", "no-budget"])
 def test_forgotten_option_is_added_to_each_fix(blockers: Parts) -> None:
     parts = [pool("aa"), deployment("api", "3", "n1", "n2", **SCRATCH), *blockers]

@@ -1,7 +1,5 @@
 """The fixes of a drain that gets stuck have no needless step, and explain a long duration."""
 
-import pytest
-
 from kschedx.answers.drain import DrainPlan, simulate_drain
 from tests.replay.simulate.clusters import (
     budget,
@@ -17,7 +15,6 @@ def fixes(*parts):
     return simulate_drain(cluster(*parts), ["n1"], choice(), DrainPlan()).fixes
 
 
-@pytest.mark.sampled
 def test_a_remedy_that_was_tried_in_vain_is_no_step_of_a_fix():
     found = fixes(
         node("n1", "11"),

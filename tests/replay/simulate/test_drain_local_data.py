@@ -17,7 +17,6 @@ def with_empty_dir(items: list[Raw], name: str) -> list[Raw]:
     return items
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("operator", "scratch", "data"),
     [

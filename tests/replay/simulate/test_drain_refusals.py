@@ -27,7 +27,6 @@ CASES = {
 }
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("kind", [deployment, stateful_set])
 @pytest.mark.parametrize("code", CASES)
 def test_lost_pod_is_told_with_its_refusal(code: str, kind) -> None:

@@ -12,8 +12,6 @@ from tests.replay.simulate.clusters import Raw, budget, deployment, node, pod, s
 from tests.replay.simulate.drains import HOST, ZONE, Parts, answer, pool, with_volumes
 from tests.replay.simulate.operators import owned
 
-pytestmark = pytest.mark.sampled
-
 UPGRADE = "simulate-upgrade --nodes pool=a"
 
 
@@ -158,6 +156,7 @@ def test_budget_in_sync_failed_without_a_visible_cause_is_believed() -> None:
     assert got.fixes == [["restart-elsewhere"]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", [f"{UPGRADE} --like aks", "simulate-drain n1 n2"])
 @pytest.mark.parametrize("count", [2, 14])
 def test_all_blocking_budgets_are_named_and_fixed_together(command: str, count: int) -> None:
@@ -174,6 +173,7 @@ def test_all_blocking_budgets_are_named_and_fixed_together(command: str, count: 
     assert got.screen.fixes[0].commands
 
 
+@pytest.mark.slow
 def test_commands_are_shown_even_if_they_fill_the_screen() -> None:
     parts: Parts = [pool("aaaa")]
     for n in range(16):

@@ -9,8 +9,6 @@ from tests.replay.autoscalers.node_pools import node_pool
 from tests.replay.simulate.clusters import budget, choice, cluster, deployment, pod, stateful_set
 from tests.replay.simulate.drains import HOST, ZONE, answer, pool, with_volumes
 
-pytestmark = pytest.mark.sampled
-
 ONE_AT_A_TIME = budget("web", "web", maxUnavailable=1)
 NEVER = budget("web", "web", maxUnavailable=0)
 DRAIN, UPGRADE = "simulate-drain n1", "simulate-upgrade --nodes pool=a"
@@ -253,6 +251,7 @@ def test_a_command_waits_for_new_pods_only_after_their_node_pool_may_grow(tmp_pa
     assert ["raise-node-pool-limit", "restart-elsewhere"] in codes
 
 
+@pytest.mark.slow
 def test_a_limit_that_two_blockers_need_is_raised_once(tmp_path):
     _, only_node = karpenter_in_zone_a()
     first = *deployment("api", "1", "a0", "a0"), budget("api", "api", maxUnavailable=1)

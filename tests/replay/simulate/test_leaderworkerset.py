@@ -140,7 +140,6 @@ def test_refused_surge_leader_keeps_the_old_leaders():
     assert (steps_of(rollout, "deleted"), len(rollout.old)) == ([], 4)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(("count", "is_certain"), [(6, False), (10, True)])
 def test_lower_request_is_certain_only_if_surge_groups_cannot_take_the_nodes(count, is_certain):
     objects = leader_worker_set(

@@ -188,7 +188,7 @@ def test_fixes_are_tested_with_the_new_pod() -> None:
 # The pods that are not simulated do no harm
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @conditional_law(examples=40)
 @given(crowded())
 def test_no_new_pod_stops_a_rollout_that_is_reported_to_complete(snapshot: Snapshot) -> None:

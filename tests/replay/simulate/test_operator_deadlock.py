@@ -39,7 +39,6 @@ def check(case):
     assert form_faults(screen) == []
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case.target)
 def test_waiting_pod_blocks_the_operator_and_each_fix_completes(case):
     check(case)

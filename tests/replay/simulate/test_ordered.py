@@ -30,8 +30,6 @@ from tests.replay.simulate.operators import (
     zalando,
 )
 
-pytestmark = pytest.mark.sampled
-
 BIG = node("n1", "64")
 THREE = ("n1",) * 3
 

@@ -2,8 +2,6 @@
 
 from typing import Any
 
-import pytest
-
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.base import work
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
@@ -90,7 +88,6 @@ def test_long_rollout_among_few_nodes_gets_all_its_orders(monkeypatch) -> None:
     assert _report(snapshot).search.runs == 8
 
 
-@pytest.mark.sampled
 def test_a_run_that_never_settles_is_not_checked() -> None:
     """The victim returns to another node of the zone, which repels the waiting pod again."""
     term = {"topologyKey": "zone", "labelSelector": {"matchLabels": {"app": "web"}}}

@@ -30,8 +30,6 @@ from tests.replay.simulate.clusters import (
     workload,
 )
 
-pytestmark = pytest.mark.sampled
-
 TWO = (node("n1"), node("n2"))
 SET = stateful_set("web", "3", "n1", "n2")
 HUNGRY = pod("hungry", "3")

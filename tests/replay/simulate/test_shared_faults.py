@@ -34,8 +34,6 @@ from tests.model.cluster.mutations.objects import (
     webhook,
 )
 
-pytestmark = pytest.mark.sampled
-
 COMMANDS = ("check", "simulate-upgrade", "simulate-drain")
 PASSES = ["passes", "completes", "completes"]
 STUCK = ["fails", "deadlock", "stuck"]

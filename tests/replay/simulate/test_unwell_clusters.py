@@ -89,7 +89,6 @@ WORKLOADS = {
 }
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     "waiting", ["", "CrashLoopBackOff", "ImagePullBackOff", "ContainerCreating"]
 )
@@ -374,7 +373,6 @@ def test_broken_provisioner_creates_no_volume(crashes: bool, outcome: str) -> No
     assert ("local-path-provisioner" in text(report)) is crashes
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("crashes", [False, True])
 def test_broken_autoscaler_adds_no_node(crashes: bool) -> None:
     pool = {

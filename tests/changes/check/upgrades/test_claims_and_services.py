@@ -15,7 +15,7 @@ RECORD = FIXTURES / "upgrades" / "claims-and-services-1.34.json.gz"
 WEB = workload("Deployment", "web", 0, "1")
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @pytest.mark.parametrize("view", VIEWS)
 @pytest.mark.parametrize("side", [0, 1], ids=["client-side", "server-side"])
 def test_verdicts_are_those_of_the_api_server(side, view, tmp_path):

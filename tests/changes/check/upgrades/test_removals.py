@@ -17,8 +17,6 @@ from tests.changes.check.upgrades.objects import (
     value,
 )
 
-pytestmark = pytest.mark.sampled
-
 PINNED = db(nodeSelector={"pool": "gone"})
 """Its pod still runs, but a new one has a node only without the selector."""
 FREE = db(image="app:2")

@@ -27,7 +27,6 @@ def test_only_a_near_miss_of_a_well_known_scheduler_is_a_typo(name: str, meant: 
     assert _meant(name, WELL_KNOWN) == meant
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("report", "said", "unsaid"),
     [

@@ -238,7 +238,7 @@ CASES = {
 }
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @pytest.mark.parametrize(("report", "changes", "says", "never"), CASES.values(), ids=CASES)
 def test_remedy_fits_the_evidence(tmp_path, report, changes, says, never):
     text = (REPORTS / f"{report}.yaml").read_text()

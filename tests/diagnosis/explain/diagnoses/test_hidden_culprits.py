@@ -12,7 +12,6 @@ from tests.diagnosis.explain.diagnoses.reported import SELECTOR, declined, expla
 TAINT = "1 node(s) had untolerated taint {pool: ci}"
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("name", "owner", "label", "count", "words"),
     [

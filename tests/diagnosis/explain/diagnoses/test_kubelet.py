@@ -182,7 +182,6 @@ def test_headline_names_the_cause(objects: tuple[Object, ...], code: str, words:
     assert explanation.stuck is (code not in ("starting", "finished", "rejected-by-kubelet"))
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("objects", [case[0] for case in CASES.values()], ids=CASES)
 def test_snapshot_gives_the_same_diagnosis(objects: tuple[Object, ...], tmp_path: Path) -> None:
     whole, saved, redacted = (str(tmp_path / f"{name}.json") for name in "abc")

@@ -216,7 +216,6 @@ def test_replacement_of_an_old_pod_gets_the_sidecar_of_the_newest():
     assert (cpu_of(new), new.spec.node_name) == ({"app": "1", "proxy": "500m"}, "")
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("dump", sorted((FIXTURES / "real").glob("*.*z*")), ids=lambda p: p.name)
 def test_real_pods_differ_from_their_templates_only_by_what_was_added(dump):
     snapshot = load([str(dump)], release=SERVER)

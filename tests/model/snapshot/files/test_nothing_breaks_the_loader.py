@@ -18,8 +18,6 @@ from kschedx.model.snapshot.kinds import ALL
 from tests.laws import share_of
 from tests.loading import load
 
-pytestmark = pytest.mark.sampled
-
 ROOT = Path(__file__).parents[4]
 RECORDED = json.loads((ROOT / "tests/fixtures/admission/kube-1.35.json").read_text())
 OBJECTS = [pair[side] for phase in RECORDED for pair in phase["created"] for side in pair]
@@ -74,18 +72,21 @@ def test_loader_survives_random_bytes(tmp_path: Path, content: bytes, name: str)
     loads_or_refuses(tmp_path, content, name)
 
 
+@pytest.mark.slow
 @fuzzed
 @given(content=st.text(max_size=200), name=st.sampled_from(NAMES))
 def test_loader_survives_random_text(tmp_path: Path, content: str, name: str) -> None:
     loads_or_refuses(tmp_path, content.encode(errors="surrogatepass"), name)
 
 
+@pytest.mark.slow
 @fuzzed
 @given(value=json_values, name=st.sampled_from(NAMES))
 def test_loader_survives_random_json(tmp_path: Path, value: Any, name: str) -> None:
     loads_or_refuses(tmp_path, text_of(value), name)
 
 
+@pytest.mark.slow
 @fuzzed
 @given(
     kind=st.sampled_from([kind.name for kind in ALL] + ["List", "PodList", "Status", "Secret"]),
@@ -119,6 +120,7 @@ def mutated(value: Any, path: tuple[Any, ...], new: Any) -> Any:
     return copy
 
 
+@pytest.mark.slow
 @fuzzed
 @given(data=st.data(), name=st.sampled_from(NAMES))
 def test_loader_survives_objects_with_one_field_changed(

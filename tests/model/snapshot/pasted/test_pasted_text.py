@@ -9,8 +9,6 @@ from tests.judges.describe.compare import answer
 from tests.judges.describe.disturb import LOSSLESS, LOSSY
 from tests.questions import FIXTURES, ask
 
-pytestmark = pytest.mark.sampled
-
 PASTED = FIXTURES / "pasted"
 FULL = (PASTED / "cordoned-1.34.txt").read_text()
 MESSAGE = "0/3 nodes are available: 1 Insufficient cpu, 2 node(s) were unschedulable."

@@ -81,7 +81,7 @@ def essence(decision: Decision) -> object:
     )
 
 
-@pytest.mark.sampled
+@pytest.mark.slow
 @settings(max_examples=share_of(150), deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.lists(SPECS, min_size=1, max_size=2), st.data())
 def test_cached_decisions_equal_fresh_ones_while_the_cluster_changes(

@@ -15,7 +15,7 @@ from kschedx.model.api.workloads.named_pods import NamedPods
 from kschedx.model.snapshot.kinds import POD_OWNERS
 from kschedx.replay.schedulers.kube.profile import PLUGINS as PROFILE_PLUGINS
 
-ROOT = Path(__file__).parents[1]
+ROOT = Path(__file__).parents[2]
 PACKAGE = ROOT / "kschedx"
 PLUGINS = PACKAGE / "replay" / "schedulers" / "kube" / "plugins"
 PLUGIN_TESTS = ROOT / "tests" / "replay" / "schedulers" / "kube" / "plugins"
@@ -127,7 +127,6 @@ def snake_case(name: str) -> str:
     return re.sub(r"(?<=[a-z])(?=[A-Z])", "_", name).lower()
 
 
-@pytest.mark.sampled
 def test_every_module_has_a_docstring() -> None:
     assert [place(path) for path in modules(PACKAGE) if not outline(path).docstring] == []
 
@@ -159,7 +158,6 @@ def cycle_in(graph: dict[str, set[str]]) -> list[str]:
     return []
 
 
-@pytest.mark.sampled
 def test_files_are_short() -> None:
     lines = {place(path): len(path.read_text().splitlines()) for path in modules(PACKAGE)}
     too_long = {name: count for name, count in lines.items() if count > MAX_LINES}
@@ -178,7 +176,6 @@ def test_no_module_has_a_generic_name() -> None:
     ] == []
 
 
-@pytest.mark.sampled
 def test_no_test_imports_another() -> None:
     """What tests share is in a module whose name does not begin with test_."""
     assert [
@@ -206,8 +203,8 @@ def test_cause_codes_are_unique() -> None:
     uses = Counter(code for code, _ in codes)
 
     assert sorted(found for found in codes if uses[found[0]] > 1) == [
-        ("scheduling-gated", "kschedx/replay/engine/causes/never_tried.py"),
         ("scheduling-gated", "kschedx/diagnosis/explain/diagnoses/scheduler/held_back.py"),
+        ("scheduling-gated", "kschedx/replay/engine/causes/never_tried.py"),
     ]
 
 
@@ -216,7 +213,6 @@ def is_condition(node: ast.expr) -> bool:
     return is_test or ast.unparse(node).startswith(("not ", "bool(", "any(", "all(", "is_", "has_"))
 
 
-@pytest.mark.sampled
 def test_nothing_is_multiplied_by_a_condition() -> None:
     products = [
         f"{place(path)}:{node.lineno}"
@@ -233,7 +229,6 @@ def is_phrase(value: object) -> bool:
     return isinstance(value, str) and " " in value and any(map(str.isalpha, value))
 
 
-@pytest.mark.sampled
 def test_the_core_of_the_simulator_and_the_autoscalers_have_no_phrases() -> None:
     """They name a cause or a reason, whose clause is elsewhere. Controllers describe themselves."""
     paths = [*(PACKAGE / "replay/simulate").glob("*.py"), *modules(PACKAGE / "replay/autoscalers")]
@@ -248,7 +243,6 @@ def test_the_core_of_the_simulator_and_the_autoscalers_have_no_phrases() -> None
     assert phrases == []
 
 
-@pytest.mark.sampled
 def test_few_lines_test_for_a_workload_kind() -> None:
     """Code outside the workloads and their controllers asks the contracts for a behaviour."""
     kinds = "|".join(kind.__name__ for kind in (*POD_OWNERS, NamedPods))
