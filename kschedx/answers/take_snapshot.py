@@ -17,6 +17,7 @@ from kschedx.diagnosis.explain.reported.recorded import without_names
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.volcano import PodGroup
+from kschedx.model.cluster.history.saving import with_history
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.revisions import with_template_facts
 from kschedx.model.cluster.views import ClusterView
@@ -89,7 +90,7 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
     else:
         taken = with_field_owners(trim_snapshot(snapshot, with_messages=with_messages), snapshot)
         taken = with_template_facts(taken, snapshot, with_messages=with_messages)
-        taken = with_saved_fields(taken, snapshot)
+        taken = with_history(with_saved_fields(taken, snapshot), snapshot)
         taken = replace(
             taken, unread=frozenset(filter(_KIND.fullmatch, snapshot.unread)) | taken.unread
         )

@@ -50,6 +50,14 @@ def format_roughly(seconds: Seconds) -> str:
     return f"{whole}s"
 
 
+def format_nearest(seconds: int) -> str:
+    """Format a duration as the nearest whole number of one unit, such as "2d" for 47 hours."""
+    for unit, size in (("d", 86400), ("h", 3600), ("m", 60)):
+        if seconds >= 1.5 * size or 0.9 <= seconds / size <= 1.25:
+            return f"{round(seconds / size)}{unit}"
+    return f"{seconds}s"
+
+
 def format_rounded(seconds: Seconds) -> str:
     """Format a simulated duration. It rests on assumed times, so it has few digits."""
     step = 60 if seconds >= 120 else 10 if seconds >= 20 else 1
@@ -165,6 +173,12 @@ def start_seconds(timestamp: str | None) -> float:
         return datetime.fromisoformat(timestamp).timestamp()
     except ValueError:
         return math.inf
+
+
+def seconds_between(earlier: str | None, later: str | None) -> float:
+    """Return the seconds from one timestamp to another. If one is unknown, no comparison holds."""
+    start, end = start_seconds(earlier or None), start_seconds(later or None)
+    return math.nan if math.inf in (start, end) else end - start
 
 
 @cached_for_last

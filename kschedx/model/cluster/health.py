@@ -127,6 +127,10 @@ def _of_pod(pod: Pod, cluster: ClusterView) -> Fault | None:
     if pod.terminal or pod.pending:
         state = "has failed" if pod.terminal else IS_PENDING
         return Fault(state, state, Origin.of(pod, "status.phase"))
+    node = cluster.snapshot.get(Node, pod.spec.node_name)
+    if node is not None and node.readiness == "Unknown":
+        detail = "is not Ready, and its node does not report"
+        return Fault("is not Ready", detail, Origin.of(pod, "status"))
     if probe := latest_event(cluster.snapshot, pod, "Unhealthy"):
         warning = f"{probe.occurrences(cluster.calendar)}{probe.with_words}"
         return Fault("is not Ready", f"is not Ready, and has the Warning {warning}", probe.source)

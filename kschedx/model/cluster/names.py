@@ -120,3 +120,13 @@ def object_key(item: Object, namespace: str = "") -> str:
     name = item.identity[2] if isinstance(item, OtherObject) else item.name
     hidden = (namespace, "", "default" if isinstance(item, OtherObject) else "")
     return name if item.namespace in hidden else f"{item.namespace}/{name}"
+
+
+def outranks(other: Pod, pod: Pod) -> str:
+    """Return a predicate that says so if another pod's class outranks a pod; otherwise empty."""
+    if other.priority <= pod.priority or not (name := other.spec.priority_class_name):
+        return ""
+    has = f"PriorityClass {name} ({other.priority})"
+    if own := pod.spec.priority_class_name:
+        return f"has {has}, which outranks this workload's {own} ({pod.priority})"
+    return f"has {has}, which outranks every workload without a class, such as this one"

@@ -88,7 +88,7 @@ class AlsoReported(Record):
     """What the cluster reports beside the rows of an answer."""
 
     items: tuple[Statement, ...] = ()
-    """What is wrong or has just changed, the nearest first."""
+    """What is wrong or unusual, the nearest first."""
     earlier: tuple[Statement, ...] = ()
     """The Warnings that are older than the present state, or only repeat it."""
 

@@ -95,6 +95,14 @@ LEAVING: Final = {
     "aws-node-termination-handler/rebalance-recommendation": "the cloud may soon stop the node",
 }
 """Keys of the taints that mark a node as about to be removed, each with an explanation."""
+DRAINING_MANAGERS: Final = (
+    "kured",
+    "machine-config-controller",
+    "machine-config-daemon",
+    "node-termination-handler",
+)
+"""The programs that cordon a node in order to drain it. A field manager has its program's name."""
+
 TEMPORARY: Final = (
     *UNHEALTHY,
     *LEAVING,

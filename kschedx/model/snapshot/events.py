@@ -1,8 +1,8 @@
 """Selects the Events that a snapshot keeps.
 
 These are all Events of Pending pods and of their volume claims, the Warnings of other objects, the
-few that tell of a preemption, of a node that has gone or of a launch that has failed, and one Event
-of each program that reports any, which shows which pod runs that program.
+few that tell of a preemption, of scaling, of a node that has gone or of a launch that has failed,
+and one Event of each program that reports any, which shows which pod runs that program.
 """
 
 from collections import Counter
@@ -35,7 +35,9 @@ FAILED_CREATE: Final = "FailedCreate"
 """The reason with which a controller reports that the API server rejects its pod."""
 PREEMPTED: Final = "Preempted"
 """The reason with which the scheduler reports on a pod that it has evicted."""
-_KEPT: Final = (FAILED_CREATE, PREEMPTED)
+SCALING: Final = "ScalingReplicaSet"
+"""The reason with which a Deployment reports new replicas of one of its ReplicaSets."""
+_KEPT: Final = (FAILED_CREATE, PREEMPTED, SCALING)
 _SECOND: Final = 19
 """The length of a timestamp up to its seconds."""
 _FAILED: Final = "FailedScheduling"

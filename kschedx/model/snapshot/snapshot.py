@@ -27,6 +27,7 @@ ASKED: Final = "kschedx.io/asked"
 LACKS_WARNINGS: Final = "kschedx.io/lacks-warnings"
 LACKS_PODS: Final = "kschedx.io/lacks-pods"
 SWITCHES: Final = "kschedx.io/switches"
+HISTORY: Final = "kschedx.io/history"
 REDACTED: Final = "kschedx.io/redacted"
 """Annotation that is "true" if a saved snapshot is redacted.
 
@@ -34,7 +35,8 @@ It is set on the snapshot's List, like these related annotations. VERSION holds 
 version. TAKEN_AT holds the time of the snapshot. COMPLETE is "true" if the snapshot is complete.
 UNREAD names the kinds that could not be read. ASKED names those of `kinds.ADD_ONS` that were looked
 for, so a kind that is newer than the file does not count as absent from the cluster.
-SWITCHES is "true" if the annotations that injectors read were saved.
+SWITCHES is "true" if the annotations that injectors read were saved. HISTORY is "true" if the
+times and earlier values of recent changes were.
 """
 
 LIST_ANNOTATIONS: Final = (
@@ -47,6 +49,7 @@ LIST_ANNOTATIONS: Final = (
     LACKS_WARNINGS,
     LACKS_PODS,
     SWITCHES,
+    HISTORY,
 )
 
 T = TypeVar("T", bound=Object)
@@ -187,6 +190,8 @@ class Snapshot(Record):
     """Whether a field that no object states may be set in the cluster, as in an older snapshot."""
     lacks_switches: bool = False
     """Whether the annotations that injectors read are missing, as in an older snapshot."""
+    lacks_history: bool = False
+    """Whether the traces of recent changes are missing, as in an older or redacted snapshot."""
     lacks_pods: bool = False
     """Whether the input evidently has only some of the cluster's pods."""
     lacks_warnings: bool = False
@@ -274,7 +279,11 @@ class Snapshot(Record):
 
     def original(self, item: Object) -> dict[str, Any] | None:
         """Return the object with all its fields as plain values, if they are known."""
-        return decoded(self.originals.get((type(item), key_of(item))))
+        return decoded(self.original_as_read(item))
+
+    def original_as_read(self, item: Object) -> Original | None:
+        """Like `original`, for a caller that decodes only a part of it."""
+        return self.originals.get((type(item), key_of(item)))
 
     def unread_object(self, kind: str, namespace: str, name: str) -> dict[str, Any] | None:
         """Return an object of a kind that has no type, if the input shows it."""

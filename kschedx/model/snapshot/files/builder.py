@@ -31,6 +31,7 @@ from kschedx.model.snapshot.other_objects import is_custom, name_of_kind, reduce
 from kschedx.model.snapshot.snapshot import (
     ASKED,
     COMPLETE,
+    HISTORY,
     LACKS_PODS,
     LACKS_WARNINGS,
     LIST_ANNOTATIONS,
@@ -337,6 +338,7 @@ class SnapshotBuilder:
             taken_at=stated.get(TAKEN_AT),
             redacted=stated.get(REDACTED) == "true",
             may_lack_fields=UNREAD in stated or TAKEN_AT in stated,
+            lacks_history=(UNREAD in stated or TAKEN_AT in stated) and HISTORY not in stated,
             lacks_switches=(UNREAD in stated or TAKEN_AT in stated) and SWITCHES not in stated,
             lacks_pods=LACKS_PODS in stated and not complete,
             lacks_warnings=LACKS_WARNINGS in stated,

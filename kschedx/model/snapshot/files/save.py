@@ -27,6 +27,7 @@ from kschedx.model.snapshot.redact import public_words
 from kschedx.model.snapshot.snapshot import (
     ASKED,
     COMPLETE,
+    HISTORY,
     LACKS_PODS,
     LACKS_WARNINGS,
     REDACTED,
@@ -59,6 +60,7 @@ def trim_snapshot(snapshot: Snapshot, *, with_messages: bool = False) -> Snapsho
         not_asked=snapshot.not_asked,
         may_lack_fields=True,
         lacks_switches=snapshot.lacks_switches,
+        lacks_history=True,
         lacks_pods=snapshot.lacks_pods,
         lacks_warnings=snapshot.lacks_warnings,
         version=_matching(public_words.VERSION, snapshot.version),
@@ -90,6 +92,7 @@ def encode_snapshot(
         LACKS_PODS: "true" if snapshot.lacks_pods else None,
         LACKS_WARNINGS: "true" if snapshot.lacks_warnings else None,
         SWITCHES: None if snapshot.lacks_switches else "true",
+        HISTORY: None if snapshot.lacks_history else "true",
         REDACTED: "true" if redacted else None,
     }
     annotations = {key: value for key, value in stated.items() if value is not None}

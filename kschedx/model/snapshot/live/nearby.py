@@ -15,6 +15,8 @@ of its namespace from etcd. So only namespaces in which something is wrong are q
   kind takes one request. Owners and Warnings together take at most seven.
 * If a pod is Pending, the Events on removed nodes and the Lease of the last such node, in one or
   two requests.
+* If a pod is Pending or missing, the Events on preempted pods and on the scaling of Deployments,
+  in one request each.
 
 For these commands, `read.py` sends two more requests: for CronJobs, and for Leases except those of
 nodes.
@@ -43,11 +45,13 @@ from kschedx.model.api.pod import MIRROR, Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.daemonset import DaemonSet
+from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.snapshot.bare_names import BARE_KINDS, full_names
 from kschedx.model.snapshot.events import (
     FAILED_CREATE,
     PREEMPTED,
+    SCALING,
     event_subjects,
     short_workloads,
     with_relevant_events,
@@ -120,7 +124,8 @@ def with_nearby(snapshot: Snapshot, lister: Lister, scope: EventScope) -> Snapsh
         asked = {namespace or snapshot.only_namespace or ""}
     # A pod may wait for an agent in another namespace. Cluster-scoped objects report in "default".
     warned = set(asked)
-    if is_custom or not {*map(id, subjects)}.isdisjoint(map(id, troubled)):
+    is_troubled = not {*map(id, subjects)}.isdisjoint(map(id, troubled))
+    if is_custom or is_troubled:
         places = {"default", *(item.namespace for item in troubled)}
         if len(warned | places) > _MAX_WARNING_REQUESTS:  # all Events of a cluster are slow to scan
             places = {
@@ -135,6 +140,8 @@ def with_nearby(snapshot: Snapshot, lister: Lister, scope: EventScope) -> Snapsh
     snapshot = _with_events(snapshot, lister, subjects, warned, asked)
     if scope.everything or any(isinstance(each, Pod) and each.pending for each in subjects):
         snapshot = _with_lost_nodes(snapshot, lister)
+    if scope.everything or is_troubled:
+        snapshot = _with_scaling(snapshot, lister)
     if scope.everything:
         subjects += (item for kind in _OWNED for item in snapshot.all(kind).values())
     limit = _MAX_OWNER_KINDS if scope.everything else _MAX_REQUESTS - len(warned)
@@ -158,6 +165,17 @@ def _with_lost_nodes(snapshot: Snapshot, lister: Lister) -> Snapshot:
         selector = f"metadata.name={gone[-1]}" if gone else ""
         leases = (lister.select(BY_TYPE[Lease], NODE_LEASES, selector).objects or {}).values()
     return snapshot.with_objects([*events, *leases])
+
+
+def _with_scaling(snapshot: Snapshot, lister: Lister) -> Snapshot:
+    """Add the Events on the scaling of Deployments, which show who has grown."""
+    deployments = snapshot.all(Deployment).values()
+    places = {each.namespace for each in deployments if each.metadata.generation > 1}
+    if not places:
+        return snapshot
+    place = snapshot.only_namespace or ("" if len(places) > 1 else min(places))
+    listed = lister.select(_EVENTS, place, f"reason={SCALING}")
+    return snapshot.with_objects((listed.objects or {}).values())
 
 
 def with_creation_failures(snapshot: Snapshot, lister: Lister) -> Snapshot:

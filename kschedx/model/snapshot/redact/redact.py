@@ -296,6 +296,7 @@ class Redaction:
             version=plain.version,
             taken_at=plain.taken_at,
             redacted=True,
+            lacks_history=True,
             lacks_switches=plain.lacks_switches,
         )
         """The redacted snapshot, with the objects in their original order."""

@@ -49,6 +49,7 @@ def test_the_file_is_a_list(tmp_path: Path) -> None:
         "kschedx.io/unread": "CSINode,ResourceClaim",
         "kschedx.io/asked": ",".join(sorted(kind.name for kind in ADD_ONS)),
         "kschedx.io/switches": "true",
+        "kschedx.io/history": "true",
     }
     assert [(item["apiVersion"], item["kind"]) for item in written["items"]] == [
         ("v1", "Pod"),
