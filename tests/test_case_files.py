@@ -70,7 +70,9 @@ def test_key_that_no_test_would_read_is_an_error(lines, error, tmp_path):
 def test_every_toml_file_is_a_case():
     cases = (case_files.REPORT_CASES, case_files.INCIDENT_CASES, case_files.KUEUE_CASES)
 
-    assert len(set(FIXTURES.rglob("*.toml")) - {TABLE}) == sum(map(len, cases))
+    tables = {TABLE, FIXTURES / "stories" / "stories.toml"}
+
+    assert len(set(FIXTURES.rglob("*.toml")) - tables) == sum(map(len, cases))
 
 
 def test_every_cluster_of_a_report_or_an_incident_is_asked_about():

@@ -7,6 +7,7 @@ from functools import partial
 from itertools import islice
 from typing import Final
 
+from kschedx.answers.culprit_fixes import CulpritFixes
 from kschedx.answers.unknown_fields import may_offer
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import join_names
@@ -22,13 +23,13 @@ from kschedx.diagnosis.explain.diagnoses.waiting import RolloutStuck
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.investigation import Investigation, investigate
 from kschedx.diagnosis.explain.leads.actors import SAYS_TEMPORARY
-from kschedx.diagnosis.explain.leads.taken_place import TAKEN_PLACE
 from kschedx.diagnosis.explain.proposers.common_steps import advise_waiting, last_check, wait_step
 from kschedx.diagnosis.explain.proposers.foreign_rules import foreign_rule_step
 from kschedx.diagnosis.explain.proposers.own_spec import toleration_diff
 from kschedx.diagnosis.explain.rejections.funnel import Stage
 from kschedx.diagnosis.explain.situation import LACKS_A_NODE
 from kschedx.diagnosis.fixes.advice import advise
+from kschedx.diagnosis.fixes.aim import Aim
 from kschedx.diagnosis.fixes.candidates import is_fixable
 from kschedx.diagnosis.fixes.checks import Check
 from kschedx.diagnosis.fixes.edits.added_nodes import AddNode
@@ -100,13 +101,16 @@ class PodFixSearch(Record, dict=True):
         leave out those that the short screen does not show.
         """
         found = self._all_fixes(thorough=thorough, only_shown=only_shown)
+        if self._of_culprit and not self._waiting_suffices:
+            more = tuple(self._of_culprit.added_to(found.items if found else ()))
+            found = replace(found or Fixes(), items=more) if more else found
         if found is None:
             return None
         pod, cluster = self.evidence.pod, self.evidence.cluster
         unit, baseline = self.evidence.unit, self.evidence.waiting_outcome
         with_advice = partial(advise, pod=pod, cluster=cluster, unit=unit, baseline=baseline)
         fixes = with_advice(found).or_check(last_check(self.evidence))
-        items = minimal(fixes.items)
+        items = minimal(self._aim.ranked(fixes.items) if self._aim else fixes.items)
         if items and not (best := min(items, key=sort_key)).complete:
             also = with_advice(Fixes(tuple(self._fix_for_second_cause()))).items
             items[items.index(best) + 1 : items.index(best) + 1] = also
@@ -117,6 +121,16 @@ class PodFixSearch(Record, dict=True):
         if any(fix.remedy_kind is RemedyKind.WAIT for fix in items):  # nothing is tempting then
             return replace(fixes, avoid=tuple(fix.described("") for fix in fixes.avoid))
         return replace(fixes, tempting=tuple(temptations(pod, cluster, fixes.items)))
+
+    @cached_property
+    def _of_culprit(self) -> CulpritFixes | None:
+        if self.outcomes is None:
+            return None
+        return CulpritFixes(self.found, self.outcomes, self.scheduler, self._allows)
+
+    @property
+    def _aim(self) -> Aim | None:
+        return self._of_culprit.aim if self._of_culprit else None
 
     def _instead_of_machine(self, fixes: list[Fix]) -> list[Fix]:
         """Take out and return the strategy, if only a machine added by hand would come before it.
@@ -176,7 +190,6 @@ class PodFixSearch(Record, dict=True):
             *map(Fix.of_manual_step, self._mismatch_steps()),
             *self._rollout_fixes(),
             *self._anti_affinity_fixes(found),
-            *self._fixes_for_taken_place(found),
             *filter(None, [self._new_job]),
             *(fix for fix in found if all(fix.edits[:1] != step.edits for step in manual)),
         )
@@ -358,6 +371,7 @@ class PodFixSearch(Record, dict=True):
         fails = evidence.scale_up is not None and evidence.scale_up.obstacle in _CANNOT_GROW
         hints = replace(
             hints,
+            aim=self._aim,
             with_details=not only_shown,
             cannot_grow=fails and not evidence.pool_fixes,
             has_other_fix=any(found.items for found in evidence.pool_fixes.values())
@@ -467,22 +481,15 @@ class PodFixSearch(Record, dict=True):
         apart = [each.cause for each in evidence.left if isinstance(each.cause, PodToBeApartFrom)]
         if not apart or outcomes is None or evidence.gets_new_node:
             return
-        from kschedx.changes.scenarios.stopped_rollout import anti_affinity_fix
-        from kschedx.changes.scenarios.taken_place import fixes_for_later_replica
+        from kschedx.changes.scenarios.stopped_rollout import (
+            anti_affinity_fix,
+            fixes_for_later_replica,
+        )
 
         yield from fixes_for_later_replica(evidence.pod, apart[0].pod, outcomes)
         if all(DropPodAffinity.code not in each.codes for each in found):
             fix = anti_affinity_fix(evidence.pod, outcomes)
             yield from [fix] if fix and self._allows(fix.edits) else ()
-
-    def _fixes_for_taken_place(self, found: Sequence[Fix]) -> Iterator[Fix]:
-        """Yield what would have kept the pod's place for it, if another pod has taken that."""
-        lead = next((each for each in self.found.leads if each.code == TAKEN_PLACE), None)
-        if lead is not None and self.outcomes is not None:
-            from kschedx.changes.scenarios.taken_place import fixes_for_taken_place
-
-            fixes = fixes_for_taken_place(self.evidence.pod, lead.key, self.outcomes)
-            yield from (fix for fix in fixes if all(fix.codes != known.codes for known in found))
 
     @cached_property
     def _new_job(self) -> Fix | None:

@@ -78,7 +78,9 @@ def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> Pree
     found = _investigate(attempt, trials, with_fixes=with_fixes)
     explanation = explain(found)
     if not attempt.winners:
-        report = replace(report, diagnosis=explanation.diagnosis.reason)
+        report = replace(
+            report, diagnosis=explanation.diagnosis.reason, changes=explanation.changes
+        )
     if not (assumed or attempt.winners or report.on_node):
         report = replace(report, outlook=explanation.diagnosis.outlook)
     report = with_rows(report, explanation, Wording(pod, trials.cluster, pod.namespace))

@@ -192,10 +192,12 @@ def _tested_fixes(found: Investigation, manual: Fixes, replays: AllReplays) -> F
     plane.known_cluster = found.evidence.cluster
     fixes = manual if is_stuck else RefusalProblem(item, snapshot, plane).fixes(found, new=False)
     undo = _rollback(found, plane) if not isinstance(diagnosis, Suspended) else None
-    if undo is None:
-        return fixes
-    items = (fix for fix in fixes.items if not _rolls_back(fix))
-    return replace(fixes, items=choose((*items, undo)))
+    items = [*(f for f in fixes.items if not _rolls_back(f)), undo] if undo else fixes.items
+    if found.culprit is not None:
+        from kschedx.changes.scenarios.culprit_edits import aim_of
+
+        items = aim_of(found.culprit, found.evidence.pod, found.evidence.cluster).ranked(items)
+    return replace(fixes, items=choose(items)) if undo or found.culprit else fixes
 
 
 def _with_patch(fix: Fix, found: Investigation) -> Fix:

@@ -181,7 +181,9 @@ def test_victims_that_need_a_new_node_name_the_autoscaler() -> None:
 
 
 def test_higher_minimum_of_a_pool_has_its_present_size() -> None:
-    assert numbers(case("reports/instance-never-registers").fixes[2].action) == [4, 2, 5, 1]
+    text = answer_to("reports/instance-never-registers", "--details").out
+
+    assert [4, 2, 5, 1] in [numbers(fix.action) for fix in Screen.of(text).fixes]
 
 
 @pytest.mark.parametrize("command", ["why", "preempt"])

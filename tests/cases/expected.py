@@ -540,7 +540,7 @@ EXPECTED: Final[dict[str, Expected]] = {
     "e11-may-not-preempt": Expected(
         "default/p",
         "preemption-by-hand",
-        ("n1", "evicts no pod"),
+        ("n1", "preemptionPolicy Never"),
         {"Preemption": ("pod low", "batch-high", "preemptionPolicy Never")},
         fixes=("add-node", "allow-preemption"),
     ),

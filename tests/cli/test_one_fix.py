@@ -53,8 +53,8 @@ def test_fix_option_prints_kustomize_patches_as_yaml(capsys: pytest.CaptureFixtu
 def test_yaml_output_is_an_error_if_the_fix_changes_no_workload(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    """The third fix adds a node."""
-    assert run([*ASK, "--fix", "3", "-o", "yaml"]) != 0
+    """The fourth fix adds a node."""
+    assert run([*ASK, "--fix", "4", "-o", "yaml"]) != 0
     assert "this fix changes no workload" in capsys.readouterr().err
 
 

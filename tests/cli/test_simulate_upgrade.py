@@ -133,9 +133,9 @@ def test_report_compares_policies_and_lists_fixes(capsys: pytest.CaptureFixture[
     }
     assert [step["code"] for fix in report["fixes"] for step in fix["steps"]] == [
         "raise-priority",
-        "lower-request",
         "hold-pods",
         "add-node",
+        "lower-request",
     ]
     assert [failed["codes"] for failed in report["failedEdits"]] == [["set-partition"]]
 

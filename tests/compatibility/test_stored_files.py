@@ -35,6 +35,7 @@ SNAPSHOTS = {
     "ccd56f27/webhooks.json": ("ccd56f27/webhooks.json", 1),
     "722e4963/requirements.json": ("722e4963/requirements.json", 0),
     "5989201b/starts.json": ("5989201b/starts.json", 0),
+    "9be2eaeb/history.json": ("9be2eaeb/history.json", 0),
 }
 
 
@@ -165,3 +166,12 @@ def test_unchanged_failure_policy_of_a_job_is_not_refused(is_older: bool, tmp_pa
     if is_older:  # only a base shows that the policy is new
         (base := tmp_path / "base.json").write_text(json.dumps(job))
         assert run(["check", str(manifest), "-f", str(cluster), "--base", str(base)]) == 1
+
+
+def test_history_of_an_old_snapshot_is_read(capsys: pytest.CaptureFixture[str]) -> None:
+    file = str(FOLDER / "9be2eaeb" / "history.json")
+
+    assert run(["why", "deploy/shop/checkout", "-f", file, "--no-fixes", "-o", "json"]) == 0
+    (change,) = json.loads(capsys.readouterr().out)["workload"]["changes"]
+    assert (change["code"], change["manager"]) == ("limit-changed", "kubectl-patch")
+    assert "from 80 to 13" in change["message"]

@@ -5,13 +5,17 @@ A Deployment, for example, may keep old pods until a new one is Ready.
 
 from __future__ import annotations
 
-from kschedx.diagnosis.fixes.edits.deletions import RecreatePods
+from collections.abc import Iterator
+
+from kschedx.base.record import replace
+from kschedx.diagnosis.fixes.edits.deletions import DeleteReplica, RecreatePods
 from kschedx.diagnosis.fixes.edits.edit import Edits
 from kschedx.diagnosis.fixes.edits.rollback import UndoRollout
 from kschedx.diagnosis.fixes.edits.workloads import (
     ReduceReplicas,
 )
 from kschedx.diagnosis.fixes.fix import Fix, steps
+from kschedx.diagnosis.fixes.harm import harm
 from kschedx.diagnosis.fixes.outcomes import Outcomes
 from kschedx.diagnosis.fixes.strategies import (
     leaner_strategies,
@@ -21,7 +25,7 @@ from kschedx.diagnosis.fixes.strategies import (
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.workload import Rollable
-from kschedx.model.cluster.ownership import rollable_owner
+from kschedx.model.cluster.ownership import ordinal, rollable_owner
 from kschedx.model.snapshot.snapshot import key_of
 
 
@@ -71,3 +75,15 @@ def rollback_fix(undo: UndoRollout, pod: Pod, item: Rollable, outcomes: Outcomes
     fix = Fix(edits, steps=steps(edits, pod, outcomes.cluster))
     fix = outcomes.tested(fix, pod)
     return fix if fix.outcome and fix.complete and not fix.outcome.left_pending else None
+
+
+def fixes_for_later_replica(pod: Pod, other_key: str, outcomes: Outcomes) -> Iterator[Fix]:
+    """Yield the deletion of a StatefulSet's later replica that has taken this one's node."""
+    other = outcomes.cluster.snapshot.get(Pod, other_key)
+    if other is None or other.metadata.controller != pod.metadata.controller:
+        return
+    if (own := ordinal(pod)) is not None and (ordinal(other) or 0) > own:
+        edits = (DeleteReplica(other.spec.node_name, (other.key,)),)
+        fix = outcomes.tested(Fix(edits, steps=steps(edits, pod, outcomes.cluster)), pod)
+        if fix.outcome and fix.outcome.placed and not harm(edits, pod, outcomes.cluster):
+            yield replace(fix, targeted=True)

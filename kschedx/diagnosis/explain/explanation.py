@@ -13,7 +13,8 @@ from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import NOTHING, PreemptionSummary, WhatIf
 from kschedx.diagnosis.explain.forecasts.outlook import old_pods_outlook
-from kschedx.diagnosis.explain.forecasts.preemption_rows import higher_priority_rows
+from kschedx.diagnosis.explain.forecasts.preemption_rows import priority_row
+from kschedx.diagnosis.explain.history.change import RecentChange
 from kschedx.diagnosis.explain.leads.lead import Lead
 from kschedx.diagnosis.explain.rejections.also_blocked import AlsoBlocked
 from kschedx.diagnosis.explain.rejections.blockers import (
@@ -85,6 +86,7 @@ class ReportedDiagnosis(Record):
     """The facts of which `reason` consists; empty if it is one derived fact."""
     shared_cause: Hidden[Hashable] = None
     """The value that is equal for all pods of which `shared_reason` is said."""
+    changes: Hidden[tuple[RecentChange, ...]] = ()
 
     @published
     def story(self) -> tuple[str, ...]:
@@ -115,6 +117,7 @@ class ReportedDiagnosis(Record):
             found.leads,
             found.clauses,
             found.shared_cause,
+            found.culprit.changes if found.culprit else (),
         )
 
 
@@ -125,6 +128,11 @@ class ExplainedWorkload(WorkloadState, kw_only=True):
     fixes: Hidden[Fixes]
     is_fault: Hidden[bool]
     """Whether something is wrong that is not on purpose, and does not pass by itself."""
+
+    @published
+    def changes(self) -> tuple[RecentChange, ...]:
+        """The recent changes that are to blame for its refused pods; empty if none stands out."""
+        return self.diagnosis.changes
 
 
 class RoomLack(Record):
@@ -235,6 +243,11 @@ class Explanation(Record):
     def workloads(self) -> tuple[str, ...]:
         """The pods' workloads, such as "Deployment prod/web", or "pod prod/low" for a bare pod."""
         return tuple(map(str, self.owners))
+
+    @published
+    def changes(self) -> tuple[RecentChange, ...]:
+        """The recent changes that are to blame for the first pod; empty if none stands out."""
+        return self.diagnosis.changes
 
     @property
     def stuck(self) -> bool:
@@ -401,10 +414,10 @@ def explain(found: Investigation, *, with_nodes: bool = False) -> Explanation:
 
 def _with_higher_priority(explanation: Explanation, found: Investigation) -> Explanation:
     """Add what another priority would do. That takes replays, which only a full answer gets."""
-    is_asked = any(r.label is Label.PREEMPTION and not r.is_detail for r in found.rows)
-    if not (found.evidence.is_featured and is_asked):
+    if not found.asks_for_priority:
         return explanation
-    return replace(explanation, priority_rows=tuple(higher_priority_rows(found.evidence)))
+    row = priority_row(found.helpful_priority, found.evidence)
+    return replace(explanation, priority_rows=(row,))
 
 
 def outline_of(found: Investigation) -> Explanation:

@@ -5,20 +5,28 @@ in the same way. Comparisons and the reports of nearby objects add further leads
 the diagnosis's code or facts.
 """
 
+import math
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from functools import partial
-from typing import Final, Literal
+from typing import TYPE_CHECKING, Final, Literal
 
 from kschedx.base.record import Record, cached_property, replace
+from kschedx.diagnosis.explain.blame import gets_further, with_need_met
 from kschedx.diagnosis.explain.common_rows import common_rows
-from kschedx.diagnosis.explain.culprits import gets_further, with_need_met
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.foreign_rules import added_rule_rows
 from kschedx.diagnosis.explain.diagnoses.table import diagnose
 from kschedx.diagnosis.explain.evidence import Evidence, workload_evidence
+from kschedx.diagnosis.explain.forecasts.higher_priority import HelpfulPriority
 from kschedx.diagnosis.explain.forecasts.outlook import Outlook
-from kschedx.diagnosis.explain.forecasts.preemption_rows import victim_rows
+from kschedx.diagnosis.explain.forecasts.preemption_rows import (
+    lowest_priority_that_helps,
+    may_need_priority,
+    victim_rows,
+)
 from kschedx.diagnosis.explain.headline import headline
+from kschedx.diagnosis.explain.history.change import ChangeCode, Suspect
+from kschedx.diagnosis.explain.history.displacement import displacement_of, workloads_of
 from kschedx.diagnosis.explain.leads.actors import ActorState
 from kschedx.diagnosis.explain.leads.blame import (
     Followed,
@@ -50,6 +58,9 @@ from kschedx.model.cluster.needs import Need, NeedKind
 from kschedx.model.cluster.statements import Statement
 from kschedx.model.cluster.surroundings import own_objects
 from kschedx.model.snapshot.snapshot import key_of
+
+if TYPE_CHECKING:
+    from kschedx.diagnosis.explain.history.culprit import Culprit
 
 _MAX_DEPTH: Final = 3
 """A pod, the agent that it waits for, and what that agent waits for.
@@ -89,6 +100,33 @@ class Investigation(Record, dict=True):
     needs: tuple[Need, ...]
     """What the diagnosis says that the pod waits for."""
     leads: tuple[Lead, ...]
+    displacement: Suspect | None = None
+    """The preemption or the taken place that has left the pod without a node."""
+
+    @cached_property
+    def culprit(self) -> "Culprit | None":
+        """The recent changes that are to blame. A broken component leaves no need for one."""
+        if self.decisive is not None and self.decisive.deepest.code == "actor-broken":
+            return None
+        from kschedx.diagnosis.explain.history.culprit import culprit_of
+
+        return culprit_of(self.evidence, self.displacement)
+
+    @property
+    def asks_for_priority(self) -> bool:
+        """Whether a full answer says that preemption does not help at the pod's own priority."""
+        if not (self.evidence.is_featured and may_need_priority(self.evidence)):
+            return False
+        return any(row.label is Label.PREEMPTION and not row.is_detail for row in self.rows)
+
+    @cached_property
+    def helpful_priority(self) -> HelpfulPriority | None:
+        """The priority that such an answer names. It outranks the pods that took the place."""
+        if not self.asks_for_priority:
+            return None
+        pods = self.displacement.pods if self.displacement else ()
+        above = max((pod.priority for pod in pods), default=-math.inf)
+        return lowest_priority_that_helps(self.evidence, above)
 
     @cached_property
     def proposer(self) -> Proposer:
@@ -131,7 +169,9 @@ class Investigation(Record, dict=True):
     @property
     def reason(self) -> str:
         """The cause as a clause for the headline."""
-        after = self._preemptions.clause if self._preemptions and self.evidence.left else ""
+        found, after = self._preemptions, ""
+        if found and self.evidence.left and found.are_of_predecessor:
+            after = f"after {found.by or 'another pod'} preempted {found.victims}"
         return ", ".join(filter(None, (after, ", and ".join(each.text for each in self.clauses))))
 
     @cached_property
@@ -172,10 +212,13 @@ class Investigation(Record, dict=True):
         if foreign := self.diagnosis.foreign_rule(evidence):
             rows += foreign.rows(evidence)
         rows += added_rule_rows(evidence)
+        codes = {change.code for change in self.culprit.changes} if self.culprit else set()
         for lead in [lead for lead in self.leads if lead.rows][:_MAX_LEADS]:
-            rows += self._lead_rows(lead)
-        if self._preemptions is not None:
+            if not (lead.code == "revision-changed" and self.culprit):
+                rows += self._lead_rows(lead)
+        if self._preemptions is not None and ChangeCode.PREEMPTED not in codes:
             rows.append(self._preemptions.row)
+        rows += self.culprit.rows(evidence) if self.culprit else ()
         if self.second is not None:
             rows.append(self.second.row)
         return within_card(rows, keep=(Label.PREEMPTION,))
@@ -267,12 +310,23 @@ def investigate(evidence: Evidence, path: frozenset[str] = frozenset()) -> Inves
                 lead.subject, lead if need in needs or lead.in_headline else _in_details(lead)
             )
     leads = list(by_subject.values())
+    displacement = None
     if not any(lead.in_headline and lead.code == "actor-broken" for lead in leads):
+        displacement = displacement_of(evidence)
+        leads += _taken_place(displacement, evidence)
         leads += compared(evidence, diagnosis)
     leads += _reports(evidence, diagnosis, needs)
     # A broken component is a likelier cause than one that is only late, so it comes first.
     leads.sort(key=lambda lead: (not lead.in_headline, lead.code in _ONLY_LATE))
-    return Investigation(evidence, diagnosis, needs, tuple(leads))
+    return Investigation(evidence, diagnosis, needs, tuple(leads), displacement)
+
+
+def _taken_place(displacement: Suspect | None, evidence: Evidence) -> Iterator[Lead]:
+    """Yield a taken place as the second fact of the headline."""
+    if displacement is not None and displacement.change.code is ChangeCode.PLACE_TAKEN:
+        who = workloads_of(displacement.pods, evidence)
+        message = f"{who} took its place when it was replaced"
+        yield Lead(ChangeCode.PLACE_TAKEN, who, message, Certainty.PROBABLE, in_headline=True)
 
 
 def _reports(evidence: Evidence, diagnosis: Diagnosis, needs: Sequence[Need]) -> Iterator[Lead]:

@@ -269,7 +269,7 @@ def _effect_rows(fix: Fix, words: Wording, restart: Restart) -> Iterator[Row]:
     elif fix.outcome.drain is not None:
         yield from drain_rows(fix.outcome, fix.outcome.drain, words)
         yield from _restart_rows(fix, restart)
-    elif isinstance(fix.edits[0], UndoRollout):
+    elif type(fix.edits[0]) is UndoRollout:
         yield from outcome_rows(fix.outcome, words, Rollout.BACK)
     else:
         rollout = Rollout.NEW if restart.starts_rollout else Rollout.RUNNING

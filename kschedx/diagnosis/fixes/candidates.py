@@ -41,6 +41,7 @@ from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.taints import purpose_of
+from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.cause import NOT_CHECKED, Cause, FilterResult
 from kschedx.replay.engine.causes.claims import ClaimNotBound, ClaimNotFound
@@ -378,6 +379,15 @@ def _priority_edits(pod: PodView, cluster: ClusterView) -> Iterator[Edits]:
     return ((edit,) for edit in [*edits[:_MAX_CLASSES], *edits[_MAX_CLASSES:][-1:]])
 
 
+def preempting_classes(snapshot: Snapshot) -> list[tuple[int, str]]:
+    """Return the value and the name of each class that a workload may use to preempt, in order."""
+    return sorted(
+        (item.value, item.name)
+        for item in snapshot.all(PriorityClass).values()
+        if not item.name.startswith("system-") and item.preemption_policy != PREEMPT_NEVER
+    )
+
+
 def higher_priorities(
     pod: PodView, cluster: ClusterView, nodes: Iterable[str]
 ) -> Iterator[RaisePriority]:
@@ -388,11 +398,7 @@ def higher_priorities(
     never = pod.pod.spec.preemption_policy == PREEMPT_NEVER
     kind = AllowPreemption if never else RaisePriority
     running = {each.priority for name in nodes for each in cluster.nodes[name].pods}
-    classes = sorted(
-        (item.value, item.name)
-        for item in cluster.snapshot.all(PriorityClass).values()
-        if not item.name.startswith("system-") and item.preemption_policy != PREEMPT_NEVER
-    )
+    classes = preempting_classes(cluster.snapshot)
     new = sorted({pod.priority, *(value + 1 for value in running if value < MAX_USER_PRIORITY)})
     outranked = 0 if never else sum(value < pod.priority for value in running)
     for priority, name in (*classes, *((value, "") for value in new)):

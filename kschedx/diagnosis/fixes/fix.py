@@ -15,7 +15,7 @@ from kschedx.diagnosis.fixes.edits.deletions import RecreatePods
 from kschedx.diagnosis.fixes.edits.edit import Cost, Edit, PodEdit, Step, kind_of
 from kschedx.diagnosis.fixes.edits.manual import LOSES_DATA, ManualStep
 from kschedx.diagnosis.fixes.prices import Dip
-from kschedx.diagnosis.fixes.remedy_kinds import Approach, RemedyKind
+from kschedx.diagnosis.fixes.remedy_kinds import Approach, Precedence, RemedyKind
 from kschedx.diagnosis.fixes.run_rows import command_rows, commands, script
 from kschedx.diagnosis.rows.row import Label, Row, in_label_order
 from kschedx.model.api.json_patch import apply_patch
@@ -25,6 +25,7 @@ from kschedx.model.cluster.attachments import unattachable_nodes
 from kschedx.model.cluster.operators import find_object
 from kschedx.model.cluster.ownership import pods_of, template_owner
 from kschedx.model.cluster.printed_commands import IF_FOUND, delete_command
+from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.statements import StatementKind
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.unknown_fields import has_placeholder
@@ -85,6 +86,12 @@ class Fix(Record):
     """Whether only --details shows the fix."""
     is_spare: Hidden[bool] = False
     """Whether it matters little, as when the problem ends by itself without harm."""
+    precedence: Hidden[Precedence] = Precedence.USUAL
+    is_required: Hidden[bool] = False
+    """Whether a card shows it whatever its place, as it does one fix against the culprit."""
+    is_never_first: Hidden[bool] = False
+    excused: Hidden[tuple[ObjectName, ...]] = ()
+    """The workloads that only give back what they have taken, which is no loss."""
     is_for_second_cause: Hidden[bool] = False
     """Whether the pod needs this fix as well as the one before it."""
     dips: tuple[Dip, ...] = ()
@@ -132,10 +139,11 @@ class Fix(Record):
         """How many workloads it leaves short or without data, and how many are down for a time."""
         if self.remedy_kind is RemedyKind.WAIT:
             return 0, 0  # what happens anyway is not charged to a fix
-        short = sum(each.is_harmed for each in self.effects) or len(self._unknown_victims)
-        short += self.displaced_count + sum(edit.shrinks_other for edit in self.edits)
-        short += self.leaves_data
-        down = sum(each.goes_down and each.is_serious for each in self.effects)
+        effects = [each for each in self.effects if each.workload not in self.excused]
+        short = sum(each.is_harmed for each in effects) or len(self._unknown_victims)
+        short += 0 if self.excused else sum(edit.shrinks_other for edit in self.edits)
+        short += self.displaced_count + self.leaves_data
+        down = sum(each.goes_down and each.is_serious for each in effects)
         return short, down or sum(not dip.lowest for dip in self.dips) or int(self.may_stop_serving)
 
     @property

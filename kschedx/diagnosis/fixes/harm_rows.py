@@ -109,7 +109,7 @@ def _victims(outcome: Outcome, words: Wording) -> Iterator[str]:
     if len(harm.losses) > MAX_NAMES_LISTED or returns != harm:
         if harm.losses:
             yield f"evicts {victims_in_words(harm, words, varies=outcome.has_range)}"
-        yield from _fates(returns, words)
+        yield from _fates(returns, harm, words)
     else:
         yield from (f"evicts {_pods_lost(each, words)}{_fate(each)}" for each in harm.losses)
         if sum(each.most for each in harm.losses) > harm.most:
@@ -145,7 +145,7 @@ def _fate(lost: Loss) -> str:
     return ""
 
 
-def _fates(harm: Harm, words: Wording) -> Iterator[str]:
+def _fates(harm: Harm, named: Harm, words: Wording) -> Iterator[str]:
     """Yield who does not come back, for evictions that one row has summed up."""
     if bare := harm.bare_pods:
         have = agree(len(bare), "has", "have")
@@ -160,7 +160,11 @@ def _fates(harm: Harm, words: Wording) -> Iterator[str]:
         yield from (_stays_pending(each, words) for each in others)
     else:
         most = harm.of_controllers[1]
-        yield f"leaves up to {format_count(most, 'evicted pod')} without a node"
+        only = [
+            each.workload for each in named.losses if each.most_pending and not named.losses[1:]
+        ]
+        such_as = f", such as one of {workloads_in_words(only, words)}" if only else ""
+        yield f"leaves up to {format_count(most, 'evicted pod')} without a node{such_as}"
 
 
 def _new_node_waits(harm: Harm, outcome: Outcome) -> Iterator[str]:

@@ -1,6 +1,6 @@
 """The fix that moves running pods, so that a Pending pod and its siblings get nodes."""
 
-from collections.abc import Callable, Container, Iterator, Sequence
+from collections.abc import Callable, Collection, Container, Iterator, Sequence
 from itertools import islice
 from typing import Final
 
@@ -39,8 +39,17 @@ class MoveProblem(Record):
     scheduler: Scheduler
     may_move: Callable[[PodView], bool]
 
-    def add_to(self, fixes: Fixes, outcomes: Outcomes | None) -> Fixes:
-        """Return the other fixes with the best plan, or with the reason why there is none."""
+    def add_to(
+        self, fixes: Fixes, outcomes: Outcomes | None, blamed: Collection[str] = ()
+    ) -> Fixes:
+        """Return the other fixes with the best plan, or with the reason why there is none.
+
+        A plan that moves only the `blamed` pods is the best.
+        """
+        if blamed:
+            only = replace(self, may_move=lambda pod: pod.key in blamed and self.may_move(pod))
+            if (found := only.add_to(fixes, outcomes)).moves is MoveOutcome.FOUND:
+                return found
         nodes = list(self._blocked_nodes())
         if not nodes or Ability.FILTER_NODE not in self.scheduler.abilities:
             return fixes

@@ -6,18 +6,18 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.diagnosis.fixes.fix import Fix
-from kschedx.diagnosis.fixes.remedy_kinds import RemedyKind, Side
+from kschedx.diagnosis.fixes.remedy_kinds import Precedence, RemedyKind, Side
 
 MAX_SHOWN: Final = 3
 _MAX_PER_SIDE: Final = 2
 
 
 def sort_key(fix: Fix) -> tuple[float, ...]:
-    """Sort by whether the goal is reached, by harm, by kind, and then by the size of the change."""
+    """Sort by whether the goal is reached, by the culprit, by harm, by kind, and then by size."""
     reaches_goal = fix.complete or fix.targeted
     progress = 0 if reaches_goal else fix.progress
     size = len(fix.edits), len(fix.evicts), sum(edit.size for edit in fix.edits)
-    return not reaches_goal, -progress, *fix.losses, fix.remedy_kind, *size
+    return not reaches_goal, -progress, fix.precedence, *fix.losses, fix.remedy_kind, *size
 
 
 def choose(
@@ -29,22 +29,35 @@ def choose(
     asked about, or corrections. A fix for a second cause stays behind the one before it.
     Without `keeps_partial`, a complete fix replaces those that help only some pods.
     """
-    groups = sorted(_with_followers(fixes), key=lambda each: (each[0].extra, sort_key(each[0])))
+    groups = _sorted_groups(fixes)
     if not keeps_partial and any(first.complete and not first.extra for first, *_ in groups):
-        groups = [each for each in groups if each[0].extra or not each[0].is_partial]
+        groups = [g for g in groups if g[0].extra or g[0].is_required or not g[0].is_partial]
     shown, rest, sides = list[Fix](), list[Fix](), Counter[Side]()
+    reserved = sum(first.is_required for first, *_ in groups)
     for group in [[fix] for fix in pinned] + groups:
         first = group[0]
+        reserved -= first.is_required
         if any(_does_the_same(first, fix) for fix in shown):
             continue
-        has_place = len(shown) < MAX_SHOWN and sides[first.remedy_kind.side] < _MAX_PER_SIDE
-        if has_place and not (first.extra or (shown and first.is_last_resort)):
+        has_place = len(shown) + reserved < MAX_SHOWN
+        has_place = has_place and sides[first.remedy_kind.side] < _MAX_PER_SIDE
+        if first.is_required or (
+            has_place and not (first.extra or (shown and first.is_last_resort))
+        ):
             sides[first.remedy_kind.side] += 1
             shown += group
         else:
             rest += group
     numbered = enumerate((*shown, *rest))
     return tuple(replace(fix, is_detail=at >= min(MAX_SHOWN, len(shown))) for at, fix in numbered)
+
+
+def _sorted_groups(fixes: Iterable[Fix]) -> list[list[Fix]]:
+    """Return each fix with those for its second cause, in order."""
+    groups = sorted(_with_followers(fixes), key=lambda each: (each[0].extra, sort_key(each[0])))
+    may_lead = (each for each in groups if not (each[0].is_never_first or each[0].extra))
+    first = next(may_lead, None)
+    return groups if first is None else [first, *(each for each in groups if each is not first)]
 
 
 def _does_the_same(fix: Fix, other: Fix) -> bool:
@@ -83,4 +96,5 @@ def is_only_detail(kind: RemedyKind, known: Sequence[Fix]) -> bool:
 
 
 def _better(kind: RemedyKind, known: Sequence[Fix]) -> Iterator[Fix]:
-    return (f for f in known if f.complete and not any(f.losses) and f.remedy_kind <= kind)
+    harmless = (f for f in known if not any(f.losses) and f.precedence <= Precedence.USUAL)
+    return (fix for fix in harmless if fix.complete and fix.remedy_kind <= kind)

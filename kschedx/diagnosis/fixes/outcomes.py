@@ -177,7 +177,9 @@ class Outcomes:
             if changed.spec.node_name not in ("", pod.spec.node_name):  # a corrected nodeName
                 new = (each.with_spec(node_name=changed.spec.node_name) for each in new)
             cluster = cluster.with_objects([apply_all(edits, p, self.cluster)[0] for p in new])
-        return with_new_nodes(replace(experiment, snapshot=cluster.snapshot, item=item), edits)
+        others = [each for edit in edits for each in edit.other_workloads(cluster.snapshot)]
+        experiment = replace(experiment, snapshot=cluster.snapshot, item=item, others=others)
+        return with_new_nodes(experiment, edits)
 
 
 def _outcome(experiment: Experiment, edits: Edits, wanted: Wanted) -> Outcome:

@@ -11,6 +11,7 @@ from typing import Final
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import join_names
 from kschedx.base.work import extra_work_limit, less_extra_work, limit_of_its_own
+from kschedx.diagnosis.fixes.aim import Aim
 from kschedx.diagnosis.fixes.candidates import (
     candidates,
     deletion_candidates,
@@ -90,6 +91,8 @@ class Hints(Record):
     """Whether the answer also has the fixes that the short screen leaves out."""
     outcomes: Outcomes | None = None
     """What simulates each fix for the whole workload; None if the caller does that."""
+    aim: Aim | None = None
+    """What the pod's culprit means for its fixes; None if there is none."""
 
 
 def fixes_for_pod(
@@ -114,7 +117,8 @@ def fixes_for_pod(
         from kschedx.diagnosis.fixes.move_fixes import MoveProblem
 
         moves = MoveProblem(attempt, siblings, cluster, scheduler, hints.may_move)
-        first = moves.add_to(first, hints.outcomes)
+        blamed = [pod.key for pod in hints.aim.pods] if hints.aim else []
+        first = moves.add_to(first, hints.outcomes, blamed)
     if not thorough:
         return replace(first, avoid=first.avoid[:_MAX_HARMFUL])
     limits = SearchLimits(max_fixes=_MAX_FIXES_IF_THOROUGH, max_per_kind=2)
@@ -178,7 +182,7 @@ class _PodProblem(FixProblem[Trial]):
 
     @cached_property
     def usable(self) -> UsableNodes:
-        return UsableNodes.of(self.attempt, self.cluster)
+        return UsableNodes.of(self.attempt, self.cluster, cannot_grow=self.hints.cannot_grow)
 
     @cached_property
     def _may_preempt(self) -> bool:
@@ -214,7 +218,8 @@ class _PodProblem(FixProblem[Trial]):
         if is_later and is_large and self.kind_of(trial.edits) is RemedyKind.PRIORITY:
             return None  # it would take longer than all the rest, so it is left to --all-fixes
         with less_extra_work() if is_later else nullcontext():
-            return self._fix_from(trial.edits)
+            fix = self._fix_from(trial.edits)
+        return self.hints.aim.rank(fix) if fix and self.hints.aim else fix
 
     def _fix_from(self, edits: Edits) -> Fix | None:
         targeted = edits in self.hints.first
@@ -267,7 +272,8 @@ class _PodProblem(FixProblem[Trial]):
         pod, cluster = apply_all(edits, self.pod, self.cluster)
         attempt = self.scheduler.attempt(cluster.view(pod), cluster)
         if is_fixable(attempt):
-            more = self._candidates(attempt, cluster, UsableNodes.of(attempt, cluster))
+            usable = UsableNodes.of(attempt, cluster, cannot_grow=self.hints.cannot_grow)
+            more = self._candidates(attempt, cluster, usable)
             if isinstance(edits[0], CorrectNodeLabel):  # it selects a kind of node that exists
                 more = [each for each in more if self.kind_of(each) is not RemedyKind.NEW_POOL]
             yield from filter(self.hints.allows, ((*edits, *each) for each in more))

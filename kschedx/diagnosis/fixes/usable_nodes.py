@@ -6,7 +6,11 @@ from kschedx.base.record import Record
 from kschedx.diagnosis.fixes.cloud_pools import kind_in
 from kschedx.diagnosis.fixes.edits.edit import Edit, Edits
 from kschedx.diagnosis.fixes.edits.nodes import LabelNode, RemoveTaint, Uncordon
-from kschedx.diagnosis.fixes.edits.placement import AddToleration
+from kschedx.diagnosis.fixes.edits.placement import (
+    AddToleration,
+    DropNodeAffinity,
+    DropNodeSelector,
+)
 from kschedx.diagnosis.fixes.remedy_kinds import RemedyKind
 from kschedx.model.api.node import Taint
 from kschedx.model.cluster.new_nodes import lasting_taints
@@ -25,6 +29,7 @@ from kschedx.replay.engine.causes.placement import (
 )
 from kschedx.replay.engine.causes.room import (
     InsufficientResource,
+    TooManyPods,
 )
 
 _RULES: Final = (UntoleratedTaint, NodeAffinityMismatch)
@@ -39,9 +44,11 @@ class UsableNodes(Record):
     """The deliberately cordoned control-plane nodes; empty if the pod needs one of them."""
     exist: bool
     """Whether its selector, affinity, tolerations, resources and volumes allow any node."""
+    are_only_full: bool = False
+    """Whether one of those would take the pod if other pods left it room, and more can be had."""
 
     @classmethod
-    def of(cls, attempt: Attempt, cluster: ClusterView) -> Self:
+    def of(cls, attempt: Attempt, cluster: ClusterView, *, cannot_grow: bool) -> Self:
         closed, for_workers = closed_control_plane(attempt.pod.pod, cluster), False
         by_node = attempt.grouped.causes
         for name in sorted(by_node, key=closed.__contains__):
@@ -50,7 +57,12 @@ class UsableNodes(Record):
             causes = [c for c in by_node[name] if c.outcome > NOT_CHECKED and not _passes(c)]
             final = [c for c in causes if isinstance(c, _OF_PLACE) or _is_absent(c)]
             if not final:
-                return cls(cluster, frozenset(() if name in closed else closed), exist=True)
+                return cls(
+                    cluster,
+                    frozenset(() if name in closed else closed),
+                    exist=True,
+                    are_only_full=not cannot_grow and _is_any_only_full(attempt),
+                )
             if all(isinstance(cause, _RULES) or _is_absent(cause) for cause in final):
                 for_workers = for_workers or name not in closed
         return cls(cluster, frozenset(closed), exist=False)
@@ -65,6 +77,8 @@ class UsableNodes(Record):
             return edit.node in self.closed
         if isinstance(edit, RemoveTaint) and self._reserves_pool(edit):
             return True
+        if isinstance(edit, DropNodeSelector | DropNodeAffinity):
+            return self.are_only_full  # a selector that matches nodes is meant
         return self.exist and isinstance(edit, AddToleration | RemoveTaint | LabelNode)
 
     def _reserves_pool(self, edit: RemoveTaint) -> bool:
@@ -72,6 +86,15 @@ class UsableNodes(Record):
         pool = pools_of(self.cluster).by_node[edit.node]
         is_shared = pool.is_labelled and len(pool.nodes) > 1
         return is_shared and edit.taint in self.cluster.cached_for_pods(_common_taints, pool.nodes)
+
+
+def _is_any_only_full(attempt: Attempt) -> bool:
+    def is_full(cause: Cause) -> bool:
+        if isinstance(cause, InsufficientResource):
+            return cause.requested <= cause.allocatable
+        return isinstance(cause, TooManyPods) or _passes(cause)
+
+    return any(causes and all(map(is_full, causes)) for causes in attempt.grouped.causes.values())
 
 
 def _common_taints(cluster: ClusterView, nodes: tuple[str, ...]) -> set[Taint]:

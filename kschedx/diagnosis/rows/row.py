@@ -28,6 +28,7 @@ class Label(enum.StrEnum):
     STRATEGY = "Strategy"
     AUTOSCALER = "Autoscaler"
     PREEMPTION = "Preemption"
+    CHANGED = "Changed"
     REPORTED = "Reported"
     WHY = "Why"
     CAUSE = "Cause"

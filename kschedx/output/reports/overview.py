@@ -95,8 +95,13 @@ class OverviewRow(Record):
     """Whether its first workload is a service of high priority that has no Ready pod."""
     explanations: Hidden[tuple[Explanation, ...]] = ()
     """The explanations of the pods, if they are Pending."""
-    faulty: Hidden[ExplainedWorkload | None] = None
-    """The first workload, if the row is about workloads themselves."""
+    all_faulty: Hidden[tuple[ExplainedWorkload, ...]] = ()
+    """The workloads, if the row is about workloads themselves."""
+
+    @property
+    def faulty(self) -> ExplainedWorkload | None:
+        """The first of those."""
+        return next(iter(self.all_faulty), None)
 
     @classmethod
     def joined(cls, rows: Sequence[Self]) -> Self:
@@ -115,6 +120,7 @@ class OverviewRow(Record):
             shortest_wait=min(shortest, default=None),
             down=tuple(dict.fromkeys(name for row in rows for name in row.down)),
             explanations=explanations,
+            all_faulty=tuple(each for row in rows for each in row.all_faulty if rows[0].faulty),
         )
 
     @property
@@ -201,7 +207,7 @@ def _of_lacking(state: ExplainedWorkload) -> OverviewRow:
         f"{name.kind.lower()}/{name.key}",
         state.diagnosis.shared_cause,
         "not created" if state.missing else "stuck",
-        faulty=state,
+        all_faulty=(state,),
     )
 
 

@@ -14,6 +14,7 @@ from kschedx.base.words import (
     format_range,
     join_names,
 )
+from kschedx.diagnosis.explain.history.change import RecentChange
 from kschedx.diagnosis.explain.kueue.explanation import AdmissionExplanation, QuotaHolder
 from kschedx.diagnosis.explain.rejections.blockers import ReportedCause, causes_of, unchecked_causes
 from kschedx.diagnosis.explain.reported.placement import Nomination
@@ -104,6 +105,8 @@ class PreemptReport(PodReport, kw_only=True):
 
     diagnosis: str = ""
     """The reason why the pod fits no node, as `why` words it; empty if the pod fits."""
+    changes: tuple[RecentChange, ...] = ()
+    """The recent changes that are to blame for that; empty if none stands out."""
     admission: AdmissionExplanation | None = None
     """Kueue's decision, if the pod or its workload waits for admission; otherwise null.
 

@@ -94,6 +94,8 @@ class Experiment(Record, dict=True):
     """The waiting pods that the outcome is about, if not those of `owner`."""
     deleted_later: Sequence[str] = ()
     """Waiting pods that are deleted once `item` is applied. Until then, they may preempt."""
+    others: Sequence[Workload] = ()
+    """Other workloads that are applied with `item`."""
 
     @classmethod
     def of(cls, control_plane: ControlPlane, snapshot: Snapshot, pod: Pod) -> Self:
@@ -265,7 +267,7 @@ class Experiment(Record, dict=True):
 
         completion = CertainCompletion(self.owner)
         steps = (
-            Apply((item,) if item else ()),
+            Apply((*self.others, *filter(None, [item]))),
             DeletePods(tuple(self.deleted_later)),
             *self._joining_nodes(late),
             _QueueHeldPods(),

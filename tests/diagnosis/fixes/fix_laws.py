@@ -202,7 +202,8 @@ def misordered(asked: Asked) -> Iterator[str]:
             yield f"{name}: {first.message} is before {second.message}"
     for fix in details:
         is_side_full = sum(f.remedy_kind.side is fix.remedy_kind.side for f in shown) == 2
-        is_too_late = count == 3 and _place(fix) >= _place(shown[-1])
+        free = [f for f in shown if not f.is_required]  # a priority that helps has its place anyway
+        is_too_late = count == 3 and _place(fix) >= _place(free[-1])
         if not (is_side_full or is_too_late or (shown and fix.is_last_resort)):
             yield f"{name}: {fix.message} is not on the card"
 
@@ -216,7 +217,7 @@ def _place(fix: Fix) -> tuple[object, ...]:
 def cheaper(asked: Asked) -> Iterator[str]:
     """Single edits that work at no price, and are of an earlier kind than all fixes."""
     pod, cluster = asked.view.pod, asked.cluster
-    usable = UsableNodes.of(asked.attempt, cluster)
+    usable = UsableNodes.of(asked.attempt, cluster, cannot_grow=False)
     first = min(asked.fixes, key=lambda fix: fix.remedy_kind, default=None)
     for edit in single_edits(asked):
         edits = (edit,)

@@ -243,7 +243,7 @@ def test_budget_is_loosened_for_all_pods_of_the_node_after_a_wait(why, field, ol
     held = clusters.deployment("web", "1", "n1", "n1")
     items = [storage.node(unschedulable=True), *held, budget, storage.pod(volumes=[])]
 
-    (fix,) = (fix for fix in Screen.of(why(items, "--details")).fixes if "loosening" in fix.action)
+    (fix,) = (fix for fix in Screen.of(why(items, "--details")).fixes if "loosen " in fix.action)
 
     assert labels(fix)[-2:] == ["Wait", "Run"]
     assert fix.commands == [

@@ -86,7 +86,7 @@ def test_commands_evict_one_pod_and_always_uncordon(run):
 def test_move_with_downtime_comes_after_a_new_node_and_says_so(run):
     items = [*NODES, *deployment("x", "2", "a"), *deployment("y", "2", "b"), pod("waits", "3")]
 
-    _, add, move = Screen.of(run(items, "why", "waits")).fixes
+    _, add, _, move = Screen.of(run(items, "why", "waits", "--details")).fixes
 
     assert add.action.startswith("Or add a node")
     assert re.match("Or move .* Deployment x", move.action)

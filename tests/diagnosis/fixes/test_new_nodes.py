@@ -147,7 +147,7 @@ def test_control_plane_only_lends_its_size_to_a_worker() -> None:
 def test_full_single_node_cluster_gets_a_worker() -> None:
     host = node("minikube", labels={CONTROL_PLANE: "", "minikube.k8s.io/primary": "true"})
 
-    add, grow, _ = fixes_for(*full(host)).items
+    add, _, grow = fixes_for(*full(host)).items
 
     assert (grow.replayed, "machine or VM" in grow.action) == (False, True)
     assert (add.codes, "worker node (4 cpu, 8Gi)" in add.action) == (("add-node",), True)

@@ -212,18 +212,18 @@ def codes(fixes):
 
 
 @pytest.mark.slow
-def test_after_a_deadlock_the_taker_is_named_and_the_fixes_that_stop_it_are_last(why):
+def test_after_a_deadlock_the_taker_is_named_and_the_priority_is_first(why):
     (found,) = json.loads(why(after_deadlock(), "-o", "json"))["explanations"]
     screen = Screen.of(why(after_deadlock(), "--details"))
 
     assert "place-taken" in [lead["code"] for lead in found["diagnosis"]["leads"]]
-    assert screen.lacks(["Job etl"], {"Why": ["Job etl", "10m", "n1"]}) == []
-    assert codes(found["fixes"]) == ["lower-request", "add-node", "raise-priority", "hold-pods"]
-    assert screen.fixes[3].commands == [
+    assert screen.lacks(["Job etl"], {"Changed": ["Job etl", "10m", "n1"]}) == []
+    assert codes(found["fixes"]) == ["raise-priority", "hold-pods", "add-node", "lower-request"]
+    assert screen.fixes[1].commands == [
         """kubectl patch job/etl -n default -p '{"spec":{"suspend":true}}'"""
     ]
-    assert "Job etl" in screen.fixes[3].rows["Harm"]
-    assert [each["returning"] for each in found["fixes"]["items"][3]["outcome"]["evictions"]] == [0]
+    assert "Job etl" in screen.fixes[1].rows["Harm"]
+    assert [each["returning"] for each in found["fixes"]["items"][1]["outcome"]["evictions"]] == [0]
 
 
 @pytest.mark.slow

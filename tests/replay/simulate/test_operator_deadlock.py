@@ -27,9 +27,9 @@ def check(case):
     assert [competitor.pod for competitor in report.worst.thieves] == ["default/batch-old-0"]
     assert [fix.codes for fix in report.fixes] == [
         ("raise-priority",),
-        ("lower-request",),
         ("hold-pods",),
         ("add-node",),
+        ("lower-request",),
     ]
     assert [(run.outcome, run.updated) for run in report.with_fixes] == [("completes", 3)] * 4
     screen = render_upgrade(report, Style(width=PIPE_WIDTH))

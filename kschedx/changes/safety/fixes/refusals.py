@@ -4,7 +4,8 @@ An edit is followed by admission again. Once that accepts the pods, the workload
 further refusal adds an edit, and so does a pod that then gets no node, so that one fix ends all.
 """
 
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
+from itertools import islice
 from typing import Any, Final, cast
 
 from kschedx.base.record import replace
@@ -13,6 +14,7 @@ from kschedx.changes.risks.risk import Risk, RiskCode
 from kschedx.changes.safety.assessed import Depth
 from kschedx.changes.safety.fixes.goal import Candidate, Goal, Tried
 from kschedx.changes.safety.fixes.wording import with_next_rollout
+from kschedx.changes.scenarios.culprit_edits import CulpritEdits
 from kschedx.changes.scenarios.pending_pod import evidence_of
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.diagnosis.explain.evidence import Subject, workload_evidence
@@ -115,6 +117,7 @@ class RefusalProblem(FixProblem[_Trial]):
         self._goal = goal or (self._own_goal(snapshot) if self._simulates else None)
         self._rolls = self._goal is not None and self._goal.rollout is not None
         self._advice: Sequence[ManualStep] = ()
+        self._against_culprit: Iterable[Edits] = ()
         self._has_lower_request = False
         """Whether a lower request is known to work with the workload's strategy as it is."""
 
@@ -135,10 +138,16 @@ class RefusalProblem(FixProblem[_Trial]):
 
     def fixes(self, found: Investigation | None = None, *, new: bool = True) -> Fixes:
         """Return the fixes as the whole answer."""
+        if single := found and found.culprit and found.culprit.single:
+            edits = CulpritEdits(single, self._pod, self._cluster, self._plane, self._is_admitted)
+            self._against_culprit = () if single.is_own else edits.proposals()
         fixes = advise(
             self.search(found), self._pod, self._written, new=new, baseline=self._outcome(())
         )
         return replace(fixes, items=choose(fixes.items))
+
+    def _is_admitted(self, edits: Edits) -> bool:
+        return not self._refusals(edits)
 
     def search(self, found: Investigation | None = None) -> Fixes:
         """Return the tested fixes, with the investigation's advice that they do not replace."""
@@ -162,6 +171,7 @@ class RefusalProblem(FixProblem[_Trial]):
             edits = lower_without_surge(refusal, self._item, admission)
             if edits and self._has_own_answer and not self._has_lower_request:
                 yield _Trial(edits)
+        yield from map(_Trial, islice(filter(self._reaches_goal, self._against_culprit), 1))
 
     def replay(self, trial: _Trial) -> Fix | _Trial | None:
         for refusal in self._refusals(trial.edits)[:1]:

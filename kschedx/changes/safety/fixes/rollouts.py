@@ -10,7 +10,7 @@ from kschedx.changes.safety.fixes.scale_downs import scale_down_edits
 from kschedx.changes.safety.parts import script_in
 from kschedx.changes.scenarios.rollout.report import FailedEdits, RolloutRun
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
-from kschedx.diagnosis.fixes.candidates import MAX_USER_PRIORITY
+from kschedx.diagnosis.fixes.candidates import MAX_USER_PRIORITY, preempting_classes
 from kschedx.diagnosis.fixes.edits.deletions import EndDeletion, RecreatePods
 from kschedx.diagnosis.fixes.edits.edit import Edits
 from kschedx.diagnosis.fixes.edits.holds import HoldNewPods, HoldPods
@@ -44,8 +44,11 @@ def for_stuck_rollout(goal: Goal) -> Iterator[Candidate | Edits]:
         yield from ((edit,) for edit in leaner_strategies(stuck.item))
     yield from _same_node_edits(goal, stuck)
     yield from _placement_edits(stuck)
+    if stuck.run.thieves:  # it is fix 1 then, which the limit of work must not cut off
+        yield from _priority_edits(goal, stuck)
     yield from as_for_pending_pod(goal)
-    yield from _priority_edits(goal, stuck)
+    if not stuck.run.thieves:
+        yield from _priority_edits(goal, stuck)
     if stuck.new_pod is not None:
         yield Candidate(
             (HoldNewPods(stuck.new_pod.owner),), scenario=replace(stuck.worst.rollout, arrivals={})
@@ -193,4 +196,5 @@ def _priority_edits(goal: Goal, stuck: StuckRollout) -> Iterator[Edits]:
         goal.failed[codes] = FailedEdits(codes, "use a higher PriorityClass", reason)
         return
     never = any(pod.pod.spec.preemption_policy == PREEMPT_NEVER for pod in workload_pods.values())
-    yield ((AllowPreemption if never else RaisePriority)(value, ""),)
+    classes = (each for each in preempting_classes(cluster.snapshot) if each[0] >= value)
+    yield ((AllowPreemption if never else RaisePriority)(*next(classes, (value, ""))),)

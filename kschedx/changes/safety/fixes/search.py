@@ -30,6 +30,7 @@ from kschedx.changes.safety.fixes.rollout_advice import (
 )
 from kschedx.changes.safety.fixes.rollouts import for_stuck_rollout
 from kschedx.changes.safety.fixes.same_cause import for_same_cause, has_same_cause
+from kschedx.changes.safety.fixes.taken_place import for_taken_place
 from kschedx.changes.safety.fixes.wording import worded
 from kschedx.changes.scenarios.rollout.report import FailedEdits, RolloutOutcome
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
@@ -218,6 +219,8 @@ def fixes_for(goal: Goal, assessed: Assessed | None = None) -> ChangeFixes:
             for each in assessed.rollouts
         ):
             fixes += rollback_of(stuck)
+    if stuck is not None and stuck.run.thieves:
+        fixes = for_taken_place(fixes, stuck)
     items = choose(advice_for_drain(goal, fixes))
     helping = {fix.codes for fix in items}
     avoid = Fixes(avoid=tuple(fix for fix in found.avoid if goal.drain or fix.codes not in helping))

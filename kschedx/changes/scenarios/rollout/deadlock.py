@@ -17,7 +17,7 @@ from kschedx.diagnosis.rows.workloads import max_unavailable_row
 from kschedx.model.cluster.attachments import AttachedElsewhere
 from kschedx.model.cluster.clock import format_duration, format_roughly
 from kschedx.model.cluster.daemon_pods import target_node_of
-from kschedx.model.cluster.names import relative_name
+from kschedx.model.cluster.names import outranks, relative_name
 from kschedx.model.cluster.quotas import REPLICA_SETS, QuotaRefusal
 from kschedx.replay.simulate.events import SimulationEvent
 from kschedx.replay.simulate.live_pod import LivePod
@@ -137,6 +137,8 @@ class DeadlockCause(Record, dict=True):
         takers = f"{other} and {format_count(len(more), 'other pod')}" if more else other
         cause = f"{takers} {agree(len(self._holders), 'takes', 'take')} its place"
         rows = needs, Row(Label.WHY, why)
+        if clause := outranks(self.rollout.world.store.pods[first.pod].pod, live.pod):
+            rows += (Row(Label.WHY, f"{other} {clause}"),)
         if self.run.has_more_competitors:
             rows += (Row(Label.WHY, "without it, other waiting pods would take that room"),)
         return Summary(cause, rows, symptom=symptom)

@@ -17,6 +17,9 @@ from kschedx.replay.engine.scheduler import Scheduler
 
 _MAX_PRIORITIES: Final = 20
 
+HelpfulPriority = tuple[RaisePriority, Candidate]
+"""A priority with which a pod preempts, and where it does."""
+
 
 class PriorityReplay(Record):
     """A pod without a node, and its cluster."""
@@ -47,7 +50,7 @@ class PriorityReplay(Record):
         edits = list(higher_priorities(attempt.pod, self.cluster, usable))
         return [*edits[:_MAX_PRIORITIES], *edits[_MAX_PRIORITIES:][-1:]]
 
-    def lowest(self, edits: Sequence[RaisePriority]) -> tuple[RaisePriority, Candidate] | None:
+    def lowest(self, edits: Sequence[RaisePriority]) -> HelpfulPriority | None:
         """Return the first priority with which the pod preempts, and where it does."""
         # If the highest does not help, those in between need no replay.
         for edit in (*edits[:1], *edits[1:][-1:]):

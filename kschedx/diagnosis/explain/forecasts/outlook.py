@@ -100,7 +100,7 @@ def default_outlook(evidence: Evidence) -> Outlook | None:
         return None
     if nodes := _recovering_nodes(evidence):
         return waits_until(f"{few_names(nodes, 'or')} can be used again")
-    if job := _job_in_the_way(evidence):
+    if job := job_in_the_way(evidence):
         return waits_until(f"other pods finish, such as {job}")
     if has_unknown_event(evidence.pod, evidence.cluster):
         return None  # an unknown autoscaler may be adding a node
@@ -128,7 +128,7 @@ def _recovering_nodes(evidence: Evidence) -> list[str]:
     return sorted(name for name in nodes if not any(map(is_cordon, by_node.get(name, ()))))
 
 
-def _job_in_the_way(evidence: Evidence) -> str:
+def job_in_the_way(evidence: Evidence) -> str:
     """Return a workload that ends by itself, on a node that then has room; else empty."""
     if (shortage := evidence.shortage) is None:
         return ""

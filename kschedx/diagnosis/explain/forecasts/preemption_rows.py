@@ -7,7 +7,7 @@ from kschedx.base.record import replace
 from kschedx.base.words import few_names
 from kschedx.diagnosis.explain.autoscaling.refusal import refusal_clause
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.higher_priority import PriorityReplay
+from kschedx.diagnosis.explain.forecasts.higher_priority import HelpfulPriority, PriorityReplay
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import ByHand, PreemptionVerdict
 from kschedx.diagnosis.explain.rejections.funnel import Stage
 from kschedx.diagnosis.explain.situation import Situation
@@ -98,7 +98,7 @@ def _no_preemption_rows(evidence: Evidence) -> Iterator[Row]:
         yield _row(f"it would fit {by_hand.nodes[0]} without {pods}, but {why}")
     elif nodes := evidence.what_if.preempts_on:
         yield _row(f"can help once {few_names(nodes, 'or')} can be used again")
-    elif why := _why_not_tried(evidence) or _why_no_victims(evidence):
+    elif why := why_not_tried(evidence) or _why_no_victims(evidence):
         # For a port or a neighbour, only a priority raises the question.
         is_asked = evidence.pod.priority and not (
             evidence.gets_new_node or refusal_clause(evidence)
@@ -111,22 +111,33 @@ def _lacks_room(evidence: Evidence) -> bool:
     return any(group.stage is Stage.CAPACITY for group in evidence.left)
 
 
-def higher_priority_rows(evidence: Evidence) -> Iterator[Row]:
-    """Yield which priority would let a pod that lacks room preempt, and whom it would evict."""
-    pod, outcomes, preemption = evidence.pod, evidence.outcomes, evidence.preemption
-    if not (outcomes and preemption and preemption.verdict in _OF_PRIORITY):
-        return
-    if pod.status.nominated_node_name:  # it waits for its victims
-        return
+def may_need_priority(evidence: Evidence) -> bool:
+    """Return whether the pod lacks room that pods hold which it may not preempt."""
+    preemption = evidence.preemption
+    if not (evidence.outcomes and preemption and preemption.verdict in _OF_PRIORITY):
+        return False
+    if evidence.pod.status.nominated_node_name:  # it waits for its victims
+        return False
     is_known = PRIORITY not in evidence.snapshot.unknown_in(Pod)
-    if not (is_known and _lacks_room(evidence) and _is_blocked_by_pods(evidence)):
-        return
-    replay = PriorityReplay(pod, evidence.cluster, outcomes.control_plane.scheduler_for(pod))
-    if found := replay.lowest(replay.above(evidence.attempt, evidence.funnel.left_nodes)):
-        victims = name_pods((each.key for each in found[1].victims), evidence)
-        yield _row(f"with {found[0].class_words}, it would evict {victims}")
-    else:
-        yield _row("no priority would change that")
+    return is_known and _lacks_room(evidence) and _is_blocked_by_pods(evidence)
+
+
+def lowest_priority_that_helps(evidence: Evidence, above: float) -> HelpfulPriority | None:
+    """Return the lowest priority with which the pod preempts. One `above` a number is preferred."""
+    assert evidence.outcomes is not None
+    scheduler = evidence.outcomes.control_plane.scheduler_for(evidence.pod)
+    replay = PriorityReplay(evidence.pod, evidence.cluster, scheduler)
+    edits = replay.above(evidence.attempt, evidence.funnel.left_nodes)
+    return replay.lowest([edit for edit in edits if edit.priority > above] or edits)
+
+
+def priority_row(helpful: HelpfulPriority | None, evidence: Evidence) -> Row:
+    """Return which priority would let the pod preempt, and whom it would evict."""
+    if helpful is None:
+        return _row("no priority would change that")
+    edit, chosen = helpful
+    victims = name_pods((each.key for each in chosen.victims), evidence)
+    return _row(f"with {edit.class_words}, it would evict {victims}")
 
 
 def _blocks_itself(evidence: Evidence) -> bool:
@@ -144,7 +155,7 @@ def _blocks_itself(evidence: Evidence) -> bool:
     )
 
 
-def _why_not_tried(evidence: Evidence) -> str:
+def why_not_tried(evidence: Evidence) -> str:
     """Return why the scheduler does not look for victims at all, or "" if it does."""
     preemption, spec = evidence.preemption, evidence.pod.spec
     if preemption is None:
@@ -181,7 +192,7 @@ def _why_no_victims(evidence: Evidence) -> str:
 
 def why_by_hand(by_hand: ByHand, evidence: Evidence) -> str:
     """Explain why preemption does not evict pods whose manual deletion would let the pod fit."""
-    if why := _why_not_tried(evidence):
+    if why := why_not_tried(evidence):
         return why
     if by_hand.near:
         return (

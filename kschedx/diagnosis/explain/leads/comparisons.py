@@ -10,7 +10,7 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import meant_name, near_names
 from kschedx.base.words import agree, few_names, format_count
-from kschedx.diagnosis.explain.culprits import gets_further, with_previous_revision, with_template
+from kschedx.diagnosis.explain.blame import gets_further, with_previous_revision, with_template
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import STAYS
@@ -18,7 +18,6 @@ from kschedx.diagnosis.explain.leads.certainty import Certainty
 from kschedx.diagnosis.explain.leads.changes import can_cause, is_named, suspects
 from kschedx.diagnosis.explain.leads.earlier_values import earlier_values
 from kschedx.diagnosis.explain.leads.lead import Lead
-from kschedx.diagnosis.explain.leads.taken_place import taken_place
 from kschedx.diagnosis.explain.proposers.common_steps import edit_step
 from kschedx.diagnosis.fixes import checks
 from kschedx.diagnosis.fixes.edits.corrections import CorrectValue
@@ -132,7 +131,6 @@ def compared(evidence: Evidence, diagnosis: Diagnosis) -> Iterator[Lead]:
         return
     owner = evidence.template_owner
     lead = _node_at_fault(progress, evidence) if progress is not None else None
-    yield from () if pod.spec.node_name else taken_place(evidence)
     if lead := lead or _outdated(owner, evidence) or _last_change(owner, evidence, facts):
         yield lead
     yield from () if pod.spec.node_name else _rollout_waits(owner, evidence)

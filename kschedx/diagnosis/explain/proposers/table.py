@@ -9,6 +9,7 @@ from kschedx.diagnosis.explain.proposers.proposer import Proposer
 PROPOSERS: Final = {
     "no-pod-slot": "capacity.at_maximum.NoPodSlotProposer",
     "autoscaler-held-back": "capacity.at_maximum.AutoscalerHeldBackProposer",
+    "preemption-refused": "capacity.full.PreemptionRefusedProposer",
     "resource-used-up": "capacity.full.ResourceUsedUpProposer",
     "nodes-full": "capacity.full.NodesFullProposer",
     "pod-too-large": "capacity.large_request.PodTooLargeProposer",
@@ -127,6 +128,7 @@ PROPOSERS: Final = {
     "controller-silent": "workloads.states.ControllerSilentProposer",
     "jobs-unfinished": "workloads.states.JobsPileUpProposer",
     "pods-not-ready": "workloads.states.PodsNotReadyProposer",
+    "old-pod-not-ready": "workloads.states.WaitsForOldPodProposer",
     "ordered-ready": "workloads.states.PodsNotReadyProposer",
     "pod-name-taken": "workloads.states.PodNameTakenProposer",
     "pods-missing": "workloads.states.PodsMissingProposer",

@@ -11,7 +11,7 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.event import Event
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.clock import format_roughly
+from kschedx.model.cluster.clock import format_roughly, grace_period, seconds_between
 from kschedx.model.cluster.events import Reported, events_of
 from kschedx.model.cluster.names import top_workload
 from kschedx.model.ecosystem.event_phrases import Meaning
@@ -20,7 +20,6 @@ from kschedx.model.snapshot.unknown_fields import OWNERS
 
 _MAX_GAP_SECONDS: Final = 60
 """How long a controller may take to replace a pod, besides the pod's grace period."""
-_DEFAULT_GRACE_SECONDS: Final = 30
 
 
 class Preemptions(Record):
@@ -46,22 +45,36 @@ class Preemptions(Record):
         return {phrase.names[0] for phrase in phrases if phrase.names}
 
     @property
-    def _winners(self) -> list[Pod]:
+    def preemptors(self) -> list[Pod]:
+        """The pods for which they were preempted, as far as those still exist."""
         names, pods = self._names, self.evidence.snapshot.all(Pod).values()
         return [pod for pod in pods if pod.metadata.uid in names or pod.key in names]
 
     @property
-    def _by(self) -> str:
+    def by(self) -> str:
         """The preemptors' workloads; empty if they are gone."""
         keys = sorted(name for name in self._names if "/" in name)
-        return few_names(list(dict.fromkeys(map(self.evidence.workload_of, self._winners))) or keys)
+        workloads = dict.fromkeys(map(self.evidence.workload_of, self.preemptors))
+        return few_names(list(workloads) or keys)
+
+    @property
+    def time(self) -> str:
+        return max(event.seen_at for event in self.events)
+
+    @property
+    def with_classes(self) -> str:
+        """Words such as ", with PriorityClass high"; empty if the preemptors have none."""
+        classes = sorted({pod.spec.priority_class_name for pod in self.preemptors} - {""})
+        return f", with PriorityClass {few_names(classes)}" if classes else ""
+
+    @property
+    def victims(self) -> str:
+        return agree(len(self.events), "its predecessor", f"{len(self.events)} of its pods")
 
     @property
     def row(self) -> Row:
-        classes = sorted({pod.spec.priority_class_name for pod in self._winners} - {""})
-        by = f" by {self._by}" if self._by else ""
-        by += f", with PriorityClass {few_names(classes)}" if classes else ""
-        age = self.evidence.seconds_since(max(event.seen_at for event in self.events))
+        by = f" by {self.by}{self.with_classes}" if self.by else ""
+        age = self.evidence.seconds_since(self.time)
         when = f" {format_roughly(age)} ago" if age else ""
         is_owned = self.evidence.subject or self.evidence.pod.metadata.controller
         noun = "workload" if is_owned else "name"
@@ -70,18 +83,13 @@ class Preemptions(Record):
         return Row(Label.REPORTED, text, source=self.events[0].source)
 
     @property
-    def clause(self) -> str:
-        """Words such as "after X preempted 2 of its pods"; empty unless this pod replaces one."""
-        pod, seconds = self.evidence.pod, self.evidence.cluster.calendar.seconds
-        created = None if self.evidence.subject else seconds(pod.metadata.creation_timestamp)
-        grace = pod.spec.termination_grace_period_seconds or _DEFAULT_GRACE_SECONDS
-        times = (seconds(event.seen_at) for event in self.events)
-        gaps = (created - time for time in times if created is not None and time is not None)
-        follows = any(-_MAX_GAP_SECONDS <= gap <= grace + _MAX_GAP_SECONDS for gap in gaps)
-        if pod.spec.node_name or not follows:
-            return ""
-        whom = agree(len(self.events), "its predecessor", f"{len(self.events)} of its pods")
-        return f"after {self._by or 'another pod'} preempted {whom}"
+    def are_of_predecessor(self) -> bool:
+        """Whether the evidence's pod waits in place of one of the preempted ones."""
+        pod = self.evidence.pod
+        gaps = (seconds_between(e.seen_at, pod.metadata.creation_timestamp) for e in self.events)
+        latest = grace_period(pod) + _MAX_GAP_SECONDS
+        is_waiting = not (self.evidence.subject or pod.spec.node_name)
+        return is_waiting and any(-_MAX_GAP_SECONDS <= gap <= latest for gap in gaps)
 
 
 def _heirs(evidence: Evidence) -> Iterable[Pod]:

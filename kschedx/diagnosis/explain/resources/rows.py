@@ -195,7 +195,9 @@ def _free_row(shortage: Shortage, resources: Sequence[str], evidence: Evidence, 
     at_most = "at most " if len(shortage.short[resources[0]]) > 1 else ""
     if some := join_all([evidence.unit(name).amount(n) for name, n in free.items() if n]):
         amounts.append(f"{at_most}{some}")
-    return Row(Label.FREE, f"{', '.join(amounts)} {place}", is_replayed=True)
+    # Monitoring shows the use of these, which is usually far lower.
+    basis = " (by requests, not by use)" if {CPU, MEMORY}.intersection(resources) else ""
+    return Row(Label.FREE, f"{', '.join(amounts)} {place}{basis}", is_replayed=True)
 
 
 def _slots_row(shortage: Shortage, place: str) -> Row:

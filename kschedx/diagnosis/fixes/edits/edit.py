@@ -16,7 +16,7 @@ from kschedx.model.api.json_patch import Operation, json_patch
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.release import is_older
 from kschedx.model.api.workloads.job import Job
-from kschedx.model.api.workloads.workload import Templated
+from kschedx.model.api.workloads.workload import Templated, Workload
 from kschedx.model.cluster.home import Home
 from kschedx.model.cluster.names import relative_name, workload_name
 from kschedx.model.cluster.operators import Operated
@@ -361,6 +361,10 @@ class Edit(Record):
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
         return pod, self.apply_to_cluster(cluster)
+
+    def other_workloads(self, snapshot: Snapshot) -> Sequence[Workload]:
+        """Return the other workloads that the edit rolls out, with their new templates."""
+        return ()
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         """Return the changed cluster. An edit that needs the pod overrides `apply` instead."""

@@ -45,6 +45,7 @@ class HoldPods(Edit):
     gates: bool = True
     running: tuple[str, ...] = ()
     """Those of `pods` that have a node already, and so must be stopped."""
+    until: str = "the rollout is done"
 
     @property
     def ask(self) -> str:
@@ -55,10 +56,10 @@ class HoldPods(Edit):
         """The instruction. A gate cannot be added to an existing pod, so that is recreated."""
         them = agree(len(self.pods), "it", "them")
         gate = f", or recreate {them} with a scheduling gate" if self.gates else ""
-        return f"suspend {join_names(self.pods)} until the rollout is done{gate}"
+        return f"suspend {join_names(self.pods)} until {self.until}{gate}"
 
     def describe(self, words: Wording) -> str:
-        return f"{join_names(self._actions(words))} until the rollout is done"
+        return f"{join_names(self._actions(words))} until {self.until}"
 
     def _holds(self, cluster: ClusterView) -> list["_Hold"]:
         pods = map(cluster.snapshot.all(Pod).__getitem__, self.pods)

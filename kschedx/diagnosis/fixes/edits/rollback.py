@@ -41,13 +41,16 @@ class UndoRollout(Edit):
     git_rows: tuple[Row, ...] = ()
 
     @classmethod
-    def of(cls, item: Workload, snapshot: Snapshot) -> Self | None:
-        """Create the edit; None without an earlier revision, or if an operator writes it."""
+    def of(cls, item: Workload, snapshot: Snapshot, namespace: str = "") -> Self | None:
+        """Create the edit; None without an earlier revision, or if an operator writes it.
+
+        Its words omit `namespace`, which is by default that of the workload.
+        """
         previous = previous_revision(item, snapshot)
         if previous is None or item.metadata.controller or operator_of(item):
             return None
         template, source = template_of_revision(previous), managed_by(item, snapshot)
-        kind, name = ObjectIdentity.of(item).kind, object_name(item, item.namespace)
+        kind, name = ObjectIdentity.of(item).kind, object_name(item, namespace or item.namespace)
         step = Step(cls.code, f"undo the last change of {kind} {item.namespace}/{item.name}")
         is_release = source and source.is_helm and RELEASE_NAME in item.metadata.annotations
         if source and is_release and not _was_patched(item, snapshot):

@@ -144,6 +144,9 @@ def _of_entries(
         text = ": ".join(filter(None, (entry.key, entry.title, entry.text and row.reason)))
         statement = replace(member or BriefStatement(row.code, "", proof), text=text)
         yield replace(statement, target=row.workload_target or row.target)
+        yield from (
+            of_row("changed", each, proof) for each in entry.rows if each.label is Label.CHANGED
+        )
         if row.forecast is not None:
             text = " ".join((*row.forecast.outlook, f"This concerns {few_names(row.workloads)}."))
             yield BriefStatement("would-help", text, proof, rows=row.forecast.rows)

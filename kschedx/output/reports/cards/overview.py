@@ -11,6 +11,7 @@ from kschedx.diagnosis.fixes.remedy_kinds import RemedyKind
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.clock import format_roughly
 from kschedx.output.reports.cards.card import Entry
+from kschedx.output.reports.cards.overview_culprits import changed_rows
 from kschedx.output.reports.overview import OverviewRow
 
 _MAX_HEIGHT: Final = 19
@@ -36,8 +37,9 @@ def overview_entries(rows: Sequence[OverviewRow], *, by_pod: bool) -> tuple[tupl
     height = _COMPACT_HEIGHT * len(kept)
     limit = _MAX_HEIGHT_BELOW_FIXES if by_pod else _MAX_HEIGHT
     entries, left_out = list[Entry](), list[OverviewRow]()
+    changed = {} if by_pod else changed_rows(rows)
     for place, row in enumerate(rows):
-        entry = _entry(row, by_pod=by_pod, is_first=not place)
+        entry = _entry(row, changed.get(place, ()), by_pod=by_pod, is_first=not place)
         height += _height(entry) - (_COMPACT_HEIGHT if place in kept else 0)
         if height > limit and place not in kept:
             entry = replace(entry, is_detail=True)
@@ -59,7 +61,7 @@ def _rest(rows: Sequence[OverviewRow]) -> str:
     return f"and {format_count(len(rows), 'more reason')}{share}"
 
 
-def _entry(row: OverviewRow, *, by_pod: bool, is_first: bool) -> Entry:
+def _entry(row: OverviewRow, changed: Sequence[Row], *, by_pod: bool, is_first: bool) -> Entry:
     key = format_count(row.pod_count, "pod") if row.pod_count else "stuck"
     pods = [pod.name for each in row.explanations for pod in each.pods] if by_pod else []
     owners = [owner.key for owner in row.owners]
@@ -67,7 +69,7 @@ def _entry(row: OverviewRow, *, by_pod: bool, is_first: bool) -> Entry:
     if row.state and row.pod_count:
         title += f" {agree(row.pod_count, 'is', 'are')} {row.state}"
     title += _wait(row) + _outage(row)
-    outlook, rows = row.forecast.outlook if row.forecast else (), tuple(_advice_rows(row))
+    outlook, rows = row.forecast.outlook if row.forecast else (), (*changed, *_advice_rows(row))
     if not (outlook or rows):
         return Entry(key, f"{title}: {row.reason}")
     return Entry(key, title, ". ".join((row.reason, *outlook)), rows)

@@ -15,7 +15,7 @@ from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import PreemptionVerdict
 from kschedx.diagnosis.explain.forecasts.outlook import is_worth_waiting
-from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
+from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods, why_not_tried
 from kschedx.diagnosis.explain.remark import Remark, remark
 from kschedx.diagnosis.explain.resources.requests import Source, request_origins
 from kschedx.diagnosis.explain.resources.room import reserving_pods
@@ -140,7 +140,8 @@ class PreemptionRefused(LacksRoom):
 
     def lack(self, evidence: Evidence) -> str:
         lack = too_little(shortage_of(evidence), evidence)
-        return f"{self.node} has {lack}, and the scheduler evicts no pod for it"
+        why = why_not_tried(evidence) or "the scheduler evicts no pod for it"
+        return f"{self.node} has {lack}, and {why}"
 
 
 class DaemonNodeFull(LacksRoom):

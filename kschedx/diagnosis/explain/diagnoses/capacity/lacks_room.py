@@ -7,6 +7,7 @@ from kschedx.diagnosis.explain.autoscaling.refusal import refusal_clause
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.storage.claims import Place
 from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.rejections.funnel import Stage
 from kschedx.diagnosis.explain.rejections.funnel_rows import obstacle
 from kschedx.diagnosis.explain.rejections.node_rows import (
     named_or_counted,
@@ -39,7 +40,9 @@ def about_nodes(evidence: Evidence, singular: str, plural: str) -> str:
             return f"{nodes} {predicate}, and {named_or_counted(others[0].nodes, evidence)} {why}"
         return f"{nodes} {predicate}, and it cannot use {rest}"
     if evidence.scope and count == 1:
-        return f"{shortage.nodes[0]}, the only node{evidence.scope}, {predicate}"
+        is_tied = any(group.stage is Stage.VOLUMES for group in evidence.funnel.groups)
+        scope = " that it may use with its volume" if is_tied else evidence.scope
+        return f"{shortage.nodes[0]}, the only node{scope}, {predicate}"
     if evidence.scope:
         return f"the nodes{evidence.scope} {predicate}"
     return f"{all_nodes(count)} {predicate}"

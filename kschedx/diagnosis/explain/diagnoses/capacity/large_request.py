@@ -6,7 +6,7 @@ from typing import Final, Self
 from kschedx.base.record import replace
 from kschedx.base.words import agree, join_names
 from kschedx.diagnosis.explain.autoscaling.refusal import refusal_clause
-from kschedx.diagnosis.explain.culprits import gets_further, with_previous_revision, without_raise
+from kschedx.diagnosis.explain.blame import gets_further, with_previous_revision, without_raise
 from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
     LacksRoom,
     about_nodes,

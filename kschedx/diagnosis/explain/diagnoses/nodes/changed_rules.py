@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Self
 
 from kschedx.base.words import agree
-from kschedx.diagnosis.explain.culprits import gets_further, without_selector
+from kschedx.diagnosis.explain.blame import gets_further, without_selector
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.foreign_rules import (
     ForeignRule,

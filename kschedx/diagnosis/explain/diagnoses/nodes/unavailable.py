@@ -39,24 +39,24 @@ from kschedx.model.ecosystem.taints import (
 
 
 class DrainHeldUp(NodeStateDiagnosis):
-    """The pod needs a cordoned node, and a PodDisruptionBudget probably blocks that node's drain.
+    """The pod needs a cordoned node, and a PodDisruptionBudget would block that node's drain.
 
-    kschedx infers this if all pods that the drain still has to evict have a budget that allows no
-    eviction.
+    All pods that a drain would have to evict have a budget that allows no eviction. The objects do
+    not show whether anybody has started a drain.
     """
 
     code = "drain-held-up"
     helps = (
-        "Add a node for the pod, or loosen the budget so that the drain ends. Uncordoning the node "
-        "also helps, but undoes the drain."
+        "Add a node for the pod, or loosen the budget so that a drain can end. Uncordoning the "
+        "node also helps, if it need not be drained."
     )
-    fixed_shared_reason = "it needs a cordoned node, where budget {budget} holds up the drain"
+    fixed_shared_reason = "it needs a cordoned node, where budget {budget} would hold up a drain"
 
     budget: str
     pods: tuple[str, ...]
     """The pods on the node that the budget protects."""
     waits_for_pod: bool
-    """Whether the budget also covers the Pending pod, so the drain and the pod block each other."""
+    """Whether the budget also covers the Pending pod, so a drain and the pod block each other."""
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
@@ -83,14 +83,14 @@ class DrainHeldUp(NodeStateDiagnosis):
         return None
 
     def node_state(self, evidence: Evidence) -> str:
-        return f"cordoned for a drain that budget {evidence.name(self.budget)} holds up"
+        return f"cordoned, and budget {evidence.name(self.budget)} would hold up a drain"
 
     def state_rows(self, evidence: Evidence) -> Iterator[Row]:
         budget, pods = evidence.name(self.budget), name_pods(self.pods, evidence)
         text = f"{pods} on {self.names}, which PodDisruptionBudget {budget} does not let go"
         yield Row(Label.FOUND, text)
         if self.waits_for_pod:
-            text = "the budget counts the Pending pod, so the drain and the pod wait for each other"
+            text = "the budget counts the Pending pod, so a drain and the pod wait for each other"
             yield Row(Label.WHY, text)
 
 

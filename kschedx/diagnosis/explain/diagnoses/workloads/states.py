@@ -8,6 +8,7 @@ from kschedx.base.words import agree, format_count
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.evidence import Evidence, Subject
 from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waits_until
+from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
 from kschedx.diagnosis.explain.leads.waits import is_set_by_a_product
 from kschedx.diagnosis.explain.reported.placement import is_rejected, rejected_pods
 from kschedx.diagnosis.rows.row import Label, Row
@@ -278,6 +279,47 @@ class PodsNotReady(WorkloadDiagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         for pod, fault in islice(self.faults(evidence), 1):
             yield Row.of(Label.FOUND, fault.clause(f"pod {pod.name}"))
+
+
+class WaitsForOldPod(PodsNotReady):
+    """A StatefulSet has a new template, but waits for a pod of an old revision that is not Ready.
+
+    With OrderedReady, it replaces no pod until all are Ready, not even the broken one.
+    """
+
+    code = "old-pod-not-ready"
+    helps = "Delete that pod. It is recreated with the current template."
+
+    @classmethod
+    def recognize(cls, evidence: Evidence) -> Self | None:
+        item, pods = subject_of(evidence).item, subject_of(evidence).pods
+        if not (isinstance(item, Rollable) and item.creates_pods_in_order and item.replaces_pods):
+            return None
+        unready = progress.unready(pods)
+        old = progress.outdated(item, unready, evidence.snapshot)
+        if not old or any(p.key not in old or (ordinal(p) or 0) < item.partition for p in unready):
+            return None
+        found = cls(tuple(sorted(old)), in_rollout=False)
+        return found if found.lasts(evidence) else None
+
+    def is_finding(self, evidence: Evidence) -> bool:
+        return True
+
+    def state(self, evidence: Evidence) -> str:
+        return "is stuck in its rollout"
+
+    def reason(self, evidence: Evidence) -> str:
+        have, be = agree(len(self.pods), "has", "have"), agree(len(self.pods), "is", "are")
+        pods = name_pods(self.pods, evidence)
+        return f"it waits for {pods}, which {have} an old revision and {be} not Ready"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        yield from super().rows(evidence)
+        yield Row(Label.STRATEGY, "with OrderedReady, no pod is replaced until all are Ready")
+
+    def outlook(self, evidence: Evidence) -> Outlook | None:
+        be = agree(len(self.pods), "is", "are")
+        return waits_until(f"{name_pods(self.pods, evidence)} {be} Ready or deleted")
 
 
 class WaitsInOrder(PodsNotReady):

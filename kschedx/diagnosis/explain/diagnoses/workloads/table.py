@@ -28,6 +28,7 @@ WORKLOAD_DIAGNOSES: Final[tuple[type[Diagnosis], ...]] = (
     refusals.RefusalEnded,
     states.JobsPileUp,
     dead_nodes.HeldByDeadNode,
+    states.WaitsForOldPod,
     states.WaitsInOrder,
     states.PodsMissing,
     dead_nodes.PodsOnDeadNode,

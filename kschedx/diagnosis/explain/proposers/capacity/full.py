@@ -3,9 +3,11 @@
 from collections.abc import Iterator
 from typing import Final
 
+from kschedx.base.record import replace
 from kschedx.base.words import few_names
 from kschedx.diagnosis.explain.diagnoses.capacity.full import (
     NodesFull,
+    PreemptionRefused,
     ResourceUsedUp,
     deciding_defaults,
 )
@@ -13,7 +15,8 @@ from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
     shortage_of,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import is_worth_waiting
+from kschedx.diagnosis.explain.forecasts.outlook import is_worth_waiting, job_in_the_way
+from kschedx.diagnosis.explain.proposers.common_steps import advise_waiting
 from kschedx.diagnosis.explain.proposers.own_spec import template_of
 from kschedx.diagnosis.explain.proposers.proposer import Proposer
 from kschedx.diagnosis.explain.resources.shortage import Shortage
@@ -26,12 +29,25 @@ from kschedx.diagnosis.fixes.stopping import with_stop
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY, amount, exact
+from kschedx.model.api.scheduling import PREEMPT_NEVER
 from kschedx.model.cluster.placement import HOSTNAME
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.round_amounts import round_amounts, round_up
 
 _MAX_HOLDERS: Final = 10
 """With more workloads that hold a resource, their names say nothing."""
+
+
+class PreemptionRefusedProposer(Proposer):
+    diagnosis: PreemptionRefused
+
+    def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
+        """A priority that does not preempt is meant to be first in line when other pods end."""
+        if evidence.pod.spec.preemption_policy == PREEMPT_NEVER and (
+            job := job_in_the_way(evidence)
+        ):
+            step = advise_waiting(f"Wait until other pods finish, such as {job}")
+            yield replace(step, result="it gets that room before pods of lower priority")
 
 
 class ResourceUsedUpProposer(Proposer):

@@ -103,4 +103,4 @@ class OutdatedNodeRuleProposer(Proposer):
 class OutdatedRevisionProposer(Proposer):
     diagnosis: OutdatedRevision
 
-    useless = (AddNode,)
+    useless = (AddNode, LabelNode, LabelNodes)  # they would only start the old revision

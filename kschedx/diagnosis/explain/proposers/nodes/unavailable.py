@@ -47,7 +47,8 @@ class DrainHeldUpProposer(Proposer):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         found = self.diagnosis
         step = ManualStep(
-            f"Let the drain end, by loosening PodDisruptionBudget {evidence.name(found.budget)}",
+            f"If {found.names} is being drained, loosen PodDisruptionBudget "
+            f"{evidence.name(found.budget)}",
             (
                 Row(
                     Label.HARM,

@@ -14,11 +14,13 @@ from kschedx.diagnosis.explain.diagnoses.workloads.states import (
     PodsNotReady,
     SelectsNoNode,
     Suspended,
+    WaitsForOldPod,
     WantsNoPods,
     subject_of,
     unseen_pods,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
 from kschedx.diagnosis.explain.leads.blame import check_step
 from kschedx.diagnosis.explain.proposers.common_steps import inclusion_steps
 from kschedx.diagnosis.explain.proposers.proposer import Proposer
@@ -26,6 +28,7 @@ from kschedx.diagnosis.explain.reported.placement import is_rejected
 from kschedx.diagnosis.fixes import checks
 from kschedx.diagnosis.fixes.edits.creation import Resume
 from kschedx.diagnosis.fixes.edits.manual import ManualStep, reading_step
+from kschedx.diagnosis.fixes.remedy_kinds import RemedyKind
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Node
 from kschedx.model.api.optional import QUEUE_LABEL
@@ -38,7 +41,13 @@ from kschedx.model.api.workloads.workload import Scalable, Workload
 from kschedx.model.cluster import workload_progress as progress
 from kschedx.model.cluster.home import Home
 from kschedx.model.cluster.names import object_name
-from kschedx.model.cluster.printed_commands import describe_command, kschedx, kubectl, log_command
+from kschedx.model.cluster.printed_commands import (
+    delete_command,
+    describe_command,
+    kschedx,
+    kubectl,
+    log_command,
+)
 from kschedx.model.cluster.references import ObjectIdentity
 
 
@@ -131,6 +140,21 @@ class PodsNotReadyProposer(Proposer):
                 reading_step(action, log_command(pod, fault.container), look_for="the last error"),
                 always=True,
             )
+
+
+class WaitsForOldPodProposer(PodsNotReadyProposer):
+    diagnosis: WaitsForOldPod
+
+    def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
+        pods = self.diagnosis.pods
+        yield ManualStep(
+            f"Delete {name_pods(pods, evidence)}, so that the current template applies",
+            command=delete_command(pods),
+            result="the rollout goes on, if the current template works",
+            deleted_pods=pods,
+            remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
+        )
+        yield from super().manual_steps(evidence)
 
 
 class PodNameTakenProposer(Proposer):

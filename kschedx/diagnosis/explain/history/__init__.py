@@ -1,0 +1,1 @@
+"""What changed: the recent changes that the objects show, and which of them is to blame."""

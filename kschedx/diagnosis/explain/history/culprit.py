@@ -1,0 +1,194 @@
+"""The culprit: the smallest set of recent changes without which a pod is admitted, or fits.
+
+It must stand out. In a busy pool, any of twenty changes would free the room, and none is to blame.
+"""
+
+from collections.abc import Iterator, Sequence
+from itertools import islice
+from typing import Final
+
+from kschedx.base.record import Record, replace
+from kschedx.base.words import agree
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, Suspect
+from kschedx.diagnosis.explain.history.limits import LimitChanges
+from kschedx.diagnosis.explain.history.nodes import NodeChanges
+from kschedx.diagnosis.explain.history.period import Period
+from kschedx.diagnosis.explain.history.trials import AdmissionTrial, FitTrial, PastTrial
+from kschedx.diagnosis.explain.history.workloads import WorkloadChanges
+from kschedx.diagnosis.explain.situation import LACKS_A_NODE
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.policy import LimitRange
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.names import outranks
+from kschedx.model.cluster.ownership import is_one_per_node, pods_in_namespace, pods_of
+from kschedx.model.cluster.pod_creation import CreationRefusal, SecurityRefusal
+from kschedx.model.cluster.workload_progress import living, outdated
+from kschedx.model.snapshot.snapshot import Snapshot
+
+MAX_CHANGES: Final = 3
+"""A culprit has at most this many changes, whether each would do or all are needed."""
+_MAX_REPLAYS: Final = 12
+"""With more changes that may be enough alone, or needed together, none stands out."""
+
+
+class Culprit(Record):
+    """The changes that are to blame for the state of one pod or workload."""
+
+    suspects: tuple[Suspect, ...]
+    result: str = ""
+    """What would be different without them, such as "the pod fits"; empty if that is not proved."""
+    displacement: Suspect | None = None
+    """The preemption, or the taking of the pod's place. The changes behind it are `suspects`."""
+
+    @property
+    def _all(self) -> tuple[Suspect, ...]:
+        return *self.suspects, *filter(None, [self.displacement])
+
+    @property
+    def changes(self) -> tuple[RecentChange, ...]:
+        return tuple(suspect.change for suspect in self._all)
+
+    @property
+    def single(self) -> Suspect | None:
+        """The change to take back, if one object is to blame."""
+        return self._all[0] if len({each.change.object for each in self._all}) == 1 else None
+
+    @property
+    def is_own(self) -> bool:
+        """Whether a change of the workload itself is among them."""
+        return any(suspect.is_own for suspect in self.suspects)
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        """Yield a Changed row for each change, and a row if the culprit has a higher class."""
+        yield from self._changed_rows()
+        is_said = any(change.code is ChangeCode.PREEMPTED for change in self.changes)
+        single = None if is_said or evidence.shortage is None else self.single
+        for other in single.pods[:1] if single and not single.is_of_nodes else ():
+            if not is_one_per_node(other) and (clause := outranks(other, evidence.pod)):
+                yield Row(Label.WHY, f"{evidence.workload_of(other)} {clause}")
+
+    def _changed_rows(self) -> tuple[Row, ...]:
+        clauses = [change.clause for change in self.changes]
+        if self.displacement and self.suspects:
+            clauses = [f"{clauses[0]}, and {self.displacement.change.what}"]
+        which = "that"
+        if self.suspects[1:]:
+            are_alternatives = all(change.suffices for change in self.changes)
+            count = len(self.suspects)
+            either = agree(count - 1, "either of these", "any of these")
+            which = either if are_alternatives else agree(count - 1, "both", "all of these")
+        if self.result and self.suspects[1:]:
+            clauses.append(f"without {which}, {self.result}")
+        elif self.result:
+            clauses[-1] += f". Without {which}, {self.result}"
+        return tuple(Row(Label.CHANGED, text, is_replayed=bool(self.result)) for text in clauses)
+
+
+def culprit_of(evidence: Evidence, displacement: Suspect | None) -> Culprit | None:
+    """Return what is to blame for a pod without a node, or for a workload with refused pods."""
+    found = None
+    if _shows_history(evidence.snapshot) and (trial := _trial_for(evidence)):
+        period = Period.of(trial.workload, evidence.cluster)
+        found = _search(trial, period, displacement) if period else None
+    if displacement is None:
+        return found
+    behind = found.suspects if found else ()
+    result = _FITS if found or displacement.change.suffices else ""
+    return Culprit(behind, result, displacement)
+
+
+_FITS: Final = "the pod fits"
+
+
+def _shows_history(snapshot: Snapshot) -> bool:
+    return not (snapshot.lacks_history or snapshot.unknown or snapshot.has_what_if_changes)
+
+
+def _trial_for(evidence: Evidence) -> PastTrial | None:
+    if (subject := evidence.subject) is not None:
+        is_refused = any(isinstance(each, CreationRefusal) for each in subject.state.not_created)
+        if not (is_refused and isinstance(subject.item, Workload)):
+            return None
+        trial = AdmissionTrial(evidence, subject.item)
+        return None if trial.passes(()) else trial  # only the cluster's record tells of it
+    workload, outcomes = evidence.template_owner, evidence.outcomes
+    if not (workload and outcomes and evidence.exists and evidence.situation in LACKS_A_NODE):
+        return None
+    if evidence.gets_new_node or not evidence.left:
+        return None
+    return FitTrial(evidence, workload, outcomes.control_plane.scheduler_for(evidence.pod))
+
+
+def _search(trial: PastTrial, period: Period, displacement: Suspect | None) -> Culprit | None:
+    evidence = trial.evidence
+    workloads = WorkloadChanges(evidence.cluster, period, trial.workload.namespace)
+    if displacement is not None:  # only what has brought those pods is of interest
+        keys = {pod.key for pod in displacement.pods}
+        behind = workloads.behind(displacement.pods, trial.workload)
+        explaining = (each for each in behind if keys <= {pod.key for pod in each.pods})
+        found = _standing_out(list(explaining)[:1], trial)
+        return Culprit(found) if found else None
+    found = _standing_out(list(_suspects(trial, workloads)), trial)
+    growth = None if _is_up_to_autoscaler(evidence) else workloads.growth(trial.workload)
+    if growth and _lacks_only_added_pods(growth, trial):
+        # Room for one pod does not explain why the others wait.
+        falls_short = found and isinstance(trial, FitTrial) and not trial.places_all(found)
+        if not found or falls_short:
+            own = replace(growth, is_own=True).with_change(suffices=True)
+            return Culprit((own,), "it has all its pods")
+    result = _FITS if isinstance(trial, FitTrial) else "the pod is admitted"
+    return Culprit(found, result) if found else None
+
+
+def _suspects(trial: PastTrial, workloads: WorkloadChanges) -> Iterator[Suspect]:
+    evidence, workload, period = trial.evidence, trial.workload, workloads.period
+    limits = LimitChanges(workload, evidence.cluster, period)
+    own = workloads.own_template(workload)
+    yield from filter(None, [own])
+    if isinstance(trial, AdmissionTrial):
+        yield from limits.suspects()
+        if any(isinstance(each, SecurityRefusal) for each in trial.refusals([own] if own else ())):
+            yield from limits.stricter_security()
+        pods = pods_in_namespace(evidence.snapshot, workload.namespace)
+        yield from workloads.behind(pods, workload)
+    elif isinstance(trial, FitTrial):
+        yield from (s for s in limits.suspects() if s.change.object.kind == LimitRange.kind_name)
+        nodes = list(NodeChanges(evidence, period).suspects())
+        yield from nodes
+        if not _is_up_to_autoscaler(evidence):
+            reopened = (name for suspect in nodes for name in suspect.change.nodes)
+            yield from workloads.behind(trial.pods_in_the_way(reopened), workload)
+
+
+def _is_up_to_autoscaler(evidence: Evidence) -> bool:
+    """Return whether an autoscaler should add a node. The cause is then why it does not."""
+    scale_up = evidence.scale_up
+    if scale_up is None or evidence.shortage is None:
+        return False
+    is_scaled = any(pool.autoscaler for pool in evidence.home.pools)
+    return is_scaled or scale_up.obstacle is not None or bool(scale_up.retries)
+
+
+def _lacks_only_added_pods(growth: Suspect, trial: PastTrial) -> bool:
+    """Return whether the workload has its earlier number of pods, and no rollout is under way."""
+    snapshot = trial.evidence.snapshot
+    pods = living(pods_of(snapshot, trial.workload))
+    placed = sum(bool(pod.spec.node_name) for pod in pods)
+    return 0 < (growth.replicas or 0) <= placed and not outdated(trial.workload, pods, snapshot)
+
+
+def _standing_out(suspects: Sequence[Suspect], trial: PastTrial) -> tuple[Suspect, ...]:
+    """Return the few changes of which each is enough, or else those that are all needed."""
+    likely = list(islice(filter(trial.may_suffice, suspects), _MAX_REPLAYS + 1))
+    if len(likely) > _MAX_REPLAYS:
+        return ()
+    enough = list(islice((each for each in likely if trial.passes([each])), MAX_CHANGES + 1))
+    if enough:
+        return (
+            tuple(s.with_change(suffices=True) for s in enough) if not enough[MAX_CHANGES:] else ()
+        )
+    if not 1 < len(suspects) <= _MAX_REPLAYS or not trial.passes(suspects):
+        return ()
+    needed = tuple(s for s in suspects if not trial.passes([o for o in suspects if o is not s]))
+    return needed if 1 < len(needed) <= MAX_CHANGES and trial.passes(needed) else ()

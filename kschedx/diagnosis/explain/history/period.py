@@ -1,0 +1,87 @@
+"""The period in which a change can be to blame: since the workload's last working revision."""
+
+from collections.abc import Sequence
+from typing import Final, Self
+
+from kschedx.base.record import Record
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.api.workloads.revision import Revision
+from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.cluster.claims import bound_volumes
+from kschedx.model.cluster.clock import CONTROLLER_SECONDS, age_of, seconds_between
+from kschedx.model.cluster.ownership import pods_of
+from kschedx.model.cluster.revisions import is_of_revision, previous_revision, revisions_of
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.workload_progress import living
+from kschedx.model.snapshot.snapshot import Snapshot
+
+MAX_AGE_SECONDS: Final = 14 * 86400
+"""An older change is part of how the cluster is, and nobody would look for it."""
+_SETUP_SECONDS: Final = 3600
+"""What is deployed within this time of a revision belongs to its surroundings."""
+_SETUP_SHARE: Final = 4
+"""For a young revision, that time is this part of its age."""
+_REPLACED_SECONDS: Final = 600
+_COMPLETED: Final = "NewReplicaSetAvailable"
+"""The reason of the condition Progressing once a rollout has completed."""
+
+
+class Period(Record):
+    """The time from when a workload last worked until now."""
+
+    start: str
+    revision: Revision | None
+    """The last revision that has worked; None if the revisions were not read."""
+
+    @classmethod
+    def of(cls, workload: Workload, cluster: ClusterView) -> Self | None:
+        """Return the period; None if nothing shows that the workload has ever run."""
+        snapshot, calendar = cluster.snapshot, cluster.calendar
+        pods = living(pods_of(snapshot, workload))
+        if revisions := revisions_of(workload, snapshot):
+            revision = _last_working(workload, revisions, pods, snapshot)
+            since = revision and revision.metadata.creation_timestamp
+        else:
+            started = (pod.metadata.creation_timestamp or "" for pod in pods if pod.ready)
+            revision, since = None, min(started, default=None)
+        if (age := age_of(since or None, calendar)) is None:
+            return None
+        length = min(age - min(age // _SETUP_SHARE, _SETUP_SECONDS), MAX_AGE_SECONDS)
+        return cls(calendar.timestamp(-length), revision)
+
+    def includes(self, time: str | None) -> bool:
+        return (time or "") > self.start
+
+
+def _last_working(
+    workload: Workload, revisions: Sequence[Revision], pods: Sequence[Pod], snapshot: Snapshot
+) -> Revision | None:
+    """Return the newest revision whose rollout has completed, as far as anything shows that."""
+    newest, *older = revisions
+    ready = [pod for pod in pods if pod.ready]
+    if serving := [each for each in older if any(is_of_revision(pod, each) for pod in ready)]:
+        return serving[0]
+    progress = [each.reason for each in workload.conditions if each.type == "Progressing"]
+    if progress == [_COMPLETED]:
+        return newest
+    is_under_way = bool(progress) or (isinstance(workload, Rollable) and workload.is_rolling_out)
+    if older and is_under_way:
+        return previous_revision(workload, snapshot)
+    if ready or any(_has_had_predecessor(pod, newest, snapshot) for pod in pods):
+        return newest
+    return next(iter(older), None)
+
+
+def _has_had_predecessor(pod: Pod, revision: Revision, snapshot: Snapshot) -> bool:
+    """Return whether an earlier pod of the revision has used this one's volume."""
+    age = seconds_between(revision.metadata.creation_timestamp, pod.metadata.creation_timestamp)
+    return age > _REPLACED_SECONDS and has_older_claim(pod, snapshot)
+
+
+def has_older_claim(pod: Pod, snapshot: Snapshot) -> bool:
+    """Return whether the pod has a bound claim that was not created for it."""
+    claims = (snapshot.all(PersistentVolumeClaim)[key] for key, _ in bound_volumes(pod, snapshot))
+    times = (claim.metadata.creation_timestamp for claim in claims)
+    created = pod.metadata.creation_timestamp
+    return any(seconds_between(time, created) > CONTROLLER_SECONDS for time in times)

@@ -1,0 +1,220 @@
+"""The recent changes of workloads: they are new, have more pods, or have another template."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import pairwise
+from typing import Final, cast
+
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record, replace
+from kschedx.base.words import format_count
+from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, Suspect, in_one_unit
+from kschedx.diagnosis.explain.history.period import Period
+from kschedx.model.api.meta import Object
+from kschedx.model.api.pod import Container, Pod, PodTemplate, ResourceRequirements
+from kschedx.model.api.workloads.workload import PodOwner, Rollable, Workload
+from kschedx.model.cluster.history.growth import Growth, growth_of
+from kschedx.model.cluster.mutations.example import stored_workload
+from kschedx.model.cluster.mutations.mutation import containers_of
+from kschedx.model.cluster.names import object_name
+from kschedx.model.cluster.owners import owners_of
+from kschedx.model.cluster.ownership import Owner, ordinal, pods_of
+from kschedx.model.cluster.placement import RequiredNodeAffinity, untolerated_taints
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.revisions import (
+    FieldChange,
+    revisions_of,
+    template_changes,
+    template_of_revision,
+)
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.workload import jobs_of
+from kschedx.model.cluster.workload_progress import living
+from kschedx.model.snapshot.snapshot import Snapshot
+
+_OF_ROOM: Final = lazy_compile(
+    r"(\]|^)\.?resources\.|hostPort$|^affinity\.podAntiAffinity\.required|^labels\."
+)
+"""The paths of the fields of a template with which its pods can keep others from a node."""
+_OF_PLACE: Final = lazy_compile(r"^(nodeSelector|affinity\.nodeAffinity\.required|tolerations)")
+"""The paths of the fields with which its pods can come to other nodes."""
+
+
+class WorkloadChanges(Record):
+    """Finds the changes of workloads in one period."""
+
+    cluster: ClusterView
+    period: Period
+    namespace: str
+    """The namespace that messages leave out."""
+
+    def behind(self, pods: Iterable[Pod], but: Workload) -> Iterator[Suspect]:
+        """Yield the changes that have added or changed any of these pods, apart from one's own."""
+        snapshot, start = self.cluster.snapshot, self.period.start
+        young = (pod for pod in pods if (pod.metadata.creation_timestamp or "") > start)
+        examples = {(p.namespace, p.metadata.owner_references or p.name): p for p in young}
+        tops = (_top_of(pod, snapshot) for pod in examples.values())
+        items = {Owner.of(item): item for item in tops if item is not None}
+        for _, item in sorted(items.items()):
+            if Owner.of(item) == Owner.of(but):
+                continue
+            if self.period.includes(item.metadata.creation_timestamp):
+                yield self._creation(item)
+            elif isinstance(item, Workload):
+                yield from filter(None, (self.growth(item), self._new_revision(item)))
+
+    def _change(self, code: ChangeCode, item: Object, what: str, time: str | None) -> RecentChange:
+        change = RecentChange(code, ObjectName.of(item), object_name(item, self.namespace), what)
+        return change.dated(time, self.cluster.calendar)
+
+    def _pods(self, item: Object) -> list[Pod]:
+        snapshot = self.cluster.snapshot
+        if isinstance(item, Pod):
+            return [item]
+        owners = [item] if isinstance(item, Workload) else jobs_of(cast("PodOwner", item), snapshot)
+        return living(pod for owner in owners for pod in pods_of(snapshot, owner))
+
+    def _creation(self, item: Object) -> Suspect:
+        time = item.metadata.creation_timestamp
+        change = self._change(ChangeCode.CREATED, item, "was created", time)
+        return Suspect(change, tuple(self._pods(item)), replicas=0)
+
+    def growth(self, item: Workload) -> Suspect | None:
+        """Return the rise in the workload's replicas. It has added the youngest pods."""
+        growth = self.cluster.cached_for_pods(_growth_of, Owner.of(item))
+        if growth is None or growth.before >= item.replicas or not self.period.includes(growth.at):
+            return None
+        start = f" from {growth.before}" if growth.is_count_certain else ""
+        what = f"grew{start} to {format_count(item.replicas, 'replica')}"
+        time = growth.at if growth.is_time_certain else None
+        pods = sorted(self._pods(item), key=lambda pod: _seniority(pod, item))
+        change = self._change(ChangeCode.SCALED_UP, item, what, time)
+        return Suspect(change, tuple(pods[growth.before :]), replicas=growth.before)
+
+    def own_template(self, item: Workload) -> Suspect | None:
+        """Return the change of the workload's template since its last working revision."""
+        earlier, revisions = self.period.revision, revisions_of(item, self.cluster.snapshot)
+        if earlier is None or earlier is revisions[0]:
+            return None
+        changes = template_changes(template_of_revision(earlier), item.template)
+        if not (changes := tuple(c for c in changes if not c.path.endswith(".image"))):
+            return None
+        # A rollback reuses an old revision, and one of several may have made the change.
+        time = revisions[0].metadata.creation_timestamp
+        is_dated = earlier is revisions[1] and (time or "") > _created(earlier)
+        what = _describe(changes)
+        change = self._change(ChangeCode.TEMPLATE_CHANGED, item, what, time if is_dated else None)
+        return Suspect(change, revision=earlier, is_own=True)
+
+    def _new_revision(self, item: Workload) -> Suspect | None:
+        """Return the last revision whose pods are larger, repel others, or run elsewhere."""
+        for newer, older in pairwise(revisions_of(item, self.cluster.snapshot)):
+            if not self.period.includes(_created(newer)):
+                return None
+            templates = template_of_revision(older), template_of_revision(newer)
+            changes = [c for c in template_changes(*templates) if _concerns_others(c)]
+            if changes:
+                what, time = _describe(changes), _created(newer)
+                change = self._change(ChangeCode.TEMPLATE_CHANGED, item, what, time)
+                return self._as_before(Suspect(change, revision=older), item, time, *templates)
+        return None
+
+    def _as_before(
+        self, suspect: Suspect, item: Workload, since: str, old: PodTemplate, new: PodTemplate
+    ) -> Suspect:
+        """Add the workload's new pods as they were. Some could not have been on their nodes."""
+        rules = RequiredNodeAffinity.of(Pod(spec=old.spec))
+        lost = set(new.spec.tolerations).difference(old.spec.tolerations)
+        added, earlier = list[Pod](), list[Pod]()
+        for pod in (pod for pod in self._pods(item) if _created(pod) >= since):
+            node = self.cluster.nodes.get(pod.spec.node_name)
+            tolerations = [each for each in pod.spec.tolerations if each not in lost]
+            is_closed = node and lost and untolerated_taints(node.node.spec.taints, tolerations)
+            if node is not None and (is_closed or not rules.matches(node)):
+                added.append(pod)
+            else:
+                earlier.append(_with_earlier_fields(pod, old, new))
+        return replace(suspect, added=tuple(added), earlier=tuple(earlier))
+
+
+def _growth_of(cluster: ClusterView, owner: Owner) -> Growth | None:
+    item = stored_workload(owner, cluster.snapshot)
+    return growth_of(item, cluster.snapshot) if item else None
+
+
+def _created(item: Object) -> str:
+    return item.metadata.creation_timestamp or ""
+
+
+def _top_of(pod: Pod, snapshot: Snapshot) -> Object | None:
+    """Return the object that decides how many such pods there are; None if that is not known."""
+    if pod.metadata.controller is None:
+        return None if pod.metadata.owner_references else pod
+    owners = [each for each in owners_of(pod, snapshot) if isinstance(each, PodOwner)]
+    if not owners:
+        return None
+    # The controller of a ReplicaSet or a Job makes new ones without any change.
+    top = owners[-1]
+    is_routine = not isinstance(top, Rollable) and top.metadata.controller is not None
+    return None if is_routine else top
+
+
+def _seniority(pod: Pod, item: Workload) -> tuple[object, ...]:
+    """Return the key that sorts the pods which a scale-up has added to the end."""
+    if item.has_ordinals:
+        return ordinal(pod) or 0, pod.name
+    return not pod.spec.node_name, _created(pod), pod.name
+
+
+def _concerns_others(change: FieldChange) -> bool:
+    if ".resources." in change.path:
+        return ".requests." in change.path or ".limits." in change.path
+    return bool(_OF_ROOM.search(change.path) or _OF_PLACE.search(change.path))
+
+
+def _describe(changes: Sequence[FieldChange]) -> str:
+    """Return words such as "raised its cpu request from 1 to 2, and changed 1 more field"."""
+    first = min(changes, key=lambda change: ".requests." not in change.path)
+    more = f", and {format_count(len(changes) - 1, 'more field')}" if changes[1:] else ""
+    container, _, resource = first.path.partition("].resources.requests.")
+    if resource and first.before and first.after:
+        name = container.partition("[")[2]
+        before, after = in_one_unit(resource, first.before, first.after)
+        amounts = f"from {before} to {after}"
+        return f"changed the {resource} request of container {name} {amounts}{more}"
+    return f"{first.message}{more}"
+
+
+def _with_earlier_fields(pod: Pod, old: PodTemplate, new: PodTemplate) -> Pod:
+    """Return a pod of the new template with what it would take of its node under the old one."""
+    before, after = ({c.name: c for c in containers_of(each.spec)} for each in (old, new))
+
+    def earlier(containers: Sequence[Container]) -> tuple[Container, ...]:
+        kept = (each for each in containers if each.name in before or each.name not in after)
+        return tuple(
+            replace(each, resources=_as_admitted(was), ports=was.ports)
+            if (was := before.get(each.name)) and _needs_of(was) != _needs_of(after.get(each.name))
+            else each
+            for each in kept
+        )
+
+    labels = {key: value for key, value in pod.labels.items() if key not in new.metadata.labels}
+    spec = replace(
+        pod.spec,
+        containers=earlier(pod.spec.containers),
+        init_containers=earlier(pod.spec.init_containers),
+        affinity=pod.spec.affinity if old.spec.affinity == new.spec.affinity else old.spec.affinity,
+    )
+    metadata = replace(pod.metadata, labels=labels | old.metadata.labels)
+    # The status has the amounts that the kubelet has allocated, and they would count too.
+    status = replace(pod.status, container_statuses=(), init_container_statuses=())
+    return replace(pod, metadata=metadata, spec=spec, status=status)
+
+
+def _needs_of(container: Container | None) -> object:
+    return container and (container.resources, container.ports)
+
+
+def _as_admitted(container: Container) -> ResourceRequirements:
+    """Return the resources of a template's container, with the requests that its limits imply."""
+    resources = container.resources
+    return replace(resources, requests=resources.limits | resources.requests)
