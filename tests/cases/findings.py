@@ -25,7 +25,7 @@ class Findings:
 
     @classmethod
     def of(cls, report: Json) -> Self:
-        match report["kind"]:
+        match report.get("kind"):  # an entry of a list has none
             case "WhyReport":
                 return cls._of_why(report)
             case "CheckReport":

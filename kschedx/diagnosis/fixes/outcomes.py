@@ -13,17 +13,21 @@ from kschedx.diagnosis.fixes.edits.edit import Edits, PodEdit, apply_all, apply_
 from kschedx.diagnosis.fixes.edits.moves import held_pods, moved_pods
 from kschedx.diagnosis.fixes.edits.resources import LowerRequest
 from kschedx.diagnosis.fixes.edits.rollback import UndoRollout
+from kschedx.diagnosis.fixes.edits.workloads import ScaleDown
 from kschedx.diagnosis.fixes.fix import Fix, pods_to_recreate
 from kschedx.diagnosis.fixes.request_limits import MAX_WORK_OF_TRIAL, limit_rows
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.mutations.new_pod import recreated
 from kschedx.model.cluster.ownership import Owner, owner_of
+from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.controller import MAX_PODS_PER_CONTROLLER
+from kschedx.replay.simulate.effect import Effect, Range
 from kschedx.replay.simulate.effect_reader import pods_under
 from kschedx.replay.simulate.end_state import with_moves
 from kschedx.replay.simulate.experiment import Experiment, Wanted, after_waiting, is_too_varied
+from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.world import World
 
@@ -184,7 +188,21 @@ class Outcomes:
 
 def _outcome(experiment: Experiment, edits: Edits, wanted: Wanted) -> Outcome:
     outcome = experiment.outcome(wanted)
+    for edit in (edit for edit in edits if isinstance(edit, ScaleDown)):
+        outcome = _with_scale_down(outcome, edit, experiment.before)
     return with_moves(outcome, moved_pods(edits), experiment.before, held_pods(edits))
+
+
+def _with_scale_down(outcome: Outcome, edit: ScaleDown, before: InitialState) -> Outcome:
+    """Add the pods that another workload has given up before the simulation began."""
+    pods = pods_under(edit.owner, before.store)
+    ready = [live.key for live in pods if live.ready]
+    left = Range.of(sum(key not in edit.pods for key in ready))
+    if left.min == len(ready) or any(each.owner == edit.owner for each in outcome.effects):
+        return outcome
+    name = ObjectName(*edit.owner)
+    effect = Effect(name, edit.owner, edit.replicas, len(ready), left, left, Range.of(0))
+    return replace(outcome, effects=(*outcome.effects, effect))
 
 
 def with_new_nodes(experiment: Experiment, edits: Edits) -> Experiment:

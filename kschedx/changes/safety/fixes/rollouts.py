@@ -10,6 +10,7 @@ from kschedx.changes.safety.fixes.scale_downs import scale_down_edits
 from kschedx.changes.safety.parts import script_in
 from kschedx.changes.scenarios.rollout.report import FailedEdits, RolloutRun
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.diagnosis.fixes.aim import outbids
 from kschedx.diagnosis.fixes.candidates import MAX_USER_PRIORITY, preempting_classes
 from kschedx.diagnosis.fixes.edits.deletions import EndDeletion, RecreatePods
 from kschedx.diagnosis.fixes.edits.edit import Edits
@@ -196,5 +197,8 @@ def _priority_edits(goal: Goal, stuck: StuckRollout) -> Iterator[Edits]:
         goal.failed[codes] = FailedEdits(codes, "use a higher PriorityClass", reason)
         return
     never = any(pod.pod.spec.preemption_policy == PREEMPT_NEVER for pod in workload_pods.values())
-    classes = (each for each in preempting_classes(cluster.snapshot) if each[0] >= value)
-    yield ((AllowPreemption if never else RaisePriority)(*next(classes, (value, ""))),)
+    edit = (AllowPreemption if never else RaisePriority)(value, "")
+    if outbids(edit, (view.pod for view in cluster.waiting.values())):
+        existing = (each for each in preempting_classes(cluster.snapshot) if each[0] >= value)
+        edit = type(edit)(*next(existing, (value, "")))
+    yield (edit,)
