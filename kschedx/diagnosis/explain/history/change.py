@@ -75,10 +75,6 @@ class RecentChange(Record):
     def clause(self) -> str:
         return ", ".join(filter(None, (self.message, self.age)))
 
-    @property
-    def is_displacement(self) -> bool:
-        return self.code in (ChangeCode.PREEMPTED, ChangeCode.PLACE_TAKEN)
-
 
 class Suspect(Record):
     """A recent change, with the objects as they were before it."""
