@@ -156,3 +156,31 @@ def test_deleting_the_old_pods_does_not_hide_a_switch_to_none(cluster):
     report = tried(cluster, f"{select('back')}; kubectl delete deployment new -n prod")
 
     assert report["assessment"]["risks"][0]["code"] == "no-endpoints"
+
+
+STRATEGIES = {
+    "surge": {"rollingUpdate": {"maxUnavailable": 0}},
+    "one stops first": {"rollingUpdate": {"maxUnavailable": 1}},
+    "all stop first": {"rollingUpdate": {"maxUnavailable": "100%"}},
+    "Recreate": {"type": "Recreate"},
+}
+NEVER_RUNS = {
+    "not Ready": {"readinessProbe": {"httpGet": {"port": "http"}}},
+    "no node": {"resources": {"requests": {"cpu": "999"}}},
+}
+
+
+@pytest.mark.parametrize("obstacle", NEVER_RUNS)
+@pytest.mark.parametrize("strategy", STRATEGIES)
+def test_the_old_pods_of_a_stuck_rollout_stay_endpoints(strategy, obstacle, tmp_path):
+    def with_strategy(item):
+        return merged(item, ["spec"], {"replicas": 2, "strategy": STRATEGIES[strategy]})
+
+    cluster = running(tmp_path, with_strategy(app()), service())
+    new = deployment({"ports": [{"name": "web", "containerPort": 8080}], **NEVER_RUNS[obstacle]})
+    new = with_strategy(merged(new, LABELS, {"tier": "front"}))
+
+    for report in both_reports(tmp_path, new, cluster=cluster):
+        codes = {risk["code"] for risk in report["assessment"]["risks"]}
+        assert "stuck" in codes
+        assert ("no-endpoints" in codes) == (strategy in ("all stop first", "Recreate"))

@@ -88,9 +88,8 @@ def _services_not_read(target: Target) -> Doubt:
 
 def _backends(change: ChangeResult, namespace: str) -> list[_Backend]:
     """Return the pods of a namespace as they are once all rollouts have ended."""
-    coming = {
-        t.shown: t for t in change.targets if t.shown in change.rollouts_to_come and not t.refused
-    }
+    replaced = change.rollouts_to_come.keys() - _keeping_old_pods(change)
+    coming = {t.shown: t for t in change.targets if t.shown in replaced and not t.refused}
     pods = (
         live.pod for live in change.placed.world.store.pods.in_namespace(namespace) if live.active
     )
@@ -98,6 +97,14 @@ def _backends(change: ChangeResult, namespace: str) -> list[_Backend]:
     return [
         (name, _rolled_out(pod, coming[name]) if name in coming else pod) for name, pod in found
     ]
+
+
+def _keeping_old_pods(change: ChangeResult) -> set[ObjectName | None]:
+    """Return the workloads whose rollouts get stuck before their last old pod stops."""
+    risks = [each for each in change.of_parts if isinstance(each, Risk)]
+    stuck = {each.workload for each in risks if each.code is RiskCode.STUCK and each.is_certain}
+    stuck.update(origin.object for _, origin in change.obstacles)
+    return stuck - {each.workload for each in risks if each.effect and each.effect.goes_down}
 
 
 def _rolled_out(pod: Pod, target: Target) -> Pod:
