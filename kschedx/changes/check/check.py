@@ -67,10 +67,12 @@ def _is_refused_change(finding: Finding) -> bool:
 def _unless_field_is_kept(finding: Finding, manifests: Manifests) -> Finding:
     """Turn a refused change into a doubt, if the deploy tool may leave that field as it is."""
     name = finding.object
-    kept = manifests.deployer(name.parts).kept_fields if _is_refused_change(finding) else ()
-    if not any(not path or f"{finding.about}.".startswith(f"{path}.") for path in kept):
+    deployer = manifests.deployer(name.parts)
+    tool, kept = deployer.tool, deployer.kept_fields if _is_refused_change(finding) else ()
+    if not tool or not any(not path or f"{finding.about}.".startswith(f"{path}.") for path in kept):
         return finding
-    doubt = Row(Label.UNSURE, "whether Argo CD applies that field: ignoreDifferences may have it")
+    unsure = f"whether {tool.name} applies that field: {tool.ignored_fields} may have it"
+    doubt = Row(Label.UNSURE, unsure)
     headline = f"the API server may refuse {name}"
     return _as_doubt(finding, replace(finding, headline=headline, rows=(doubt,), fixes=()))
 

@@ -1,7 +1,7 @@
 """Tools that apply manifests (Helm, Argo CD, Flux): how to detect them and how they behave.
 
 Upstream: Helm pkg/kube/client.go (v4.2.0); Argo CD's gitops-engine pkg/sync; the documentation of
-Flux's Kustomization and HelmRelease.
+Flux's Kustomization and HelmRelease, and fluxcd/pkg ssa.
 """
 
 from collections.abc import Collection
@@ -65,6 +65,8 @@ class DeployTool(Record):
     """
     resets_replicas: str = ""
     """A clause on when the tool overwrites an autoscaler's replicas, if not at each apply."""
+    ignored_fields: str = ""
+    """The setting of an application that lists the fields which the tool does not apply."""
     hooks: tuple[str, ...] = ()
     """Annotations that mark an object as a hook, in order of precedence."""
     keep: tuple[Option, ...] = ()
@@ -117,7 +119,8 @@ FLUX: Final = DeployTool(
     mark="kustomize.toolkit.fluxcd.io/name",
     manager="kustomize-controller",
     other_marks=("kustomize.toolkit.fluxcd.io/namespace",),
-    resets_replicas="Flux does so again at every reconciliation",
+    resets_replicas="Flux does so again at every reconciliation, unless spec.ignore has the field",
+    ignored_fields="spec.ignore",
     keep=(("kustomize.toolkit.fluxcd.io/prune", "disabled"), *_FLUX_IGNORES),
     ignore=_FLUX_IGNORES,
     create_only=(FLUX_APPLY, "IfNotPresent"),
@@ -133,6 +136,7 @@ ARGO_CD: Final = DeployTool(
         "Argo CD does so at every sync, unless ignoreDifferences has the field and "
         "RespectIgnoreDifferences is true"
     ),
+    ignored_fields="ignoreDifferences",
     hooks=(ARGO_CD_HOOK, HELM_HOOK),
     # Upstream: docs/user-guide/sync-options.md. Helm's keep stops no pruning (argo-cd#17819).
     keep=((SYNC_OPTIONS, "Prune=false"), (SYNC_OPTIONS, "Prune=confirm")),

@@ -14,7 +14,7 @@ from typing import Any
 from kschedx.base.record import replace
 from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.ecosystem.deploy_tools import FLUX
-from kschedx.model.repository.builds import Build, Item, mapping, texts
+from kschedx.model.repository.builds import Build, Item, KeptField, Name, mapping, texts
 from kschedx.model.repository.context import Context, source_path
 from kschedx.model.repository.flux_sources import (
     content_of,
@@ -69,10 +69,20 @@ def kustomization(item: Item, source: Source, context: Context) -> list[Build]:
             prunes=bool(spec.get("prune")),
             labels=marks_of(item, FLUX.mark),
             annotations=mapping(value_at(spec, "commonMetadata.annotations")) | forced,
+            kept_fields=tuple(_kept_fields(spec)),
             creates_namespace=False,
             needs_namespaces=True,
         )
     ]
+
+
+def _kept_fields(spec: Mapping[str, Any]) -> Iterator[KeptField]:
+    """Yield the fields of `ignore`. A target with a pattern or a selector may be any object."""
+    for rule in mappings(spec.get("ignore")):
+        words = (text_at(rule, f"target.{key}") for key in ("kind", "namespace", "name"))
+        objects = Name(*(word if word.replace("-", "").isalnum() else "" for word in words))
+        for path in texts(rule.get("paths")):
+            yield KeptField("*", objects, path.replace("/", ".").strip("."))
 
 
 def patches_of(spec: Mapping[str, Any]) -> list[dict[str, Any]]:

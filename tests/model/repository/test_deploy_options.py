@@ -289,6 +289,9 @@ def keeping(pointer):
     [
         (flux({}), ["immutable-field"]),
         (flux({}, force=True), PASSES),
+        (flux({}, ignore=[{"paths": ["/spec/template"], "target": {"kind": "Job"}}]), UNKNOWN),
+        (flux({}, ignore=[{"paths": ["/spec/template"], "target": {"name": "mig.*"}}]), UNKNOWN),
+        (flux({}, ignore=[{"paths": ["/spec"], "target": {"name": "other"}}]), ["immutable-field"]),
         (argo({}, {"syncOptions": ["Force=true"]}), PASSES),
         (keeping("/spec/template"), UNKNOWN),
         (keeping("/spec/parallelism"), ["immutable-field"]),

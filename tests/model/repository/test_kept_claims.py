@@ -12,6 +12,7 @@ from tests.model.repository.trees import (
     check,
     commit,
     deployment,
+    flux_kustomization,
     helm_release,
     needs_programs,
     write,
@@ -22,12 +23,17 @@ OPTIONS = "argocd.argoproj.io/sync-options"
 OF_HELM, OF_ARGO_CD = "helm.sh/resource-policy=keep", f"{OPTIONS}=Prune=false"
 
 
-def claim(annotation=""):
+def claim(annotation="", **more):
     key, _, value = annotation.partition("=")
-    metadata = {"name": "data", "annotations": {key: value} if key else {}}
+    metadata = {"name": "data", "namespace": "prod", "annotations": {key: value} if key else {}}
     spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
     return as_yaml(
-        {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata, "spec": spec}
+        {
+            "apiVersion": "v1",
+            "kind": "PersistentVolumeClaim",
+            "metadata": metadata,
+            "spec": spec | more,
+        }
     )
 
 
@@ -58,6 +64,58 @@ def test_only_the_annotation_of_its_tool_keeps_a_claim(declaration, annotation, 
     text = " ".join(check(".", "--no-cluster", "--base-ref=HEAD").out.split())
 
     assert f"annotate it with {advice}" in text if advice else text.count("would be deleted") == 0
+
+
+OF_FLUX = "kustomize.toolkit.fluxcd.io/"
+
+
+@pytest.mark.parametrize(
+    ("prune", "annotation", "is_deleted"),
+    [
+        (True, "", True),
+        (True, OF_HELM, True),
+        (True, OF_ARGO_CD, True),
+        (True, f"{OF_FLUX}ssa=IfNotPresent", True),
+        (True, f"{OF_FLUX}prune=disabled", False),
+        (True, f"{OF_FLUX}prune=Disabled", False),
+        (True, f"{OF_FLUX}reconcile=disabled", False),
+        (True, f"{OF_FLUX}ssa=Ignore", False),
+        (False, "", False),
+    ],
+)
+def test_what_a_kustomization_of_flux_deletes(prune, annotation, is_deleted):
+    declaration = flux_kustomization("web", "web", prune=prune)
+    commit(
+        {"prod/a.yaml": declaration, "web/a.yaml": deployment(), "web/b.yaml": claim(annotation)}
+    )
+    Path("web/b.yaml").unlink()
+
+    text = " ".join(check("prod", "--no-cluster", "--base-ref=HEAD").out.split())
+
+    assert (f"annotate it with {OF_FLUX}prune=disabled" in text) == is_deleted
+    assert ("would be deleted" in text) == is_deleted
+
+
+@pytest.mark.parametrize(
+    ("force", "annotation", "new_class", "is_recreated"),
+    [
+        (True, "", "fast", True),
+        (False, f"{OF_FLUX}force=enabled", "fast", True),
+        (True, "", "slow", False),
+        (False, "", "fast", False),
+    ],
+)
+def test_a_forced_change_of_a_claim_loses_its_data(force, annotation, new_class, is_recreated):
+    files = {
+        "prod/a.yaml": flux_kustomization("web", "web", force=force),
+        "web/a.yaml": deployment(),
+    }
+    commit(files | {"web/b.yaml": claim(annotation, storageClassName="slow")})
+    write({"web/b.yaml": claim(annotation, storageClassName=new_class)})
+
+    text = " ".join(check("prod", "--no-cluster", "--base-ref=HEAD").out.split())
+
+    assert ("would be deleted and created anew" in text) == is_recreated
 
 
 def test_without_a_known_tool_each_annotation_is_listed():

@@ -176,6 +176,13 @@ class ApplyPlan(Record, dict=True):
         return {ObjectName.of(item): self.tool_of(item) for item in self.pruned}
 
     @property
+    def recreated_claims(self) -> list[PersistentVolumeClaim]:
+        """The stored claims that a tool deletes in order to create them anew."""
+        created = (w.new for w in self.sync.writes.values() if w.old is None)
+        keys = (key_of(item) for item in created if isinstance(item, PersistentVolumeClaim))
+        return [claim for key in keys if (claim := self.before.get(PersistentVolumeClaim, key))]
+
+    @property
     def without_new_pods(self) -> list[Target]:
         """The workloads whose change needs no new pod, such as one to fewer replicas."""
         return [t for t in self.targets if t.change == SAME and t.item is not t.before]
@@ -201,7 +208,7 @@ class ApplyPlan(Record, dict=True):
     def cluster(self) -> Snapshot:
         """The cluster right after the change's deletions, while their pods are terminating."""
         recreated = (target.replaces for target in self.targets if target.replaces is not None)
-        gone = *self.pruned, *recreated
+        gone = *self.pruned, *recreated, *self.recreated_claims
         claims = (claim for item in gone for claim in claims_deleted_with(item, self.before))
         removed = (item for change in self.resources for item in change.deleted)
         return delete_objects(self.before, (*gone, *claims, *removed))
@@ -462,7 +469,10 @@ def _pruned_objects(
 
 
 def _is_kept(manifest: Object, stored: Object, tool: DeployTool, cluster: Snapshot) -> bool:
-    marked = [each for each in (manifest, stored) if has_option(each, *UNKNOWN.keep)]
+    """Every tool reads the stored object. An Application can also give its manifests an option."""
+    is_known = tool is not ARGO_CD and cluster.original(stored) is not None
+    candidates = (stored,) if is_known else (manifest, stored)
+    marked = [each for each in candidates if has_option(each, *UNKNOWN.keep)]
     if not marked:  # a saved snapshot lacks the annotations
         return deployer_of(stored, cluster).kept
     return any(has_option(each, *tool.keep) for each in marked)

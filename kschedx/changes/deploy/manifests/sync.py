@@ -11,7 +11,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.release import Release
-from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass
+from kschedx.model.api.storage import StorageClass
 from kschedx.model.api.validation import Fault
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import UNKNOWN, DeployTool, has_option
@@ -131,9 +131,8 @@ class Sync(Record, dict=True):
             method = replace(method, sent_as=self._senders.method_for(manifest, old, method))
         if not self.manifests.hook_rules.deletes_first(item):
             write = server.apply(named, method, last.value if last else None)
-            is_forced = has_option(item, tool.force) and named.type is not PersistentVolumeClaim
             is_fixed = any(each.fault is Fault.COMBINATION for each in write.refusals)
-            if not (is_forced and (is_fixed or method.replaces)):
+            if not (has_option(item, tool.force) and (is_fixed or method.replaces)):
                 return write
         with suppress(RefusedError):  # such as the namespace default
             server.delete(named)

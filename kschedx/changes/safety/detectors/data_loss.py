@@ -79,14 +79,29 @@ def _origins(
         own = (left.pop(key_of(claim), None) for claim in claims_by_ordinal(item, before))
         if lost := list(filter(None, own)):
             yield _of_set(item, lost, "whenScaled" if is_smaller else "whenDeleted", before)
+    written = {write.name for write in change.options.writes if write.new}
     for claim in left.values():
         name = ObjectName.of(claim)
+        if name in written:
+            yield _of_forced(claim, before)
+            continue
         yield RiskOrigin(
             name,
             f"{name} would be deleted",
             f"the manifests no longer have it, and {_fate([claim], before)}",
             fixes=_keeping(name, change.options.pruned_by.get(name, UNKNOWN)),
         )
+
+
+def _of_forced(claim: PersistentVolumeClaim, before: Snapshot) -> RiskOrigin:
+    name = ObjectName.of(claim)
+    action = "Keep this claim as it is, without that option, and copy its data to a new claim"
+    return RiskOrigin(
+        name,
+        f"{name} would be deleted and created anew",
+        f"a force option makes the deploy tool recreate it, and {_fate([claim], before)}",
+        fixes=manual_fixes(action, "the claim and its data stay"),
+    )
 
 
 def _keeping(name: ObjectName, tool: DeployTool) -> tuple[Fix]:

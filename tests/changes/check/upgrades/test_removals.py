@@ -133,6 +133,19 @@ def test_deletion_of_a_workload_that_only_the_base_has_depends_on_the_deploy_too
     )
 
 
+@pytest.mark.parametrize(
+    ("marks", "keep"),
+    [
+        (HELM, {"helm.sh/resource-policy": "keep"}),
+        (FLUX, {"kustomize.toolkit.fluxcd.io/prune": "disabled"}),
+    ],
+)
+def test_an_annotation_that_has_not_reached_the_cluster_keeps_nothing(shop, marks, keep):
+    shop.has(stored(db(), marks))
+
+    assert shop.rules(RENAMED, "--prune", base=db(annotations=keep)) == COMPLETES
+
+
 @either_way
 def test_without_a_base_the_manifests_may_be_a_part_of_the_release(shop, saved):
     shop.has(stored(db(), HELM), saved=saved)
