@@ -79,7 +79,8 @@ class InvalidField(Record):
     @property
     def has_workaround(self) -> bool:
         """Whether a change of the stored object may make the API server accept the manifest."""
-        return self.needs_recreation or self.field.endswith(".rollingUpdate")
+        has_command = bool(self.remedy and self.remedy.command)
+        return self.needs_recreation or has_command or self.field.endswith(".rollingUpdate")
 
     @property
     def top_field(self) -> str:

@@ -1,7 +1,7 @@
 """Server: what the API server would store for each request, or why it would refuse it."""
 
 import copy
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from functools import cache, partial
 from typing import Any, Final, Self
 
@@ -47,6 +47,7 @@ from kschedx.replay.apiserver.fields import SchemaCheck
 from kschedx.replay.apiserver.known import Known, KnownObjects
 from kschedx.replay.apiserver.merge import without_idle_nulls
 from kschedx.replay.apiserver.named import Named
+from kschedx.replay.apiserver.preconditions import dropped_version, outdated_fields
 from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.revisions import Revisions
 from kschedx.replay.apiserver.rules import Steps
@@ -225,6 +226,7 @@ class Server:
         )
         if check.repeated and method.is_server_side_apply(self._owners(named)):
             problems += map(as_invalid, check.repeated)
+        problems += self._failed_preconditions(named, method)
         if method.is_strict:
             problems, unknown = [*problems, *unknown], ()
         write = replace(write, problems=tuple(problems), ignored=unknown)
@@ -236,6 +238,18 @@ class Server:
         if named.type is not Node:
             taken.pop("status", None)
         return replace(write, is_malformed=is_encrypted or bool(check.wrong)), taken
+
+    def _failed_preconditions(self, named: Named, method: Method) -> Iterator[InvalidField]:
+        """Yield what the stored object's identity refuses. An earlier write makes that unknown."""
+        if self.first.assumed_nodes or self.known.was_written(named.address):
+            return
+        if (known := self._find(named)) is None:
+            return
+        yield from outdated_fields(dict(named.manifest or {}), known.document)
+        if method.is_client_side_apply and method.tool in (KUBECTL, None):
+            owners = self._owners(named)
+            if method.tool or (owners.server_side is False and not owners.by):
+                yield from dropped_version(named, known.document)
 
     def _seen_fields(self, named: Named, method: Method) -> set[Steps]:
         """Return those of a manifest's unknown fields that reach the validation."""
