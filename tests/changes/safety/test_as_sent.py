@@ -7,6 +7,8 @@ import json
 
 import pytest
 
+from kschedx.changes.deploy.kubectl.flags import parse_call
+from kschedx.changes.deploy.kubectl.generators import printed_manifest
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
 from tests.changes.safety.manifests import CLUSTER, deployment, running, saved, template
 from tests.changes.safety.recordings import merged, report_of, tried
@@ -166,3 +168,25 @@ def test_recreating_a_pod_without_a_controller_is_enough_for_a_fixed_field(tmp_p
     out = flat(ask("try", *CLUSTER, "-f", str(stored), change).out)
 
     assert "the manifest is accepted, and the pod becomes Ready" in out
+
+
+@pytest.mark.parametrize(
+    ("words", "spec"),
+    [
+        (
+            "nodeport a --tcp=80:http --node-port=30080",
+            {"type": "NodePort"}
+            | {"ports": [{"name": "80-http", "port": 80, "targetPort": "http", "nodePort": 30080}]},
+        ),
+        ("clusterip a --clusterip=None", {"type": "ClusterIP", "clusterIP": "None"}),
+        (
+            "externalname a --external-name=a.test",
+            {"type": "ExternalName", "externalName": "a.test"},
+        ),
+    ],
+)
+def test_create_service_sends_what_kubectl_prints(words, spec):
+    made = printed_manifest(parse_call(f"create service {words}".split()))["spec"]
+
+    assert [port.pop("protocol") for port in made.get("ports", ())] in ([], ["TCP"])
+    assert made == spec | {"selector": {"app": "a"}}

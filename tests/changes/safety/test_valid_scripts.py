@@ -42,6 +42,7 @@ create namespace {namespace}
 delete crd brokers.example.com
 delete priorityclass standard high
 create pdb strict -n {namespace} --selector=app={name} --max-unavailable=0
+create service nodeport {name}-2 -n {namespace} --tcp=80:http,443 --node-port=30080
 create quota few -n {namespace} --hard=pods=2
 scale {item} --replicas=0
 scale {item} --replicas=7

@@ -34,6 +34,7 @@ _FLAGS: Final = {
     "create poddisruptionbudget": f"{_CREATING} selector= min-available= max-unavailable=",
     "create priorityclass": f"{_CREATING} value= global-default preemption-policy= description=",
     "create quota": f"{_CREATING} hard= scopes=",
+    "create service": f"{_CREATING} tcp= clusterip= node-port= external-name=",
     "create serviceaccount": _CREATING,
     "replace": f"{_CREATING} {_FILES} force grace-period= timeout= cascade",
     "patch": f"{_WRITING} {_FILES} patch,p= patch-file= type=",
@@ -91,6 +92,7 @@ _SYNONYMS: Final = {
     "create pdb": "create poddisruptionbudget",
     "create resourcequota": "create quota",
     "create sa": "create serviceaccount",
+    "create svc": "create service",
     "set sa": "set serviceaccount",
 }
 

@@ -20,6 +20,9 @@ from kschedx.replay.apiserver.named import Named, OtherKind
 _NUMBER: Final = lazy_compile(r"-?[0-9]{1,10}")
 
 
+_SERVICE_TYPES: Final = {
+    name.lower(): name for name in ("ClusterIP", "ExternalName", "LoadBalancer", "NodePort")
+}
 _KEYS_OF_SECRETS: Final = {"tls": ("tls.crt", "tls.key"), "docker-registry": (".dockerconfigjson",)}
 
 
@@ -27,6 +30,8 @@ def generated(call: Call) -> Named:
     """Return the object of a command such as `create priorityclass`. Raises UsageError."""
     if call.verb not in VERBS:
         return _unread_object(call)
+    if call.verb == "create service":
+        return _service(call)
     if (
         not call.arguments
         or not call.arguments[0]
@@ -68,6 +73,29 @@ def _unread_object(call: Call) -> Named:
     keys += ("" for _ in call.flags.get("from-env-file", ()))
     metadata = {"name": words[0], "annotations": {IS_PARTIAL: "true"}}
     return Named(kind, words[0], manifest={"metadata": metadata, "data": dict.fromkeys(keys, "")})
+
+
+def _service(call: Call) -> Named:
+    """Return a Service, which selects the label app with its own name."""
+    word, name = call.arguments if len(call.arguments) == 2 else ("", "")
+    if word not in _SERVICE_TYPES or not name:
+        raise UnreadableError(f"{call.name} needs a type, such as clusterip, and one name")
+    ports = []
+    for text in filter(None, ",".join(call.flags.get("tcp", ())).split(",")):
+        port, _, target = text.partition(":")
+        numbers = [int(w) if _NUMBER.fullmatch(w) else w for w in (port, target or port)]
+        fields = {"port": numbers[0], "targetPort": numbers[1], "protocol": "TCP"}
+        node_port = {"nodePort": call.number("node-port", 0)} if "node-port" in call.flags else {}
+        ports.append({"name": text.replace(":", "-"), **fields, **node_port})
+    more = {"clusterIP": call.text("clusterip"), "externalName": call.text("external-name")}
+    spec = {"type": _SERVICE_TYPES[word], "selector": {"app": name}, "ports": ports, **more}
+    manifest = {
+        "apiVersion": "v1",
+        "kind": "Service",
+        "metadata": {"name": name, "labels": {"app": name}},
+        "spec": {key: value for key, value in spec.items() if value},
+    }
+    return Named(parse_kind("service"), name, manifest=manifest)
 
 
 def _binding(call: Call, kind: str, name: str) -> Value:
