@@ -32,6 +32,7 @@ from kschedx.replay.engine.traces import NodeTrace
 from kschedx.replay.schedulers.kube.filtering import Filters
 from kschedx.replay.schedulers.kube.profile import DYNAMIC_RESOURCES, PREEMPTION, Profile
 from kschedx.replay.schedulers.kube.wording import fit_error, texts_of
+from kschedx.replay.schedulers.shared.plugin_rules import States
 
 NEVER: Final = "preemptionPolicy=Never"
 TERMINATING: Final = "a terminating pod on the nominated node"
@@ -160,6 +161,8 @@ def dry_run(
     violated = budgets.violations(ordered)
     victims: list[PodView] = []
     spared: list[PodView] = []
+    by_rule: list[PodView] = []
+    emptied, emptied_states = view, states
     # Those whose eviction breaks a budget are put back first.
     for other in sorted(ordered, key=lambda candidate: candidate.key not in violated):
         if filters.lacks_room_beside(other, view):
@@ -173,19 +176,29 @@ def dry_run(
             spared.append(other)
         else:
             victims.append(other)
+            by_rule.append(other)
     if not victims:
         return NodeTrace(node.name)
     if violated:  # else they are in order
         victims = by_importance(victims, filters.profile.release)
     broken = {v.key: violated[v.key] for v in victims if v.key in violated}
     found = Candidate(node.name, tuple(victims), len(broken), tuple(spared), broken)
-    if not filters.profile.release.since(38):
-        found = replace(found, equivalent_pods=_equally_important(victims, spared))
+    if not filters.profile.release.since(38) and _equally_important(victims, spared):
+        # A pod that conflicts all alone, as for a host port, is a victim in any order.
+        certain = {v.key for v in by_rule if _conflicts(filters, emptied_states, emptied, v)}
+        by_order = (each for each in victims if each.key not in certain)
+        found = replace(found, equivalent_pods=_equally_important(by_order, spared))
     if outcome is FilterResult.NOT_CHECKED:
         found = replace(
             found, not_checked=unchecked_rules(filters.trace_with(states, view, every=True))
         )
     return with_rank(found, CRITERIA)
+
+
+def _conflicts(filters: Filters, states: States, node: NodeView, other: PodView) -> bool:
+    """Return whether the node rejects the pod once `other` is on it."""
+    after = filters.after(states, node, added=(other,))
+    return filters.outcome(after, node.with_pod(other)) > FilterResult.NOT_CHECKED
 
 
 DryRun = Callable[[Filters, NodeView, DryRunBudgets], Candidate | NodeTrace | None]

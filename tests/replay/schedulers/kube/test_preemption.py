@@ -31,6 +31,18 @@ def test_choice_among_equal_victims_is_reported_as_open_until_1_37() -> None:
     assert [other.name for other in candidate.equivalent_pods] == ["a", "b", "c"]
 
 
+def test_no_other_pod_can_take_the_place_of_one_that_holds_the_host_port() -> None:
+    spec = {"containers": [{"name": "main", "ports": [{"containerPort": 80, "hostPort": 80}]}]}
+    holder, other = (pod(n, node="n1", started=START, spec=s) for n, s in (("a", spec), ("b", {})))
+    view, waiting = cluster(node("n1"), holder, other), pod_view(priority=1, spec=spec)
+
+    preemption = KubeScheduler(parse_release("1.37")).attempt(waiting, view).preemption
+
+    (candidate,) = preemption.candidates.values()
+    assert [victim.name for victim in candidate.victims] == ["a"]
+    assert candidate.equivalent_pods == ()
+
+
 def test_victim_with_the_last_uid_is_chosen_from_1_38() -> None:
     waiting = pod_view(requests={"cpu": "1"}, priority=1)
 
