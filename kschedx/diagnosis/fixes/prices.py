@@ -53,7 +53,7 @@ class Dip(Record):
             return f"{self.workload} {drop} {when}"
         pod = "Ready pod" if self.has_more else "pod"
         pods = agree(self.before, f"only {pod} restarts", f"{self.before} {pod}s restart")
-        return f"{self.workload} is down while its {pods}"
+        return f"{self.workload} {'is' if self.is_certain else 'may be'} down while its {pods}"
 
     @property
     def row(self) -> Row:

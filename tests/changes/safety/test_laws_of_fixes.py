@@ -6,9 +6,10 @@ import pytest
 import yaml
 
 from kschedx.replay.apiserver.patches import json_patched
-from tests.changes.safety.manifests import deployment, manifest, running, saved
+from tests.changes.safety.manifests import deployment, job_spec, manifest, running, saved
 from tests.changes.safety.recordings import merged, risks_of, tried
 from tests.questions import ask
+from tests.replay.simulate import clusters
 
 POD = ["spec", "template", "spec"]
 CONTAINER = [*POD, "containers", 0]
@@ -190,3 +191,39 @@ def test_a_manifest_that_leaves_replicas_to_an_autoscaler_needs_no_edit(tmp_path
     assert fix["action"].startswith("First remove replicas from the last applied manifest")
     assert fix["steps"][0]["command"].endswith("kubectl apply set-last-applied -f -")
     assert "In git" not in [row["label"] for row in fix["rows"]]
+
+
+def test_a_job_that_has_ended_is_first_replaced(tmp_path):
+    def job(word):
+        return manifest("batch/v1", "Job", spec=job_spec({"command": [word]}))
+
+    done = {"succeeded": 1, "conditions": [{"type": "Complete", "status": "True"}]}
+    cluster = running(tmp_path, job("old") | {"status": done})
+
+    first, second = applied(cluster, tmp_path, job("new"))["fixes"]
+
+    assert first["steps"][0]["command"].startswith("kubectl delete job/new")
+    assert "Harm" not in [row["label"] for row in first["rows"]]
+    assert second["action"].startswith("Keep the earlier")
+
+
+def test_a_rollout_that_preempts_its_own_pods_stops_one_first(tmp_path):
+    surge = {"strategy": {"rollingUpdate": {"maxSurge": 3, "maxUnavailable": 1}}}
+    web = clusters.deployment("web", "3", *"abc", workload_spec=surge, priorityClassName="low")
+    classes = [
+        manifest("scheduling.k8s.io/v1", "PriorityClass", value=value)
+        | {"metadata": {"name": name}}
+        for name, value in (("low", 0), ("high", 9))
+    ]
+    file = saved(tmp_path, *map(clusters.node, "abc"), *web, *classes)
+    patch = json.dumps(
+        {"spec": {"template": {"spec": {"priorityClassName": "high", "priority": None}}}}
+    )
+    script = f"kubectl patch deployment web -n {web[0]['metadata']['namespace']} -p '{patch}'"
+
+    fixes = tried(("-f", file, "--complete"), script)["fixes"]
+
+    assert "(maxSurge 0, maxUnavailable 1)" in fixes[0]["action"]
+    assert fixes[0]["dips"][0]["lowest"] == fixes[0]["effects"][0]["lowest"]["min"]
+    (other,) = (fix for fix in fixes if "does not preempt" in fix["action"])
+    assert "- priorityClassName: high" in other["diffs"][0]["lines"]

@@ -1,6 +1,7 @@
 """Proposes the edits against an outage, a preemption, a removal, and a change that is undone."""
 
 from collections.abc import Iterator
+from itertools import islice
 from typing import Final
 
 from kschedx.changes.deploy.simulated import SimulatedScript
@@ -25,7 +26,7 @@ from kschedx.diagnosis.fixes.edits.edit import Edits
 from kschedx.diagnosis.fixes.edits.placement import AddToleration
 from kschedx.diagnosis.fixes.edits.priority import NeverPreempt, RaisePriority
 from kschedx.diagnosis.fixes.edits.resources import LowerRequest
-from kschedx.diagnosis.fixes.strategies import leaner_strategies
+from kschedx.diagnosis.fixes.strategies import leaner_strategies, strategies_without_surge
 from kschedx.model.api.node import Node, Taint
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.quantity import CPU, MEMORY, amount
@@ -95,6 +96,8 @@ def for_preemption(goal: Goal) -> Iterator[Candidate | Edits]:
     for live in preemptors_of(goal.owner, world)[:1]:
         newcomer, priority = world.store.workload_of(live), live.view.priority
         if newcomer in world.subjects and (item := goal.item(newcomer)) is not None:
+            if newcomer == goal.owner and isinstance(item, Rollable):  # it evicts its old pods
+                yield from ((each,) for each in islice(strategies_without_surge(item), 1))
             cuts = _smaller_requests(item, world.initial.store.workloads.get(Owner.of(item)))
             yield Candidate(tuple(cuts), owner=newcomer)
             yield Candidate((NeverPreempt(min(priority, MAX_USER_PRIORITY), ""),), owner=newcomer)

@@ -39,6 +39,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload, strategy_of
 from kschedx.model.cluster.ownership import is_custom_workload, template_owner
 from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.model.cluster.template_differences import TemplateDifferences
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.repository.plain_values import ABSENT, fields_of, value_in
 from kschedx.model.snapshot.kinds import BY_TYPE
@@ -86,9 +87,19 @@ def worded(fix: Fix, tried: Tried) -> Fix:
     fix = fix.with_rows(*_result(tried), *_added_harm(tried))
     left = sum(risk.code is goal.risk.code for risk in tried.risks)
     fix = replace(fix, is_spare=left >= _MANY_WORKLOADS)
-    advised = _advised(replace(fix, outcome=None, nodes=()), tried)
+    advised = _with_simulated_dip(_advised(replace(fix, outcome=None, nodes=()), tried), tried)
     made = *advised.steps, *_wait_for_rollout(advised, tried)
     return replace(advised, outcome=fix.outcome, nodes=fix.nodes, steps=made)
+
+
+def _with_simulated_dip(fix: Fix, tried: Tried) -> Fix:
+    """Correct the dip that a strategy allows, if the change's rollout goes lower."""
+    if not fix.dips or tried.owner not in tried.goal.run.world.subjects:
+        return fix
+    allowed, effect = fix.dips[0], tried.run.result.reader.effect(tried.owner)
+    dip = replace(allowed, lowest=min(allowed.lowest, effect.lowest.min))
+    rows = tuple(dip.row if row == allowed.row else row for row in fix.description.rows)
+    return replace(fix, dips=(dip, *fix.dips[1:]), description=replace(fix.description, rows=rows))
 
 
 def _wait_for_rollout(fix: Fix, tried: Tried) -> Iterator[Step]:
@@ -145,7 +156,9 @@ def _advised(fix: Fix, tried: Tried) -> Fix:
     if (
         item is not None
         and is_written
-        and _is_only_in_change(edits, item, cluster, corrects=corrects)
+        and _is_only_in_change(
+            edits, item, cluster, corrects=corrects or _edits_new_rule(edits, pod, cluster)
+        )
     ):
         cluster = cluster.with_objects([item])
         owner = template_owner(pod, cluster.snapshot)
@@ -192,6 +205,13 @@ def _writes_field(write: Write, patch: Sequence[Operation]) -> bool:
         or value_in(write.before, field) != value_in(write.after, field)
         for field in fields_of(patch, write.after)
     )
+
+
+def _edits_new_rule(edits: Edits, pod: Pod, cluster: ClusterView) -> bool:
+    """Return whether the edits concern a rule of a new pod that the stored template lacks."""
+    differences = TemplateDifferences.of(pod, cluster.snapshot)
+    edited = (edit.apply_to_pod(pod) for edit in edits if isinstance(edit, PodEdit))
+    return any(differences.touched_by(pod, each) for each in edited)
 
 
 def _is_only_in_change(
