@@ -221,7 +221,8 @@ def assert_keeps_fixes(shop, command, *words, user="asker"):
         [(fix.action, fix.commands, fix.rows.get("Result")) for fix in Screen.of(out).fixes]
         for out in (plain or "none", asked or "none")
     )
-    assert [fix for fix in without if fix not in kept] == [], asked
+    # If the server takes what it has refused earlier, there is nothing left to fix.
+    assert asked.startswith("OK") or [fix for fix in without if fix not in kept] == [], asked
     return without, flat(asked)
 
 
@@ -314,6 +315,8 @@ def test_a_running_pod_may_be_forbidden_by_now(shop):
     try:
         time.sleep(2)
         assert refusals() == [True, True, True, False]
+        for script in scripts:
+            assert_keeps_fixes(shop, "try", script)
         shop.run(scripts[0])
         assert not shop.settles(2, replicas=3)
     finally:
@@ -330,7 +333,7 @@ def test_an_accepted_pod_ends_a_reported_refusal(shop, script):
     shop.run("kubectl set image deploy/web -n shop c=app:latest")
     try:
         assert not shop.settles(2)
-        assert shop.ask("try", "--dry-run=server", f"{script} -n shop")[0].out.startswith("OK")
+        assert assert_keeps_fixes(shop, "try", f"{script} -n shop")[1].startswith("OK")
         shop.run(f"{script} -n shop")
         assert shop.settles(60)
     finally:
@@ -349,6 +352,7 @@ def test_the_claims_of_a_stateful_set_are_tried(shop):
     assert said.out.startswith("Stuck")
     assert 'persistentvolumeclaims "data-db-1" is forbidden' in flat(said.out)
     assert len(assert_only_dry_runs(requests)) == 2
+    assert_keeps_fixes(shop, "try", apply(item))
 
 
 def test_without_the_options_nothing_is_written_and_no_secret_is_read(shop):
@@ -367,6 +371,7 @@ def test_a_dry_run_reads_no_secret_and_is_sent_once(shop):
     assert "proxy with 3 cpu, as a dry run shows" in flat(said.out)
     assert "kschedx.io" not in said.out
     assert (len(assert_only_dry_runs(requests)), secrets_read(requests)) == (3, [])
+    assert_keeps_fixes(shop, "try", script)
 
 
 def test_keys_are_read_by_name_and_send_no_write(shop):
@@ -384,7 +389,7 @@ def test_the_words_after_kubectl_turn_nothing_on(shop):
 def test_warnings_and_what_was_not_asked_are_notes(shop):
     script = f"{apply(named('ConfigMap', 'old'))}\nkubectl delete cm fixed -n shop"
 
-    out = flat(shop.ask("try", "--dry-run=server", script)[0].out)
+    _, out = assert_keeps_fixes(shop, "try", script)
 
     assert 'the API server warns "Validation failed' in out
     assert "no dry run has tested deletions" in out
@@ -452,4 +457,5 @@ def test_helm_takes_over_the_fields_that_it_has_written_client_side(shop, tmp_pa
 
     assert said.out.startswith("OK"), said.err
     assert len(assert_only_dry_runs(requests)) == 1
+    assert_keeps_fixes(shop, "try", f"{upgrade}true")
     assert not shop.run(f"{upgrade}true\nhelm uninstall own -n shop").returncode
