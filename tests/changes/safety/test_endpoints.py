@@ -180,7 +180,18 @@ def test_the_old_pods_of_a_stuck_rollout_stay_endpoints(strategy, obstacle, tmp_
     new = deployment({"ports": [{"name": "web", "containerPort": 8080}], **NEVER_RUNS[obstacle]})
     new = with_strategy(merged(new, LABELS, {"tier": "front"}))
 
-    for report in both_reports(tmp_path, new, cluster=cluster):
+    reports = both_reports(tmp_path, new, cluster=cluster)
+
+    # Whoever ends the deadlock must learn what follows. `try` says so in each fix.
+    assert "endpoints" in json.dumps(reports[0]["findings"])
+    for report in reports:
         codes = {risk["code"] for risk in report["assessment"]["risks"]}
         assert "stuck" in codes
         assert ("no-endpoints" in codes) == (strategy in ("all stop first", "Recreate"))
+
+
+def test_a_service_that_follows_a_stuck_rollout_loses_its_endpoints(cluster, tmp_path):
+    new = merged(deployment(NEVER_RUNS["no node"]), LABELS, {"tier": "back"})
+
+    for report in both_reports(tmp_path, new, service(8080, tier="back"), cluster=cluster):
+        assert {risk["code"] for risk in report["assessment"]["risks"]} == {"stuck", "no-endpoints"}

@@ -4,7 +4,7 @@ Upstream: endpointslice/utils.go getEndpointPorts, FindPort (v1.35.4). A port wi
 although no container declares it.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Set
 from functools import cache, partial
 from typing import Final
 
@@ -47,15 +47,19 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
     keys.update(_reselecting(change) if change.looks_ahead else ())
     for namespace in {each.shown.namespace for each in changed}:
         keys.update(now.in_namespace(Service, namespace))
-    backends = cache(partial(_backends, change))
+    backends, stuck = cache(partial(_backends, change)), _keeping_old_pods(change)
     for key in sorted(keys):
         old, new = before.get(Service, key), now.get(Service, key)
-        pods = backends(key.partition("/")[0])
+        pods = backends(key.partition("/")[0], stuck)
         served = service_pods(key, before)
         if old and served and new and new.spec.selector:
             owners = {_workload_of(pod, change) for pod in served}
-            staying = [each for each in pods if each[0] in owners]
-            yield from _of_kept(change, old, new, staying, pods)
+            issues = list(_of_kept(change, old, new, owners, pods))
+            if stuck & owners and not issues:
+                later = _of_kept(change, old, new, owners, backends(new.namespace, frozenset()))
+                what = "would lose endpoints once the rollout completes"
+                issues += (_doubt(old, what, e.cause) for e in later if isinstance(e, Risk))
+            yield from issues
         elif old and not new and any(selects(old, pod) for _, pod in pods if old.spec.selector):
             yield _doubt(old, "no longer leads to its pods, and traffic is not simulated")
         elif new and before.assumed_nodes and new.spec.selector and pods:
@@ -86,25 +90,28 @@ def _services_not_read(target: Target) -> Doubt:
     return Doubt.of(RiskOrigin(target.shown, headline, why, about=OF_INPUT), DoubtCode.NOT_READ)
 
 
-def _backends(change: ChangeResult, namespace: str) -> list[_Backend]:
-    """Return the pods of a namespace as they are once all rollouts have ended."""
-    replaced = change.rollouts_to_come.keys() - _keeping_old_pods(change)
+def _backends(change: ChangeResult, namespace: str, stuck: Set[ObjectName]) -> list[_Backend]:
+    """Return the pods of a namespace as they are once all rollouts but the `stuck` have ended."""
+    replaced = change.rollouts_to_come.keys() - stuck
     coming = {t.shown: t for t in change.targets if t.shown in replaced and not t.refused}
-    pods = (
-        live.pod for live in change.placed.world.store.pods.in_namespace(namespace) if live.active
-    )
-    found = [(_workload_of(pod, change), pod) for pod in pods]
+    pods = (live for live in change.placed.world.store.pods.in_namespace(namespace) if live.active)
+    found = [(_workload_of(live.pod, change), live) for live in pods]
+    # Beside the old pods of a stuck rollout, a new one is no endpoint.
+    serving = {name for name, live in found if live.ready and name in change.lacking_pods}
     return [
-        (name, _rolled_out(pod, coming[name]) if name in coming else pod) for name, pod in found
+        (name, _rolled_out(live.pod, coming[name]) if name in coming else live.pod)
+        for name, live in found
+        if live.ready or name not in serving
     ]
 
 
-def _keeping_old_pods(change: ChangeResult) -> set[ObjectName | None]:
+def _keeping_old_pods(change: ChangeResult) -> frozenset[ObjectName]:
     """Return the workloads whose rollouts get stuck before their last old pod stops."""
     risks = [each for each in change.of_parts if isinstance(each, Risk)]
     stuck = {each.workload for each in risks if each.code is RiskCode.STUCK and each.is_certain}
     stuck.update(origin.object for _, origin in change.obstacles)
-    return stuck - {each.workload for each in risks if each.effect and each.effect.goes_down}
+    down = {each.workload for each in risks if each.effect and each.effect.goes_down}
+    return frozenset(filter(None, stuck - down))
 
 
 def _rolled_out(pod: Pod, target: Target) -> Pod:
@@ -120,9 +127,10 @@ def _workload_of(pod: Pod, change: ChangeResult) -> ObjectName:
 
 
 def _of_kept(
-    change: ChangeResult, old: Service, new: Service, staying: list[_Backend], pods: list[_Backend]
+    change: ChangeResult, old: Service, new: Service, owners: Set[ObjectName], pods: list[_Backend]
 ) -> Iterator[Issue]:
-    """Yield what a Service loses. `staying` has the pods of the workloads that it has served."""
+    """Yield what a Service loses. `owners` are the workloads that it has served."""
+    staying = [each for each in pods if each[0] in owners]
     selected, served = (
         [e for e in pods if selects(new, e[1])],
         service_pods(key_of(old), change.before),
