@@ -40,9 +40,16 @@ def outdated_fields(manifest: Value, stored: Value) -> Iterator[InvalidField]:
         yield _superfluous(_UID, "is that of another object with this name")
     if all(each.isdecimal() and int(each) for each in versions):
         stated, current = map(int, versions)
+        why = "is out of date: the object has changed since, and this manifest may undo that"
         # With a later version, it is the input that is out of date.
         if stated < current or (is_another and stated != current):
-            yield _superfluous(_VERSION, "is out of date, as the object has been modified since")
+            yield _superfluous(_VERSION, why)
+
+
+def uid_without_object(manifest: Value) -> Iterator[InvalidField]:
+    """Yield the refusal of a server-side apply that would create an object with a given uid."""
+    if value_at(manifest, _UID):
+        yield _superfluous(_UID, "is that of an object which does not exist")
 
 
 def _superfluous(field: str, why: str) -> InvalidField:

@@ -47,7 +47,11 @@ from kschedx.replay.apiserver.fields import SchemaCheck
 from kschedx.replay.apiserver.known import Known, KnownObjects
 from kschedx.replay.apiserver.merge import without_idle_nulls
 from kschedx.replay.apiserver.named import Named
-from kschedx.replay.apiserver.preconditions import dropped_version, outdated_fields
+from kschedx.replay.apiserver.preconditions import (
+    dropped_version,
+    outdated_fields,
+    uid_without_object,
+)
 from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.revisions import Revisions
 from kschedx.replay.apiserver.rules import Steps
@@ -243,9 +247,13 @@ class Server:
         """Yield what the stored object's identity refuses. An earlier write makes that unknown."""
         if self.first.assumed_nodes or self.known.was_written(named.address):
             return
-        if (known := self._find(named)) is None:
+        manifest, known = dict(named.manifest or {}), self._find(named)
+        if known is None:
+            is_absent = named.type is not None and self.first.read(named.type, named.namespace)
+            if is_absent and method.is_server_side_apply(FieldOwners()):
+                yield from uid_without_object(manifest)
             return
-        yield from outdated_fields(dict(named.manifest or {}), known.document)
+        yield from outdated_fields(manifest, known.document)
         if method.is_client_side_apply and method.tool in (KUBECTL, None):
             owners = self._owners(named)
             if method.tool or (owners.server_side is False and not owners.by):

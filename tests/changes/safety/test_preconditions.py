@@ -64,6 +64,14 @@ def test_a_new_object_may_have_them(cluster, tmp_path):
     )
 
 
+def test_a_server_side_apply_creates_no_object_with_a_uid(cluster, tmp_path):
+    file = saved(tmp_path, with_metadata(deployment(), name="other", uid="other"))
+
+    report = tried(cluster, f"kubectl apply --server-side -f {file}")
+
+    assert report["assessment"]["verdict"] == "refused"
+
+
 BUDGET = manifest("policy/v1", "PodDisruptionBudget", spec={"maxUnavailable": 1, "selector": {}})
 SERVICE = manifest("v1", "Service", spec={"ports": [{"port": 80}]})
 

@@ -190,10 +190,10 @@ class _Search(Record):
         deleted = {part.name.name for part in self.blame.change.parts if part.is_deletion}
         for part in self._written_parts():
             for each in _as_meant(part):
-                # All that an object has too much is left out together.
+                # All superfluous fields are left out together.
                 is_removal = each.corrections == (Correction(part.name, part.line, part.path),)
                 names = part.path[-1], each.corrections[0].path[-1]
-                by_names.setdefault((part.name,) if is_removal else names, []).append(each)
+                by_names.setdefault(() if is_removal else names, []).append(each)
             for leaf, word in (each for each in part.refused_fields() if each[1]):
                 fixed = Correction(part.name, part.line, leaf.path, word)
                 by_names.setdefault((leaf.new, word), []).append(Replacement(leaf, (fixed,)))
