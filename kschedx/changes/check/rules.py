@@ -191,6 +191,13 @@ RULES: Final = (
         "a new pod that would take the resources that a rollout frees",
     ),
     Rule(
+        "claim-recreated",
+        RiskTopic.RECREATED_CLAIM,
+        Severity.ERROR,
+        "A sync that deletes a volume claim and creates it anew",
+        "a volume claim that a force option of Flux or Argo CD recreates, without its data",
+    ),
+    Rule(
         "claim-deleted",
         RiskTopic.DELETED_CLAIM,
         Severity.NOTE,

@@ -144,6 +144,7 @@ class RiskTopic(Enum):
     NO_ENDPOINTS = auto()
     NODE_LOSS = auto()
     DELETED_CLAIM = auto()
+    RECREATED_CLAIM = auto()
     RESET_REPLICAS = auto()
 
     @property

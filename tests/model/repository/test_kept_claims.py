@@ -15,6 +15,7 @@ from tests.model.repository.trees import (
     flux_kustomization,
     helm_release,
     needs_programs,
+    report,
     write,
 )
 
@@ -96,26 +97,31 @@ def test_what_a_kustomization_of_flux_deletes(prune, annotation, is_deleted):
     assert ("would be deleted" in text) == is_deleted
 
 
+def of_flux(**spec):
+    return flux_kustomization("web", "web", **spec)
+
+
+OF_FOLDER = application("web", source={"repoURL": URL, "path": "web"})
+
+
 @pytest.mark.parametrize(
-    ("force", "annotation", "new_class", "is_recreated"),
+    ("declaration", "annotation", "new_class", "rules"),
     [
-        (True, "", "fast", True),
-        (False, f"{OF_FLUX}force=enabled", "fast", True),
-        (True, "", "slow", False),
-        (False, "", "fast", False),
+        (of_flux(force=True), "", "fast", ["claim-recreated"]),
+        (of_flux(), f"{OF_FLUX}force=enabled", "fast", ["claim-recreated"]),
+        (of_flux(force=True), "", "slow", []),
+        (of_flux(), "", "fast", ["immutable-field"]),
+        (of_flux(), f"{OPTIONS}=Force=true", "fast", ["immutable-field"]),
+        (OF_FOLDER, f"{OPTIONS}=Force=true,Replace=true", "slow", ["claim-recreated"]),
     ],
 )
-def test_a_forced_change_of_a_claim_loses_its_data(force, annotation, new_class, is_recreated):
-    files = {
-        "prod/a.yaml": flux_kustomization("web", "web", force=force),
-        "web/a.yaml": deployment(),
-    }
-    commit(files | {"web/b.yaml": claim(annotation, storageClassName="slow")})
-    write({"web/b.yaml": claim(annotation, storageClassName=new_class)})
+def test_a_forced_change_of_a_claim_loses_its_data(declaration, annotation, new_class, rules):
+    commit({"prod/a.yaml": declaration, "web/a.yaml": claim(storageClassName="slow")})
+    write({"web/a.yaml": claim(annotation, storageClassName=new_class)})
 
-    text = " ".join(check("prod", "--no-cluster", "--base-ref=HEAD").out.split())
+    found = report("prod", "--no-cluster", "--base-ref=HEAD")["findings"]
 
-    assert ("would be deleted and created anew" in text) == is_recreated
+    assert [(each["rule"], each["severity"]) for each in found] == [(r, "error") for r in rules]
 
 
 def test_without_a_known_tool_each_annotation_is_listed():

@@ -11,7 +11,7 @@ from kschedx.changes.deploy.accounting import made_secrets, may_make_objects
 from kschedx.changes.deploy.contents import contents_after
 from kschedx.changes.deploy.helm.release_objects import UNSEEN_IN_RELEASES, objects_of_release
 from kschedx.changes.deploy.manifests.scaling import stored_scalers
-from kschedx.changes.deploy.manifests.sync import Sync, as_named
+from kschedx.changes.deploy.manifests.sync import Sync, as_named, recreated_claims
 from kschedx.changes.deploy.manifests.targets import targets
 from kschedx.changes.deploy.reloads import reload_note
 from kschedx.changes.deploy.target import SAME, Target
@@ -176,13 +176,6 @@ class ApplyPlan(Record, dict=True):
         return {ObjectName.of(item): self.tool_of(item) for item in self.pruned}
 
     @property
-    def recreated_claims(self) -> list[PersistentVolumeClaim]:
-        """The stored claims that a tool deletes in order to create them anew."""
-        created = (w.new for w in self.sync.writes.values() if w.old is None)
-        keys = (key_of(item) for item in created if isinstance(item, PersistentVolumeClaim))
-        return [claim for key in keys if (claim := self.before.get(PersistentVolumeClaim, key))]
-
-    @property
     def without_new_pods(self) -> list[Target]:
         """The workloads whose change needs no new pod, such as one to fewer replicas."""
         return [t for t in self.targets if t.change == SAME and t.item is not t.before]
@@ -208,7 +201,7 @@ class ApplyPlan(Record, dict=True):
     def cluster(self) -> Snapshot:
         """The cluster right after the change's deletions, while their pods are terminating."""
         recreated = (target.replaces for target in self.targets if target.replaces is not None)
-        gone = *self.pruned, *recreated, *self.recreated_claims
+        gone = *self.pruned, *recreated, *recreated_claims(self.sync.writes.values(), self.before)
         claims = (claim for item in gone for claim in claims_deleted_with(item, self.before))
         removed = (item for change in self.resources for item in change.deleted)
         return delete_objects(self.before, (*gone, *claims, *removed))

@@ -1,6 +1,6 @@
 """Sync: the requests with which a deploy tool writes manifests, and the server's answers."""
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Final
 
@@ -11,7 +11,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.release import Release
-from kschedx.model.api.storage import StorageClass
+from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass
 from kschedx.model.api.validation import Fault
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import UNKNOWN, DeployTool, has_option
@@ -120,6 +120,7 @@ class Sync(Record, dict=True):
         named, item = as_named(manifest), manifest.item
         old = server.stored(named)
         tool = deployer_of(old, self.stored).deploy_tool if isinstance(old, APPLIED) else self.tool
+        tool = self.manifests.deployer(manifest.key).tool or tool
         last = self.base.documents.get(manifest.key) if self.base else None
         is_left_alone = has_option(item, *tool.ignore, tool.create_only)
         if (is_left_alone and (old or last)) or (old and has_option(old, *tool.ignore)):
@@ -145,6 +146,13 @@ def as_named(manifest: Manifest) -> Named:
     if kind.name == Node.kind_name:  # otherwise a manifest could add a node with any capacity
         value = {key: part for key, part in value.items() if key != "status"}
     return Named(kind, manifest.item.name, manifest.item.namespace, value)
+
+
+def recreated_claims(writes: Iterable[Write], stored: Snapshot) -> list[PersistentVolumeClaim]:
+    """Return the stored claims that a tool deletes in order to create them anew."""
+    created = (write.new for write in writes if write.old is None)
+    keys = (key_of(item) for item in created if isinstance(item, PersistentVolumeClaim))
+    return [claim for key in keys if (claim := stored.get(PersistentVolumeClaim, key))]
 
 
 def _is_refused(write: Write | None) -> bool:

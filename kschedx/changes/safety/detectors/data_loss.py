@@ -5,6 +5,7 @@ from typing import TypeVar
 
 from kschedx.base.record import replace
 from kschedx.base.words import agree, join_names, noun_and_names
+from kschedx.changes.deploy.manifests.sync import recreated_claims
 from kschedx.changes.risks.origin import RiskOrigin
 from kschedx.changes.risks.risk import DRAIN, Risk, RiskCode, RiskTopic
 from kschedx.changes.safety import suspects
@@ -37,13 +38,11 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
         yield Risk(RiskCode.DATA_LOSS, None, row.text, part=DRAIN)
     world = change.world
     before = change.options.before or world.initial.snapshot
-    claims = [
-        claim
-        for claim in _deleted(PersistentVolumeClaim, before, world.snapshot)
-        if (claim.spec.volume_name or before.assumed_nodes)
-        and not any(owner.kind == BARE_POD for owner in claim.metadata.owner_references)
-    ]
-    if claims:
+    recreated = recreated_claims(change.options.writes, before)
+    for claim in (each for each in recreated if _has_data(each, before)):
+        yield Risk.of(RiskCode.DATA_LOSS, RiskTopic.RECREATED_CLAIM, _of_forced(claim, before))
+    deleted = _deleted(PersistentVolumeClaim, before, world.snapshot)
+    if claims := [each for each in deleted if _has_data(each, before) and each not in recreated]:
         names = noun_and_names("claim", [key_of(claim) for claim in claims])
         risk = Risk(
             RiskCode.DATA_LOSS, None, f"the {names} would be deleted", _fate(claims, before)
@@ -55,6 +54,11 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     if used := [each for each in volumes if each.spec.claim_ref]:
         clause = f"the {noun_and_names('volume', [each.name for each in used])} would be deleted"
         yield Risk(RiskCode.DATA_LOSS, None, clause, others=tuple(map(ObjectName.of, used)))
+
+
+def _has_data(claim: PersistentVolumeClaim, cluster: Snapshot) -> bool:
+    is_ephemeral = any(owner.kind == BARE_POD for owner in claim.metadata.owner_references)
+    return bool(claim.spec.volume_name or cluster.assumed_nodes) and not is_ephemeral
 
 
 def _deleted(kind: type[T], before: Snapshot, after: Snapshot) -> Iterator[T]:
@@ -79,12 +83,8 @@ def _origins(
         own = (left.pop(key_of(claim), None) for claim in claims_by_ordinal(item, before))
         if lost := list(filter(None, own)):
             yield _of_set(item, lost, "whenScaled" if is_smaller else "whenDeleted", before)
-    written = {write.name for write in change.options.writes if write.new}
     for claim in left.values():
         name = ObjectName.of(claim)
-        if name in written:
-            yield _of_forced(claim, before)
-            continue
         yield RiskOrigin(
             name,
             f"{name} would be deleted",

@@ -75,7 +75,8 @@ def _removes(fix: Fix, issue: Issue, change: CorrectableChange) -> bool:
 def _may_be_mistake(issue: Issue) -> bool:
     origin = issue.origin
     is_of_change = origin is not None and origin.about != NEXT_ROLLOUT
-    is_old = issue.topic in (RiskTopic.ALREADY_FAILING, RiskTopic.DELETED_CLAIM)
+    of_claims = RiskTopic.DELETED_CLAIM, RiskTopic.RECREATED_CLAIM
+    is_old = issue.topic in (RiskTopic.ALREADY_FAILING, *of_claims)
     is_of_other_writer = issue.topic is RiskTopic.CONFLICT
     return is_of_change and may_be_corrected(issue) and not (is_old or is_of_other_writer)
 
