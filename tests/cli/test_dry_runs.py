@@ -190,6 +190,17 @@ def test_a_refusal_counts_only_if_no_earlier_step_may_end_it(answer, verdict, sc
     assert verdict != "OK" or "no dry run has tested" in screen
 
 
+def test_a_refused_pod_of_a_cron_job_is_stuck(answer):
+    pod = {"containers": [{"name": "c", "image": "a:1"}], "restartPolicy": "Never"}
+    spec = {"schedule": "0 0 * * *", "jobTemplate": {"spec": {"template": {"spec": pod}}}}
+
+    screen, _ = answer(
+        apply(named("CronJob", "j", "batch/v1", spec=spec)), pods=(403, f"{DENIED}no")
+    )
+
+    assert screen.startswith("Stuck: the API server would refuse the pods of CronJob")
+
+
 def test_a_pod_is_tried_without_the_account_that_does_not_exist_yet(answer):
     spec = {"serviceAccountName": "task", "containers": [{"name": "c", "image": "a:1"}]}
     script = apply(named("ServiceAccount", "task"), named("Pod", "task", spec=spec))

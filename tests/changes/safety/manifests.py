@@ -48,6 +48,12 @@ def both_reports(folder, *items, cluster=CLUSTER):
     return checked, tried(cluster, f"kubectl apply -f {file}", "--no-fixes")
 
 
+def messages(report, code):
+    """Return the messages of the risks and doubts with this code, as one text."""
+    issues = *report["assessment"]["risks"], *report["assessment"]["doubts"]
+    return "\n".join(each["message"] for each in issues if each["code"] == code)
+
+
 def running(folder, *items, without=()):
     """Return the options for a cluster with these objects, and a Ready pod of each Deployment."""
     room = {"cpu": "8", "memory": "16Gi", "pods": "110"}
@@ -68,7 +74,7 @@ def running(folder, *items, without=()):
         pod |= {"spec": spec["template"]["spec"] | {"nodeName": "n1"}}
         status = {"replicas": 1, "readyReplicas": 1, "updatedReplicas": 1}
         objects += (
-            stored | {"status": status},
+            stored | {"status": status | item.get("status", {})},
             revision,
             pod | {"status": {"phase": "Running", **ready}},
         )

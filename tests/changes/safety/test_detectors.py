@@ -9,6 +9,7 @@ from tests.changes.safety.manifests import (
     deployment,
     job_spec,
     manifest,
+    messages,
     running,
     saved,
     template,
@@ -37,12 +38,6 @@ def webhook(resource):
     }
     item = manifest("admissionregistration.k8s.io/v1", "ValidatingWebhookConfiguration")
     return item | {"metadata": {"name": "guard"}, "webhooks": [hook]}
-
-
-def messages(report, code):
-    """Return the messages of the risks and doubts with this code, as one text."""
-    issues = *report["assessment"]["risks"], *report["assessment"]["doubts"]
-    return "\n".join(each["message"] for each in issues if each["code"] == code)
 
 
 def test_a_webhook_without_its_last_pod_is_an_outage_of_all_new_pods(tmp_path):
