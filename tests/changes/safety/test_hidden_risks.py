@@ -54,11 +54,13 @@ def test_the_old_pods_of_a_stuck_rollout_are_lost_with_recreate(tmp_path):
     assert "loss prod/new" in risks_of(applied(running(tmp_path, old), tmp_path, new))
 
 
-def test_a_cron_job_that_is_deleted_after_another_object(tmp_path):
-    script = "kubectl delete configmap conf -n prod\nkubectl delete cronjob new -n prod"
-    cluster = running(tmp_path, cron_job(), manifest("v1", "ConfigMap", "conf"))
+def test_a_cron_job_that_is_deleted_after_a_replaced_object(tmp_path):
+    replace = f"kubectl replace --force -f {saved(tmp_path, budget('other'))}"
+    cluster = running(tmp_path, cron_job(), budget("other"))
 
-    assert risks_of(tried(cluster, script)) == {"removed prod/new"}
+    report = tried(cluster, f"{replace}\nkubectl delete cronjob new -n prod")
+
+    assert risks_of(report) == {"removed prod/new"}
 
 
 @pytest.mark.parametrize("neighbour", ["a DaemonSet", "an emptyDir"])
@@ -132,16 +134,19 @@ def test_larger_pods_leave_no_room_for_the_next_rollout(tmp_path):
         assert risks_of(report) == {"no-rollout prod/new"}
 
 
-def test_a_possible_restart_after_a_workload_without_pods(tmp_path):
+def test_a_possible_restart_after_a_workload_that_rolls_out_anyway(tmp_path):
     reloader = named(deployment({"image": "ghcr.io/stakater/reloader:v1.4.0"}), "reloader")
     asks = {"configmap.reloader.stakater.com/reload": "conf"}
     apps = (
         merged(item, ["metadata", "annotations"], asks)
-        for item in (named(deployment(replicas=0), "a"), deployment(LARGE))
+        for item in (named(deployment(), "a"), deployment(LARGE))
     )
     conf = manifest("v1", "ConfigMap", "conf", data={"a": "2"})
+    script = (
+        f"kubectl set image deploy/a -n prod app=app:2\nkubectl apply -f {saved(tmp_path, conf)}"
+    )
 
-    report = applied(running(tmp_path, reloader, *apps), tmp_path, conf)
+    report = tried(running(tmp_path, reloader, *apps), script, "--no-fixes")
 
     assert "if the data of ConfigMap prod/conf changes" in messages(report, "stuck")
 
@@ -249,3 +254,26 @@ def test_a_spread_within_one_revision_leaves_room_for_the_next_rollout(tmp_path)
 
     assert risks() == [{"no-rollout prod/new"}] * 2
     assert risks(matchLabelKeys=["pod-template-hash"]) == [set(), set()]
+
+
+def test_a_workload_that_lacks_one_of_two_replica_sets(tmp_path):
+    item = merged(deployment(replicas=2), ["metadata", "generation"], 2)
+    hashed = {"app": "new", "pod-template-hash": "6c7d8e9f0"}
+    owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "new-6c7d8e9f0", "uid": "b"}
+    metadata = {"labels": hashed, "ownerReferences": [owner | {"controller": True}]}
+    spec = item["spec"]["template"]["spec"] | {"nodeName": "n1"}
+    status = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
+    pod = manifest("v1", "Pod", "new-6c7d8e9f0-b", metadata=metadata, spec=spec, status=status)
+    cluster = running(tmp_path, item | {"status": {"readyReplicas": 2}}, pod)
+
+    report = tried(cluster, "kubectl label deployment new -n prod a=b")
+
+    assert "lacks the ReplicaSets of Deployment prod/new" in messages(report, "not-read")
+
+
+def test_more_replicas_leave_no_room_for_the_next_rollout(tmp_path):
+    medium = {"resources": {"requests": {"cpu": "3"}}}
+    cluster = running(tmp_path, deployment(medium))
+
+    for report in both_reports(tmp_path, deployment(medium, replicas=2), cluster=cluster):
+        assert risks_of(report) == {"no-rollout prod/new"}
