@@ -6,6 +6,7 @@ from typing import Any, Final
 from kschedx.base.record import replace
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.quantity import canonical
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
 from kschedx.model.api.served_kinds import kind_with_group
@@ -38,6 +39,7 @@ _NEVER_DELETE: Final = {
     "VolumeAttributesClass": Remedy("Add a class with another name", or_keep=True),
 }
 """The advice for the kinds whose deletion does harm, or waits until nothing uses the object."""
+_OF_PODS: Final = (("containers",), ("initContainers",))
 _BINDINGS: Final = ("ClusterRoleBinding", "RoleBinding")
 
 
@@ -50,11 +52,18 @@ def refused_changes(proposal: Proposal, release: Release) -> Iterator[InvalidFie
     changes = (
         (*_from_stored(proposal, rules), *_from_last(proposal, rules)) if rules.refused else ()
     )
-    refused = [InvalidField.changed(each.path, each.old, each.new) for each in changes]
+    refused = [InvalidField.changed(each.path, *_as_quantities(each)) for each in changes]
     if kind == _DEFINITION:
         refused += _dropped_versions(proposal.before, proposal.after)
     for invalid in {each.top_field: each for each in reversed(refused)}.values():
         yield _with_advice(invalid, proposal.named.address)
+
+
+def _as_quantities(change: FieldChange) -> Iterator[Any]:
+    """Yield the old and the new value. The resources of a pod were compared in billionths."""
+    is_amount = change.path[1:2] in _OF_PODS and "resources" in change.path
+    for value in (change.old, change.new):
+        yield canonical(f"{value}n") if is_amount and isinstance(value, int) else value
 
 
 def _from_stored(proposal: Proposal, rules: UpdateRules) -> Iterator[FieldChange]:

@@ -10,7 +10,7 @@ import pytest
 from kschedx.changes.deploy.kubectl.flags import parse_call
 from kschedx.changes.deploy.kubectl.generators import printed_manifest
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
-from tests.changes.safety.manifests import CLUSTER, deployment, running, saved, template
+from tests.changes.safety.manifests import CLUSTER, deployment, manifest, running, saved, template
 from tests.changes.safety.recordings import merged, report_of, tried
 from tests.questions import ask
 from tests.screens import flat
@@ -190,3 +190,10 @@ def test_create_service_sends_what_kubectl_prints(words, spec):
 
     assert [port.pop("protocol") for port in made.get("ports", ())] in ([], ["TCP"])
     assert made == spec | {"selector": {"app": "a"}}
+
+
+def test_a_refused_request_of_a_pod_is_shown_as_a_quantity(tmp_path):
+    pod = manifest("v1", "Pod", spec=template(nodeName="n1")["spec"], status={"phase": "Running"})
+    script = "kubectl set resources pod/new -n prod --requests=cpu=2"
+
+    assert "from 10m to 2" in flat(ask("try", *running(tmp_path, pod), script).out)
