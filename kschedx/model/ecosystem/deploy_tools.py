@@ -145,6 +145,12 @@ ARGO_CD: Final = DeployTool(
     force=(SYNC_OPTIONS, "Force=true"),
     server_side=(SYNC_OPTIONS, "ServerSideApply=true"),
 )
+ARGO_CD_DELETION: Final = replace(
+    ARGO_CD,
+    keep=((SYNC_OPTIONS, "Delete=false"), (SYNC_OPTIONS, "Delete=confirm"), *HELM.keep),
+    prune_last=None,
+)
+"""Argo CD when it deletes a whole Application, which the options for pruning do not stop."""
 DEPLOY_TOOLS: Final = (FLUX_RELEASE, FLUX, ARGO_CD, HELM)
 """Known deploy tools, in the order in which detection tries them.
 

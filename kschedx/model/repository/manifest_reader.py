@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.base.words import join_names
 from kschedx.model.ecosystem.custom_resources import makes_pods
-from kschedx.model.ecosystem.deploy_tools import ARGO_CD, FLUX, FLUX_RELEASE
+from kschedx.model.ecosystem.deploy_tools import ARGO_CD, ARGO_CD_DELETION, FLUX, FLUX_RELEASE
 from kschedx.model.repository.builds import Build, Item, Name, PlainFiles, as_json, mapping
 from kschedx.model.repository.clusters import Cluster, Part, shown_name
 from kschedx.model.repository.problems import (
@@ -23,6 +23,7 @@ from kschedx.model.repository.rendering import DECLARATIONS, Output, Rendering
 from kschedx.model.repository.repository import Repository
 from kschedx.model.repository.roots import FILE, FOLDER
 from kschedx.model.repository.tree import ROOT
+from kschedx.model.snapshot.files.manifest import ManifestKey
 from kschedx.model.snapshot.files.manifests import (
     Deployer,
     Manifests,
@@ -95,7 +96,8 @@ class ManifestReader:
         notes = (f"the base of {join_names(names)} cannot be rendered, so it counts as empty",)
         written = replace(manifests.written, warnings=notes if names else ())
         failed = (*manifests.unrendered, *self._failures_of_base(cluster))
-        return replace(manifests, written=written, unrendered=failed)
+        deployers = _with_deletions(manifests.deployers, cluster)
+        return replace(manifests, written=written, unrendered=failed, deployers=deployers)
 
     def _failures_of_base(self, cluster: Cluster) -> Iterator[Unrendered]:
         for part in cluster.parts:
@@ -220,10 +222,27 @@ class ManifestReader:
         return replace(source, file=self._repository.shown(source.file or ROOT))
 
 
+def _deployer_name(build: Name) -> str:
+    return re.sub(r", source \d+$", "", str(build))
+
+
+def _with_deletions(
+    deployers: Mapping[ManifestKey, Deployer], cluster: Cluster
+) -> dict[ManifestKey, Deployer]:
+    """Return the deployers of a base. An Application that the change removes has other rules."""
+    staying = {_deployer_name(name) for part in cluster.parts for name in part.rendered.new.builds}
+    return {
+        key: replace(each, tool=ARGO_CD_DELETION)
+        if each.tool is ARGO_CD and each.name not in staying
+        else each
+        for key, each in deployers.items()
+    }
+
+
 def _deployer(build: Build, item: Item) -> Deployer:
     flux = next((each for each in (FLUX_RELEASE, FLUX) if each.mark in build.labels), None)
     return Deployer(
-        re.sub(r", source \d+$", "", str(build.name)),
+        _deployer_name(build.name),
         tool=ARGO_CD if build.name.kind == "Application" else flux,
         has_waves=flux is None,
         is_server_side=FLUX.mark in build.labels,

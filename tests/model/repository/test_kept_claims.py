@@ -124,6 +124,21 @@ def test_a_forced_change_of_a_claim_loses_its_data(declaration, annotation, new_
     assert [(each["rule"], each["severity"]) for each in found] == [(r, "error") for r in rules]
 
 
+@pytest.mark.parametrize(
+    ("annotation", "is_deleted"),
+    [("", True), (OF_ARGO_CD, True), (f"{OPTIONS}=Delete=false", False), (OF_HELM, False)],
+)
+def test_other_annotations_keep_the_claim_of_a_deleted_application(annotation, is_deleted):
+    other = {"prod/b.yaml": flux_kustomization("b", "b"), "b/a.yaml": deployment()}
+    commit(other | {"prod/a.yaml": OF_FOLDER, "web/a.yaml": claim(annotation)})
+    Path("prod/a.yaml").unlink()
+
+    text = " ".join(check("prod", "--no-cluster", "--base-ref=HEAD", "--prune").out.split())
+
+    assert (f"annotate it with {OPTIONS}=Delete=false" in text) == is_deleted
+    assert ("would be deleted" in text) == is_deleted
+
+
 def test_without_a_known_tool_each_annotation_is_listed():
     write({"new.yaml": deployment(), "old.yaml": f"{deployment()}---\n{claim()}"})
 

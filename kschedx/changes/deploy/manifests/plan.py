@@ -32,6 +32,7 @@ from kschedx.model.cluster.ownership import Owner, owner_of, replicas_of
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import (
     ARGO_CD,
+    ARGO_CD_DELETION,
     ARGO_CD_HOOK,
     UNKNOWN,
     DeployTool,
@@ -463,11 +464,11 @@ def _pruned_objects(
 
 def _is_kept(manifest: Object, stored: Object, tool: DeployTool, cluster: Snapshot) -> bool:
     """Every tool reads the stored object. An Application can also give its manifests an option."""
-    is_known = tool is not ARGO_CD and cluster.original(stored) is not None
+    is_known = tool.code != ARGO_CD.code and cluster.original(stored) is not None
     candidates = (stored,) if is_known else (manifest, stored)
-    marked = [each for each in candidates if has_option(each, *UNKNOWN.keep)]
+    marked = [each for each in candidates if has_option(each, *UNKNOWN.keep, *tool.keep)]
     if not marked:  # a saved snapshot lacks the annotations
-        return deployer_of(stored, cluster).kept
+        return tool is not ARGO_CD_DELETION and deployer_of(stored, cluster).kept
     return any(has_option(each, *tool.keep) for each in marked)
 
 
