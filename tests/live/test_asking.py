@@ -352,7 +352,10 @@ def test_the_claims_of_a_stateful_set_are_tried(shop):
     assert said.out.startswith("Stuck")
     assert 'persistentvolumeclaims "data-db-1" is forbidden' in flat(said.out)
     assert len(assert_only_dry_runs(requests)) == 2
-    assert_keeps_fixes(shop, "try", apply(item))
+    # The class does not exist either. To create it would not help, so that fix alone is left out.
+    plain, asked = (shop.ask("try", *more, apply(item))[0].out for more in ((), BOTH))
+    assert "Create StorageClass gold" in plain
+    assert "Create StorageClass gold" not in asked
 
 
 def test_without_the_options_nothing_is_written_and_no_secret_is_read(shop):

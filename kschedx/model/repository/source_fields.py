@@ -81,7 +81,7 @@ FIELDS: Final[Mapping[str, Fields]] = {
     "Kustomization": Fields(
         f"""components force ignoreMissingComponents namePrefix nameSuffix path prune
         targetNamespace postBuild.substitute postBuild.substituteStrategy
-        ignore.paths ignore.target {_COMMON_METADATA} {_IMAGES} {_KUBE_CONFIG} {_PATCHES}"""
+        ignore {_COMMON_METADATA} {_IMAGES} {_KUBE_CONFIG} {_PATCHES}"""
         + _below("postBuild.substituteFrom", "kind name optional")
         + _below("sourceRef", _REFERENCE),
         """buildMetadata decryption deletionPolicy dependsOn healthCheckExprs healthChecks interval

@@ -21,7 +21,6 @@ NOT_CHECKED = {
     "ArtifactGenerator": ["pathPattern"],
     "GitRepository": ["include", "recurseSubmodules"],
     "HelmRelease": ["upgrade.preserveValues"],
-    "Kustomization": ["ignore"],
     "OCIRepository": ["ignore", "ref.digest", "ref.semverFilter"],
     "kustomization": ["helmChartInflationGenerator", "helmCharts.devel", "helmCharts.nameTemplate"],
 }

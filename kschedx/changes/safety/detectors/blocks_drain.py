@@ -95,8 +95,8 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield the budgets that never allow an eviction, or with which a drain gets stuck."""
     options, plane = change.options, change.plane
     written = _written_budgets(change) if change.looks_ahead else set()
-    has_hooks = change.looks_ahead and any(isinstance(write.new, Job) for write in change.writes)
-    if not (written or change.targets or has_hooks):
+    has_hooks = any(isinstance(w.new, Workload) and w.old is None for w in change.writes)
+    if not (written or change.targets or (change.looks_ahead and has_hooks)):
         return iter(())
     origins = list(_budgets_over_jobs(change, written))
     drains = _Drains(plane, lambda: change.worst.result.snapshot)

@@ -25,8 +25,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import SelectorError, parse
 from kschedx.model.api.storage import SHARED_MODES, PersistentVolumeClaim
-from kschedx.model.api.workloads.job import Job
-from kschedx.model.api.workloads.workload import Rollable, as_rollable
+from kschedx.model.api.workloads.workload import Rollable, Workload, as_rollable
 from kschedx.model.cluster.claims import named_claims
 from kschedx.model.cluster.ownership import replicas_of
 from kschedx.model.cluster.printed_commands import join_commands, kubectl, patch_command
@@ -191,7 +190,7 @@ def _recreations(
     if old is None or new is None:
         action = f"Use another name, or delete the {name.kind} before you apply"
         row = Row(Label.HARM, "deleting it stops it, and the new one starts from the beginning")
-        if isinstance(before, Job) and before.has_ended:
+        if isinstance(before, Workload) and before.has_ended:
             row = Row(Label.NOTE, "the Job has ended. Its logs are deleted, and it runs again")
         command = kubectl("delete", *where, "--cascade=foreground")
         yield _Workaround(replace(fresh, replaces=before), action, (row,), (command,))
