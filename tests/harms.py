@@ -19,7 +19,7 @@ _SIGNS = {
     "move": r"",
     "no return": r"Pending|no running pod|come back|without a node|ends with|has started",
     "budget": r"breaks? PodDisruptionBudget",
-    "dip": r"Ready|(is|are) down",
+    "dip": r"Ready|(is|are|may be) down",
     "loss": r"Ready|come back|no running pod",
     "displaced": r"Pending|no running pod|without a node|has started",
     "data": r"data",
@@ -248,7 +248,7 @@ def _harm_of_effects(effects: list[Json], subject: Json | None = None) -> Iterat
 _CLAIMS = {
     r"NAME (?:ends|would end|may end) with (\d+)(?: to \d+)? of \d+ pods Ready": "after",
     r"NAME (?:ends|would end|may end) with (no) Ready pod": "after",
-    r"NAME (?:would|may) be (down)\b(?! for)": "after",
+    r"NAME (?:would|may) be (down)\b(?! for| while)": "after",
     r"NAME (?:is|may be) (down) (?:for about|while)": "lowest",
     r"NAME (?:would|may) have (no) Ready pod for": "lowest",
     r"NAME would complete[^.]*, with at least (\d+) of \d+ pods Ready": "lowest",
