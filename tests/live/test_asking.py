@@ -221,8 +221,7 @@ def assert_keeps_fixes(shop, command, *words, user="asker"):
         [(fix.action, fix.commands, fix.rows.get("Result")) for fix in Screen.of(out).fixes]
         for out in (plain or "none", asked or "none")
     )
-    # If the server takes what it has refused earlier, there is nothing left to fix.
-    assert asked.startswith("OK") or [fix for fix in without if fix not in kept] == [], asked
+    assert [fix for fix in without if fix not in kept] == [], asked
     return without, flat(asked)
 
 
