@@ -183,11 +183,11 @@ def dry_run(
         victims = by_importance(victims, filters.profile.release)
     broken = {v.key: violated[v.key] for v in victims if v.key in violated}
     found = Candidate(node.name, tuple(victims), len(broken), tuple(spared), broken)
-    if not filters.profile.release.since(38) and _equally_important(victims, spared):
+    if not filters.profile.release.since(38) and (equals := _equally_important(victims, spared)):
         # A pod that conflicts all alone, as for a host port, is a victim in any order.
         certain = {v.key for v in by_rule if _conflicts(filters, emptied_states, emptied, v)}
         by_order = (each for each in victims if each.key not in certain)
-        found = replace(found, equivalent_pods=_equally_important(by_order, spared))
+        found = replace(found, equivalent_pods=_equally_important(by_order, equals))
     if outcome is FilterResult.NOT_CHECKED:
         found = replace(
             found, not_checked=unchecked_rules(filters.trace_with(states, view, every=True))
