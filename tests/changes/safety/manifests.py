@@ -23,6 +23,15 @@ def deployment(container=(), replicas=1, **pod):
     return manifest("apps/v1", "Deployment", spec=spec | {"replicas": replicas})
 
 
+def named(item, name):
+    item = merged(item, ["spec", "selector", "matchLabels"], {"app": name})
+    return merged(
+        merged(item, ["spec", "template", "metadata", "labels"], {"app": name}),
+        ["metadata", "name"],
+        name,
+    )
+
+
 def job_spec(container=(), **fields):
     return {"template": template(container, restartPolicy="Never"), **fields}
 

@@ -12,6 +12,7 @@ from tests.changes.safety.manifests import (
     job_spec,
     manifest,
     messages,
+    named,
     running,
     saved,
 )
@@ -22,11 +23,6 @@ POD_LABELS = ["spec", "template", "metadata", "labels"]
 LARGE = {"resources": {"requests": {"cpu": "5"}}}
 CLAIM = {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}
 NAMED_PORT = {"ports": [{"name": "http", "containerPort": 80}]}
-
-
-def named(item, name):
-    item = merged(item, ["spec", "selector", "matchLabels"], {"app": name})
-    return merged(merged(item, POD_LABELS, {"app": name}), ["metadata", "name"], name)
 
 
 def budget(name="new", unavailable=1):

@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from kschedx.replay.apiserver.patches import json_patched
-from tests.changes.safety.manifests import deployment, job_spec, manifest, running, saved
+from tests.changes.safety.manifests import deployment, job_spec, manifest, named, running, saved
 from tests.changes.safety.recordings import merged, risks_of, tried
 from tests.questions import ask
 from tests.replay.simulate import clusters
@@ -14,14 +14,6 @@ from tests.replay.simulate import clusters
 POD = ["spec", "template", "spec"]
 CONTAINER = [*POD, "containers", 0]
 RECREATE = {"type": "Recreate"}
-
-
-def named(item, name):
-    labels = {"app": name}
-    item = merged(item, ["spec", "selector", "matchLabels"], labels)
-    return merged(
-        merged(item, ["spec", "template", "metadata", "labels"], labels), ["metadata", "name"], name
-    )
 
 
 def new_image(item):
