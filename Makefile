@@ -98,7 +98,7 @@ picture: $(VENV)/.installed
 dist: $(VENV)/.installed-dev
 	$(VENV)/bin/python -m release.build $(PLATFORMS)
 	@$(PYTHON) -m venv --clear build/twine
-	@build/twine/bin/python -m pip install --quiet --require-hashes -r release/twine.txt
+	@build/twine/bin/python -m pip install --quiet --require-hashes --no-deps -r release/twine.txt
 	build/twine/bin/twine check --strict dist/pypi/*
 
 clean:
@@ -113,12 +113,12 @@ $(made):
 
 $(VENV)/.installed: $(made) $(packaging)
 	@echo 'installing kschedx into $(VENV) ...'
-	@$(VENV)/bin/python -m pip install --quiet --no-compile --require-hashes -r requirements.txt
+	@$(VENV)/bin/python -m pip install --quiet --no-compile --require-hashes --no-deps -r requirements.txt
 	@$(VENV)/bin/python -m pip install --quiet --no-deps --no-build-isolation --editable .
 	@touch $@
 
 $(VENV)/.installed-dev: $(made) $(packaging)
 	@echo 'installing kschedx and its development tools into $(VENV) ...'
-	@$(VENV)/bin/python -m pip install --quiet --no-compile --require-hashes -r requirements-dev.txt
+	@$(VENV)/bin/python -m pip install --quiet --no-compile --require-hashes --no-deps -r requirements-dev.txt
 	@$(VENV)/bin/python -m pip install --quiet --no-deps --no-build-isolation --editable .
 	@touch $@ $(VENV)/.installed

@@ -58,7 +58,7 @@ runs:
     - run: |
         venv="$RUNNER_TEMP/kschedx-venv"
         "$PYTHON" -I -m venv --clear "$venv"
-        "$venv/bin/python" -I -m pip install --quiet --require-hashes -r "$KSCHEDX/requirements.txt"
+        "$venv/bin/python" -I -m pip install --quiet --require-hashes --no-deps -r "$KSCHEDX/requirements.txt"
         "$venv/bin/python" -I -m pip install --quiet --no-deps --no-build-isolation "$KSCHEDX"
         # Later steps may run kschedx, so it is on their PATH, but nothing else is.
         mkdir -p "$venv/commands"

@@ -18,7 +18,7 @@ jobs:
       - uses: actions/checkout@v5
         with: {repository: YOUR-ORG/kschedx, ref: COMMIT, path: kschedx}
       - run: |
-          pip install --require-hashes -r kschedx/requirements.txt
+          pip install --require-hashes --no-deps -r kschedx/requirements.txt
           pip install --no-deps --no-build-isolation ./kschedx
       - run: kschedx snapshot cluster.json
         env:

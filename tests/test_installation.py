@@ -38,3 +38,19 @@ def test_docs_never_install_kschedx_by_an_unregistered_name() -> None:
     assert {path.name: BY_NAME.findall(path.read_text()) for path in texts} == {
         path.name: [] for path in texts
     }
+
+
+def test_every_install_from_a_lock_file_takes_only_what_it_lists() -> None:
+    """Without --no-deps, an older pip looks up the newest release of a dependency with an extra."""
+    patterns = ["Makefile", "*.md", "*.yml", ".ci/*", ".github/*/*", "docs/**/*.md", "docs/*.yaml"]
+    patterns += ["release/Containerfile", "release/*.py"]
+    lines = [
+        line
+        for pattern in patterns
+        for path in ROOT.glob(pattern)
+        for line in path.read_text().splitlines()
+        if "--require-hashes" in line
+    ]
+
+    assert len(lines) > 5
+    assert [line for line in lines if "--no-deps" not in line] == []

@@ -82,7 +82,7 @@ def test_the_sdist_makes_the_same_wheel(dist: Path, tmp_path: Path) -> None:
 def test_the_wheel_runs_in_an_empty_environment(dist: Path, tmp_path: Path, screen: str) -> None:
     subprocess.run([python(), "-m", "venv", tmp_path / "venv"], check=True)
     pip = [str(tmp_path / "venv" / "bin" / "pip"), "install", "--quiet", "--no-compile"]
-    locked = ["--require-hashes", "-r", str(ROOT / "requirements.txt")]
+    locked = ["--require-hashes", "--no-deps", "-r", str(ROOT / "requirements.txt")]
     subprocess.run([*pip, *locked], check=True)
     subprocess.run([*pip, "--no-index", str(next(dist.glob("pypi/*.whl")))], check=True)
     programs = tmp_path / "venv" / "bin"
