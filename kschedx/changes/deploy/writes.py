@@ -267,7 +267,12 @@ class Writer(Record):
         self._world.set_objects([item])
         self._follow(item)
         claims = self._world.snapshot.all(PersistentVolumeClaim).values()
-        unbound = (claim for claim in claims if not claim.spec.volume_name)
+        # The labels of a volume matter only to a claim that selects volumes by them.
+        unbound = (
+            claim
+            for claim in claims
+            if not claim.spec.volume_name and (write.changes_spec or claim.spec.selector)
+        )
         if isinstance(item, PersistentVolume) and (claim := next(unbound, None)):
             self.request.doubt(f"whether {ObjectName.of(claim)} binds to it is not simulated")
         if isinstance(item, HorizontalPodAutoscaler):

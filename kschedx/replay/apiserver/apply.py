@@ -156,10 +156,28 @@ class Apply(Record, dict=True):
         schema = self._schema
         if self.method.replaces:
             return new
+        new = self._with_shared_metadata(new)
         others = self._others if self._is_server_side else {}
         kept = remove_dropped_fields(self.live, self._applied_last, others, new, schema)
         merged: Value = merge_manifest(new, kept, schema, client_side=not self._is_server_side)
         return merged
+
+    def _with_shared_metadata(self, manifest: Value) -> Value:
+        """Return the manifest with an empty map for the labels or annotations that it omits.
+
+        Controllers keep their own keys in these maps, such as the annotation that marks a claim as
+        bound. An apply removes only the keys that it has set before. Every client-side tool sends
+        an annotation of its own, and a server-side apply spares the keys of other managers.
+        """
+        names = ["annotations"]
+        # A client-side patch deletes the whole map of labels if the tool adds no label itself.
+        if self._is_server_side or self._tool.labels:
+            names.append("labels")
+        metadata = dict(manifest.get("metadata") or {})
+        for name in names:
+            if metadata.get(name) is None and (self.live.get("metadata") or {}).get(name):
+                metadata[name] = {}
+        return manifest | {"metadata": metadata}
 
     @cached_property
     def _managers(self) -> dict[str, Fields]:

@@ -31,6 +31,7 @@ from kschedx.model.snapshot.kinds import APPLIED, WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation, key_of
 from kschedx.replay.apiserver.api_versions import not_served
 from kschedx.replay.apiserver.apply import Apply, Method
+from kschedx.replay.apiserver.controller_state import with_state_of_stored
 from kschedx.replay.apiserver.differences import WRITABLE
 from kschedx.replay.apiserver.documents import (
     as_stated,
@@ -136,20 +137,17 @@ class Server:
             return {key: each for key, each in by_object.items() if key not in added.sources}
 
         now = self.snapshot
-        items = (item for by_key in added.objects.values() for item in by_key.values())
+        items = (
+            with_state_of_stored(item, now)
+            for by_key in added.objects.values()
+            for item in by_key.values()
+        )
         self.snapshot = replace(
-            now.with_objects(map(self._with_status, items)),
+            now.with_objects(items),
             sources={**now.sources, **added.sources},
             unknown=of_others(now.unknown) | dict(added.unknown),
             originals=of_others(now.originals) | dict(added.originals),
         )
-
-    def _with_status(self, item: Object) -> Object:
-        """Give a Node without a status that of the stored one."""
-        stored = self.snapshot.get(Node, item.name) if isinstance(item, Node) else None
-        if isinstance(item, Node) and stored is not None and item.status == Node().status:
-            return replace(item, status=stored.status)
-        return item
 
     def update(self, old: Object, document: Any, manager: str = "") -> Write:
         """Store an edited copy of an object's `document`, in the name of a field manager."""

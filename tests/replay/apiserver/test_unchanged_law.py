@@ -36,14 +36,19 @@ def manifest_of(item):
     return {key: part for key, part in item.items() if key != "status"} | {"metadata": metadata}
 
 
+def deployed_in(file):
+    """Return the manifests of the objects in a dump that somebody has applied."""
+    return [
+        manifest_of(item)
+        for item in objects_in(file)
+        if item["kind"] not in _OF_THE_CLUSTER and not item["metadata"].get("ownerReferences")
+    ]
+
+
 def assessments(folder):
     """Yield each dump that has manifests, with the assessment of applying them."""
     for file in FILES:
-        deployed = [
-            manifest_of(item)
-            for item in objects_in(file)
-            if item["kind"] not in _OF_THE_CLUSTER and not item["metadata"].get("ownerReferences")
-        ]
+        deployed = deployed_in(file)
         if deployed and not read_once([file], complete=True).may_lack_fields:
             applied = folder / "all.json"
             applied.write_text(json.dumps({"kind": "List", "items": deployed}, default=str))
