@@ -6,6 +6,7 @@ fields of all supported releases.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from functools import cache
 from typing import Any, Final
@@ -57,12 +58,18 @@ class Schema(Record, dict=True):
 
 
 ANY: Final = Schema("any")
+_BASE64: Final = r"([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?"
 
 
 def schema_of(api_version: str, kind: str) -> Schema:
     """Return the schema of a kind; `ANY` unless it is built in."""
     name = f"{api_version}/{kind}"
     return _parsed(name) if name in _types() else ANY
+
+
+def is_base64(text: str) -> bool:
+    """Return whether the API server can decode the value of a field of the type "byte"."""
+    return re.fullmatch(_BASE64, re.sub("[\r\n]", "", text)) is not None
 
 
 @cache

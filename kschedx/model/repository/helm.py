@@ -23,6 +23,7 @@ from kschedx.model.repository.builds import (
 )
 from kschedx.model.repository.charts import VALUES_FILE, Chart
 from kschedx.model.repository.downloads import Downloads
+from kschedx.model.repository.generated_values import with_placeholders
 from kschedx.model.repository.plain_values import differences
 from kschedx.model.repository.problems import (
     UNKNOWN_VARIABLE,
@@ -66,7 +67,6 @@ _ASKS_FOR_API: Final = lazy_compile(rb'(APIVersions\.Has\s+")([\w.-]+/v\w+)')
 _PARSE_ERROR: Final = lazy_compile(r"Error: parse error at \([^/]+/(.+?):(\d+)\): (?!function )")
 """Pattern of a syntax error. An unknown function is none, as another version may have it."""
 _SWITCH: Final = lazy_compile(r"[=,]([\w.-]+)=(true|false)\b")
-_WORD: Final = lazy_compile(r"([A-Za-z0-9]+)")
 
 
 class HelmBuild(Build, dict=True, kw_only=True):
@@ -179,8 +179,10 @@ class HelmBuild(Build, dict=True, kw_only=True):
         if any(_RANDOM.search(file.content) for file in chart.values()):
             again = self._template(chart)
             if len(again) == len(items):
-                pairs = zip(items, again, strict=True)
-                items = [replace(a, value=_without_chance(a.value, b.value)) for a, b in pairs]
+                items = [
+                    replace(first, value=with_placeholders(first.value, second.value))
+                    for first, second in zip(items, again, strict=True)
+                ]
         return items
 
     def _template(self, chart: Mapping[str, File]) -> list[Item]:
@@ -286,18 +288,3 @@ def _items_in(output: bytes, chart: Mapping[str, File], *, as_kustomize: bool) -
         source = Source(file.origin, 1, 1) if file and file.origin else None
         items = items_in(text, template, as_kustomize=as_kustomize)
         yield from (Item(item.value, source, template) for item in items)
-
-
-def _without_chance(one: Any, other: Any) -> Any:
-    """Return what two renderings have in common, with a fixed word in place of the rest."""
-    if one == other:
-        return one
-    if isinstance(one, dict) and isinstance(other, dict):
-        return {key: _without_chance(one[key], other[key]) for key in one if key in other}
-    if isinstance(one, list) and isinstance(other, list):
-        return list(map(_without_chance, one, other))
-    if not (isinstance(one, str) and isinstance(other, str)):
-        return "random" if isinstance(one, str) or isinstance(other, str) else 0
-    pairs = zip(_WORD.split(one), _WORD.split(other), strict=False)
-    same = next(index for index, (a, b) in enumerate([*pairs, ("", "-")]) if a != b)
-    return "".join(_WORD.split(one)[:same]) + "random"

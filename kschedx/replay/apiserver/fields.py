@@ -10,7 +10,7 @@ from kschedx.base.similar import meant_name
 from kschedx.base.words import join_all
 from kschedx.model.api.numbers import MAX_INT32
 from kschedx.model.api.quantity import is_quantity, with_number
-from kschedx.model.api.schema import ANY, Schema, Value, schema_of
+from kschedx.model.api.schema import ANY, Schema, Value, is_base64, schema_of
 from kschedx.model.api.validation import dotted
 from kschedx.model.snapshot.admission.field_sets import identity
 from kschedx.replay.apiserver.rules import Problem, Steps
@@ -28,7 +28,6 @@ _TYPES: Final[Mapping[str, tuple[str, tuple[type, ...]]]] = {
     "[]": ("a list", (list, tuple)),
 }
 _HIGHEST: Final = {"int32": MAX_INT32, "integer-or-string": MAX_INT32, "int64": 2**63 - 1}
-_BASE64: Final = r"([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?"
 
 _MAX_DISTANCE: Final = 3
 """A pod's field may be as far off as from the Deployment's spec to its only container."""
@@ -130,7 +129,7 @@ def _wrong_type(value: Any, schema: Schema) -> str:
         return f"must be at most {_HIGHEST[name]}" if value > 0 else "is too far below 0"
     if name == "quantity" and not is_quantity(value):
         return "must be a quantity, such as 500m or 2Gi"
-    if name == "byte" and not re.fullmatch(_BASE64, re.sub("[\r\n]", "", value)):
+    if name == "byte" and not is_base64(value):
         return "must be encoded in base64"
     return ""
 
