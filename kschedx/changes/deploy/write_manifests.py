@@ -6,7 +6,7 @@ from typing import Any, Final
 from kschedx.base.record import field, replace
 from kschedx.changes.deploy.accounting import WriteAccount, made_secrets, may_make_objects
 from kschedx.changes.deploy.commands import ChangingCommand, Command
-from kschedx.changes.deploy.contents import contents_after
+from kschedx.changes.deploy.contents import contents_after, contents_before
 from kschedx.changes.deploy.kind_roles import KindRole, role_of
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
@@ -92,7 +92,8 @@ class WriteManifests(ChangingCommand, kw_only=True):
             request.rewritten[name.parts] = Contents(is_assumed=True)
         if role is KindRole.REFERRED_TO:
             address = self._address(write.named, server)
-            before, replaces = server.snapshot.contents_of(*address), self.mode != "apply"
+            before = contents_before(address, server.snapshot)
+            replaces = self.mode != "apply"
             request.rewritten[address] = contents_after(write, before, replaces=replaces)
 
     def _possible_refusals(self, write: Write, server: ScriptServer) -> Iterator[str]:

@@ -99,7 +99,7 @@ class RequiredObjects(Record, dict=True):
         if written and (not wanted.key or written.keys.get(wanted.key) or written.is_assumed):
             return None
         if written and not has_key:
-            was_there = self._is_in_use(wanted)
+            was_there = not written.is_new and self._is_in_use(wanted)
             if has_key is False:
                 return wanted, _DELETED if was_there else _ABSENT
             if written.keys and self._was_read_without(wanted):
@@ -155,6 +155,9 @@ def worst_lack(item: Object, cluster: Snapshot) -> StartObstacle | None:
     """Return what a change has taken away from the pods of an object that it leaves as it is."""
     if cluster.read_keys:  # what was missing before is not the change's doing
         cluster = replace(cluster, read_keys={})
+    if any(contents.is_new for contents in cluster.rewritten.values()):  # nor what a new one lacks
+        rewritten = {key: each for key, each in cluster.rewritten.items() if not each.is_new}
+        cluster = replace(cluster, rewritten=rewritten)
     lacks = RequiredObjects(item, item, cluster).lacks()
     return max(lacks, key=lambda each: each.is_certain, default=None)
 

@@ -142,9 +142,14 @@ class Contents(Record):
     """Whether an operator makes it, with whatever keys the pods need."""
     binary_keys: frozenset[str] = frozenset()
     """The keys that the change has written in `binaryData`."""
+    is_new: bool = False
+    """Whether the object is known not to have existed before the change."""
 
     @property
     def may_lack_any(self) -> bool:
+        """Whether the change may have taken the object, or one of its keys, away."""
+        if self.is_new:
+            return False
         return not (self.exists and self.others and all(self.keys.values()))
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, Self
 from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.base.words import agree, join_names
 from kschedx.changes.deploy.accounting import made_secrets, may_make_objects
-from kschedx.changes.deploy.contents import contents_after
+from kschedx.changes.deploy.contents import contents_after, contents_before
 from kschedx.changes.deploy.helm.release_objects import UNSEEN_IN_RELEASES, objects_of_release
 from kschedx.changes.deploy.manifests.scaling import stored_scalers
 from kschedx.changes.deploy.manifests.sync import Sync, as_named, recreated_claims
@@ -188,7 +188,8 @@ class ApplyPlan(Record, dict=True):
         found = {name.parts: Contents(exists=False) for name in gone}
         for name, write in self.sync.writes.items():
             if name.kind in CONFIG_KINDS and not write.refusals:
-                found[name.parts] = contents_after(write, None, replaces=False)
+                before = contents_before(name.parts, self.before)
+                found[name.parts] = contents_after(write, before, replaces=False)
             found |= {each.parts: Contents(is_assumed=True) for each in made_secrets(write)}
         return {**self.before.rewritten, **found}
 
