@@ -22,6 +22,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import LimitRange
 from kschedx.model.api.quantity import show_each
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.clock import seconds_between
 from kschedx.model.cluster.names import outranks
 from kschedx.model.cluster.ownership import is_one_per_node, pods_in_namespace, pods_of
 from kschedx.model.cluster.pod_creation import CreationRefusal, SecurityRefusal
@@ -33,6 +34,8 @@ MAX_CHANGES: Final = 3
 """A culprit has at most this many changes, whether each would do or all are needed."""
 _MAX_REPLAYS: Final = 12
 """With more changes that may be enough alone, or needed together, none stands out."""
+_HARMLESS_FOR_SECONDS: Final = 86400
+"""A neighbour's change that did no harm for so long gives way to the workload's own change."""
 
 
 class Culprit(Record):
@@ -144,7 +147,12 @@ def _search(trial: PastTrial, period: Period, displacement: Suspect | None) -> C
         # Its size explains the preemption, even if other pods have filled the room since.
         found = _standing_out(grown or first, trial) or grown
         return Culprit(found) if found else None
-    found = _standing_out(list(_suspects(trial, workloads)), trial)
+    suspects = list(_suspects(trial, workloads))
+    found = _standing_out(suspects, trial)
+    if own := _own_change_long_after(found, suspects, trial):
+        if not trial.passes([own]):
+            return Culprit((own,))
+        found = (own.with_change(suffices=True),)
     growth = None if _is_up_to_autoscaler(evidence) else workloads.growth(trial.workload)
     if growth and _lacks_only_added_pods(growth, trial):
         # Room for one pod does not explain why the others wait.
@@ -154,6 +162,26 @@ def _search(trial: PastTrial, period: Period, displacement: Suspect | None) -> C
             return Culprit((own,), "it has all its pods")
     result = _FITS if isinstance(trial, FitTrial) else "the pod is admitted"
     return Culprit(found, result) if found else None
+
+
+def _own_change_long_after(
+    found: Sequence[Suspect], suspects: Sequence[Suspect], trial: PastTrial
+) -> Suspect | None:
+    """Return the workload's own change if it made the pod larger days after the `found` changes.
+
+    Those changes of other workloads had done no harm until then. To blame them would send the user
+    to the wrong team, even if the pod would fit without them.
+    """
+    own = next((suspect for suspect in suspects if suspect.is_own), None)
+    others = [suspect for suspect in found if not suspect.is_own]
+    if own is None or not others or not trial.has_raised_request(own):
+        return None
+    for other in others:
+        is_of_workload = bool(other.pods) and not other.is_of_nodes
+        gap = seconds_between(other.change.time, own.change.time)  # NaN if a time is not known
+        if not (is_of_workload and gap > _HARMLESS_FOR_SECONDS):
+            return None
+    return own
 
 
 def _grown_daemons(suspects: Sequence[Suspect], cluster: ClusterView) -> Iterator[Suspect]:

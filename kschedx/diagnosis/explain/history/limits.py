@@ -11,7 +11,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.policy import LimitRange, LimitRangeItem, LimitRangeSpec, ResourceQuota
 from kschedx.model.api.quantity import nano
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.history.limits import last_change_of
+from kschedx.model.cluster.history.limits import is_unchanged_since_creation, last_change_of
 from kschedx.model.cluster.names import object_name
 from kschedx.model.cluster.ownership import pods_of
 from kschedx.model.cluster.quotas import counted_resource
@@ -94,6 +94,8 @@ class LimitChanges(Record):
         """Yield the namespace's level of Pod Security. Call this if it refuses what has worked."""
         namespace = self.cluster.snapshot.get(Namespace, self.workload.namespace)
         if namespace is None or ENFORCE not in namespace.labels:
+            return
+        if is_unchanged_since_creation(namespace, self.cluster.snapshot):
             return
         write = last_change_of(namespace, self.cluster.snapshot).write
         if write is None or self.period.includes(write.time):

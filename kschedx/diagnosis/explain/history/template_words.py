@@ -28,7 +28,13 @@ def blocking_change(
     """Return the change that is likeliest to keep the pod from a node, or from being admitted."""
     if evidence.subject is not None:
         refusals = " ".join(each.message for each in evidence.subject.state.not_created)
-        return max(changes, key=lambda c: (str(c.steps[-1]) in refusals, is_of_request(c)))
+
+        def is_named(change: FieldChange) -> tuple[bool, ...]:
+            """Rank a change by its field in the refusal, or else the object around that field."""
+            *_, parent, field = "", *map(str, change.steps)
+            return field in refusals, is_of_request(change), bool(parent) and parent in refusals
+
+        return max(changes, key=is_named)
     changed = {change.steps[0] for change in changes}
     fields = {field.name: field for field in POD_FIELDS if field.name in changed}
     short = evidence.shortage.resource if evidence.shortage else None

@@ -38,6 +38,14 @@ class PastTrial(Record, dict=True):
         """Return False if a sum shows that one change is not enough, which saves its replay."""
         return True
 
+    def has_raised_request(self, own: Suspect) -> bool:
+        """Return whether a change of the workload's own template has made its pods larger."""
+        cluster = self.evidence.cluster
+        admission = Admission(cluster.snapshot, Release())
+        now = cluster.view(next_pod_of(self.workload, admission)).requests
+        before = cluster.view(next_pod_of(self.workload, admission, self.template([own]))).requests
+        return any(amount > before.get(resource, 0) for resource, amount in now.items())
+
     def without(self, suspects: Sequence[Suspect]) -> ClusterView:
         """Return the cluster as it would be without these changes."""
         cluster, gone = self.evidence.cluster, dict[type[Object], set[str]]()

@@ -30,6 +30,7 @@ from kschedx.model.cluster.placement import RequiredNodeAffinity, untolerated_ta
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.revisions import (
     FieldChange,
+    changes_since,
     revisions_of,
     template_changes,
     template_of_revision,
@@ -37,6 +38,7 @@ from kschedx.model.cluster.revisions import (
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.cluster.workload import jobs_of
 from kschedx.model.cluster.workload_progress import living
+from kschedx.model.snapshot.admission.pod_security import traits_of
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _EARLIER_NUMBERS: Final = "deployment.kubernetes.io/revision-history"
@@ -107,6 +109,8 @@ class WorkloadChanges(Record):
             return None
         templates = template_of_revision(earlier), item.template
         changes = template_changes(*templates)
+        if self._changes_security(earlier, item, evidence):
+            changes = changes_since(earlier, item, self.cluster.snapshot)
         if not (changes := tuple(c for c in changes if not c.path.endswith(".image"))):
             return None
         # With revisions in between, any of them may have made the change.
@@ -114,6 +118,17 @@ class WorkloadChanges(Record):
         what = describe_changes(blocking_change(changes, *templates, evidence), changes, *templates)
         change = self._change(ChangeCode.TEMPLATE_CHANGED, item, what, time)
         return Suspect(change, revision=earlier, is_own=True)
+
+    def _changes_security(self, earlier: Revision, item: Workload, evidence: Evidence) -> bool:
+        """Return whether the workload is refused, and has changed what Pod Security reads.
+
+        Scheduling does not read those fields, so the typed templates do not show the change.
+        """
+        snapshot = self.cluster.snapshot
+        earlier_traits = traits_of(earlier, snapshot)
+        if evidence.subject is None or earlier_traits is None:
+            return False
+        return earlier_traits != traits_of(item, snapshot)
 
     def _new_revision(self, item: Workload) -> Suspect | None:
         """Return the last revision whose pods are larger, repel others, or run elsewhere."""

@@ -53,6 +53,20 @@ def last_change_of(item: Object, snapshot: Snapshot) -> LastChange:
     )
 
 
+def is_unchanged_since_creation(item: Object, snapshot: Snapshot) -> bool:
+    """Return whether managedFields show that the object was created with its present limits."""
+    original = snapshot.original_as_read(item)
+    if original is None:
+        return False
+    start = _FIELDS[type(item)]
+    times = [
+        write.time
+        for write in writes_in(original)
+        if any(path.startswith(start) for path in write.fields)
+    ]
+    return bool(times) and max(times) <= (item.metadata.creation_timestamp or "")
+
+
 def _earlier_amounts(quota: ResourceQuota) -> dict[str, Quantity]:
     """Return the amounts in the quota's last manifest that differ. Other text could be a secret."""
     applied = value_at(decode_annotation(quota, LAST_APPLIED, dict), "spec.hard")
