@@ -76,7 +76,9 @@ class RiskProblem(Problem):
     @classmethod
     def of_change(cls, result: ChangeResult, *, wants_all: bool) -> Self:
         goals = islice(goals_of(result, wants_all=wants_all), _MAX_GOALS)
-        return cls(result.assessment.risks[0], list(goals), result)
+        # A loss that no written object causes, as that of a local disk, has no fix of its own.
+        leading = result.assessment.leading_risk
+        return cls(leading if leading.origin else result.assessment.risks[0], list(goals), result)
 
     @classmethod
     def of_goal(cls, goal: Goal) -> Self:
@@ -301,6 +303,8 @@ def goals_of(result: ChangeResult, *, wants_all: bool) -> Iterator[Goal]:
 
 def _answers(goal: Goal, worst: Risk) -> bool:
     """Return whether the fixes for a goal are about the risk in the first sentence."""
+    if worst.code is RiskCode.DATA_LOSS:
+        return False  # whatever lets the pods start afterwards, the data is gone
     is_same = goal.risk.key == worst.key or (
         worst.workload and goal.risk.workload == worst.workload
     )

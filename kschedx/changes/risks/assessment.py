@@ -71,6 +71,18 @@ class Assessment(Record):
         """A clause on the worst risk, or else on the first doubt; empty if the change is OK."""
         return self.issues[0].message if self.issues else ""
 
+    @property
+    def leading_risk(self) -> Risk:
+        """The risk that the answer begins with. Use this only if there are risks.
+
+        That is the worst one, except that a loss of data comes before being stuck: a stuck rollout
+        can be mended afterwards, and a deleted volume cannot.
+        """
+        worst = self.risks[0]
+        if worst.verdict is not Verdict.STUCK:
+            return worst
+        return next((risk for risk in self.risks if risk.code is RiskCode.DATA_LOSS), worst)
+
     def text(self, if_ok: str) -> str:
         """Return the verdict in one or two sentences. `if_ok` says what a safe change does."""
         word = self.verdict.word
@@ -80,6 +92,11 @@ class Assessment(Record):
             )
             return f"{word}: {clause}."
         worst = self.risks[0]
+        if (loss := self.leading_risk) is not worst:
+            first = (
+                f"{word}: {_with_line(loss.part_of or loss.clause, loss.line)}, and {worst.clause}."
+            )
+            return f"{first} {begin_sentence(loss.cause)}" if loss.cause else first
         first = f"{word}: {_with_line(worst.clause, worst.line)}."
         if worst.part_of:
             first = f"{word}: {_with_line(worst.part_of, worst.line)}."
@@ -108,6 +125,8 @@ class Assessment(Record):
     def _destroyed(self) -> Risk | None:
         """Return the harm that must not hide behind "Refused" or "Stuck"."""
         worst = self.risks[0]
+        if self.leading_risk is not worst:
+            return self.leading_risk
         for risk in self.risks if worst.verdict in _STOPPING else ():
             ends_down = risk.effect and risk.effect.ends_down and risk.workload != worst.workload
             if ends_down or risk.code in (
@@ -143,6 +162,8 @@ class Assessment(Record):
 
     def _risk_rows(self) -> Iterator[Row]:
         worst, *others = self.risks
+        if self.leading_risk is not worst and worst.cause:  # the verdict has no room for it
+            yield Row(Label.WHY, worst.cause, is_replayed=True)
         yield from worst.rows
         explained = {worst.workload}
         causes = {"", worst.cause}
