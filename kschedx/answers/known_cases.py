@@ -7,15 +7,19 @@ that has as many of its pods. Only a result without a loss or a doubt is taken o
 
 from collections import Counter
 from collections.abc import Hashable, Iterator, Mapping, Sequence
-from functools import cache
+from functools import cache, cached_property
+from itertools import islice
 
 from kschedx.answers.node_cases import Case, SimulatedCase
 from kschedx.base.record import replace
 from kschedx.base.work import free_of_charge
 from kschedx.changes.risks.assessment import Assessment
 from kschedx.changes.risks.risk import RiskCode
+from kschedx.changes.safety.next_runs import next_run_in
 from kschedx.model.api.policy import ResourceQuota
+from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.cluster.claims import named_claims
+from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.node_kinds import is_control_plane
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.ownership import Owner, is_one_per_node
@@ -26,8 +30,10 @@ from kschedx.output.reports.what_if import FragileWorkload
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.effect import worst_first
 from kschedx.replay.simulate.live_pod import LivePod
-from kschedx.replay.simulate.placing import ample_node
+from kschedx.replay.simulate.other_pods import may_get
+from kschedx.replay.simulate.placing import ample_node, may_use
 from kschedx.replay.simulate.stopped_actors import runs_etcd
+from kschedx.replay.simulate.world import World
 
 Parts = Mapping[Hashable, frozenset[Owner]]
 """The independent parts of a case, each with the workloads that it is about."""
@@ -106,9 +112,36 @@ class KnownCases:
         if None in counts or not all(live.active and live.ready for live in pods):
             return {}
         moving = {live.owner: live for live in pods if not is_one_per_node(live.pod)}
+        if self._may_crowd_out_cron_job(node, pods):
+            return {}
         if pods and self._is_calm and all(map(self._fits_elsewhere, filter(None, moving))):
             return {(owner, counts[owner]): frozenset([owner]) for owner in owners}
         return {(_shape_of_node(node), frozenset(Counter(map(_shape, pods)).items())): owners}
+
+    def _may_crowd_out_cron_job(self, node: NodeView, pods: Sequence[LivePod]) -> bool:
+        """Return whether the next run of a CronJob may have no room without this node."""
+        moving = (live.view for live in pods if not is_one_per_node(live.pod))
+        rivals = [*moving, *self._cluster.waiting.values()]
+        for fitting in self._nodes_of_scarce_runs:
+            others = [other for other in fitting if other.name != node.name]
+            takers = [pod for pod in rivals if any(may_get(pod, other) for other in others)]
+            if len(others) <= len(takers):
+                return True
+        return False
+
+    @cached_property
+    def _nodes_of_scarce_runs(self) -> list[list[NodeView]]:
+        """For each CronJob whose pod fits only a few nodes, those nodes."""
+        world = World(self._plane, self._state.snapshot, Timing())
+        found = []
+        with free_of_charge():
+            for cron_job in self._state.snapshot.all(CronJob).values():
+                pod = next_run_in(world, self._plane, cron_job).pod
+                usable = (node for node in self._cluster.nodes.values() if may_use(pod, node))
+                fitting = list(islice(usable, self._rivals + 2))
+                if not cron_job.spec.suspend and 0 < len(fitting) <= self._rivals + 1:
+                    found.append(fitting)
+        return found
 
     def _has_ample_room(self, owner: Owner) -> bool:
         """Return whether a ReplicaSet's new pod finds a node, wherever all rivals have gone."""

@@ -122,6 +122,8 @@ def _prediction(result: ChangeResult, run: SimulatedScript) -> str:
             else result.rollouts[0].prediction(result.effects)
         )
     subject = "the script" if run.commands[1:] else "the command"
+    if result.without_room_anyway and not result.effects:
+        return f"{subject} would stop or start no pod, and make no later run worse"
     if run.deferred and not result.effects:
         return f"the pods of {few_names(list(map(str, run.deferred)))} would run"
     if ready := [

@@ -7,6 +7,7 @@ or Volcano. Their pods are placed all at once, in the cluster as the script leav
 from collections.abc import Collection
 
 from kschedx.base.record import replace
+from kschedx.base.words import few_names
 from kschedx.changes.deploy.manifests.plan import (
     delete_objects,
     plan_writes,
@@ -37,10 +38,15 @@ def with_deferred(result: ChangeResult, script: SimulatedScript) -> ChangeResult
         started = [job for key, job in cluster.all(Job).items() if job is not first.get(key)]
         cluster = without_pods_of(started, cluster)
     plan = plan_writes(writes, cluster, plane.server)
-    analysis = NewPodAnalysis(ManifestApply.of(plan, plane).simulate(), result.options)
+    options = replace(result.options, before=result.before)
+    analysis = NewPodAnalysis(ManifestApply.of(plan, plane).simulate(), options)
     issues = with_workloads(analysis).issues
     failing = {origin_of(each).object for each in issues if each.topic.stops_pods}
-    return replace(result, of_parts=issues, notes=plan.limits(failing))
+    notes = plan.limits(failing)
+    if waiting := analysis.without_room_anyway:
+        names = few_names(list(map(str, waiting)))
+        notes = (f"a run of {names} has no room now, with or without this change", *notes)
+    return replace(result, of_parts=issues, notes=notes, without_room_anyway=waiting)
 
 
 def _without(writes: Collection[Write], cluster: Snapshot) -> Snapshot:

@@ -69,6 +69,7 @@ def with_workloads(analysis: NewPodAnalysis) -> ChangeResult:
             t.owner for t in applied.plan.without_new_pods if failure_of(applied.world, t.owner)
         ],
         rollouts_to_come={name: name in applied.proved_rollouts for name in changed},
+        rolled_out=lambda: applied.rolled_out.world,
         of_parts=of_parts,
     )
 

@@ -9,13 +9,10 @@ from typing import Final, NamedTuple
 
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import few_names
-from kschedx.base.work import Units, charge, stop_if_out_of_work
+from kschedx.base.work import stop_if_out_of_work
 from kschedx.changes.risks.risk import Doubt, DoubtCode
 from kschedx.changes.safety.failed_starts import doubt_code
-from kschedx.changes.scenarios.pending_pod import pending_summary, with_autoscaler
-from kschedx.changes.scenarios.summary import Summary
-from kschedx.diagnosis.explain.evidence import Evidence, plain_evidence
-from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
+from kschedx.changes.safety.next_pod import NextPod, ScaleUps
 from kschedx.model.api.core import Namespace, ServiceAccount
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.node import Node, Taint
@@ -27,10 +24,8 @@ from kschedx.model.api.workloads.workload import Rollable, Workload
 from kschedx.model.cluster.claims import bound_volumes, named_claims
 from kschedx.model.cluster.named_objects import NO_SERVICE_ACCOUNT, names_in
 from kschedx.model.cluster.ownership import Owner, templates_of, workload_kind
-from kschedx.model.cluster.pod_creation import CreationRefusal, refusals
 from kschedx.model.cluster.pod_starts import PodStart
 from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.quotas import quota_refusals
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.required_objects import worst_lack
 from kschedx.model.cluster.start_obstacles import StartObstacle
@@ -38,8 +33,6 @@ from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.admission.pod_security import SecurityLevel, traits_of
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, requirements_of
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
-from kschedx.replay.engine.scheduler import Ability
-from kschedx.replay.simulate.autoscaler import model_now, scale_up
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.persistent_volumes import bind_immediate_claims
 from kschedx.replay.simulate.controllers.statefulset_claims import claims_of
@@ -49,42 +42,12 @@ from kschedx.replay.simulate.other_pods import may_get
 from kschedx.replay.simulate.world import World
 
 _OF_NAMESPACE: Final = (LimitRange, Namespace, ResourceQuota, ServiceAccount)
-_MAX_NODES_ASKED_ABOUT: Final = 30_000
-"""Each question to the autoscaler looks at all nodes. Beyond this sum, the rest is a doubt."""
 
 
-class _ScaleUps:
-    """The autoscaler's answers in one state of the cluster, once for the replicas of a workload."""
-
-    def __init__(self, world: World) -> None:
-        self._world, self._model = world, model_now(world)
-        self._answers: dict[object, bool | None] = {}
-
-    @property
-    def are_used_up(self) -> bool:
-        return len(self._answers) * len(self._world.cluster.nodes) >= _MAX_NODES_ASKED_ABOUT
-
-    def adds_node(self, old: LivePod, new: Pod) -> bool | None:
-        """Return whether a node comes for the replacement of a pod; None if that is unknown."""
-        if self._model() is None:
-            return False
-        key = old.owner, _claim_keys(old)
-        if key not in self._answers:
-            charge(Units.NODE_IN_SCALE_UP * len(self._world.cluster.nodes))
-            answer = scale_up(self._world, new, self._model)
-            is_known = answer is not None and not answer.undecided
-            adds = bool(answer and answer.adds and not answer.trouble)
-            self._answers[key] = adds if is_known else None
-        return self._answers[key]
-
-
-class Restart(Record, dict=True):
+class Restart(NextPod):
     """The replacement of one running pod, in one state of the cluster."""
 
-    world: World
-    plane: ControlPlane
     old: LivePod
-    scale_ups: _ScaleUps
 
     @cached_property
     def source(self) -> Object:
@@ -102,15 +65,13 @@ class Restart(Record, dict=True):
             new = new.with_spec(containers=made.containers, init_containers=made.init_containers)
         return world.cluster.view(new)
 
-    @cached_property
-    def refusal(self) -> CreationRefusal | None:
-        world, pod = self.world, self.pod
-        found = list(refusals(pod.pod, world.admission.rules, self.source))
-        if quotas := world.snapshot.in_namespace(ResourceQuota, pod.namespace):
-            pods = world.store.pods.in_namespace(pod.namespace)
-            others = (live.view for live in pods if live.active and live.key != self.old.key)
-            found += quota_refusals(pod, quotas.values(), others)
-        return next(iter(found), None) or world.webhooks.lasting_refusal(pod.pod, world.snapshot)
+    @property
+    def gone(self) -> Collection[str]:
+        return (self.old.key,)
+
+    @property
+    def usual_node(self) -> str:
+        return self.old.node
 
     @cached_property
     def cluster(self) -> ClusterView:
@@ -137,26 +98,6 @@ class Restart(Record, dict=True):
         return cluster
 
     @cached_property
-    def gets_node(self) -> bool | None:
-        """Whether it gets a node, also by preemption or from an autoscaler; None if unknown."""
-        pod, cluster = self.pod, self.cluster
-        scheduler = self.plane.scheduler_for(pod.pod)
-        if not scheduler.serves(pod) or Ability.FILTER_NODE not in scheduler.abilities:
-            node = cluster.nodes[self.old.node]
-            return (may_get(pod, node) and not node.node.spec.unschedulable) or None
-        rules = scheduler.rules_if_tried(pod, cluster)
-        if rules is not None and rules.fits(cluster.nodes[self.old.node]):
-            return True
-        if self.scale_ups.are_used_up:
-            return None
-        decision = self.plane.without_ties.decisions.session([pod], cluster)[pod.key]
-        if decision.winners or (decision.preemption and decision.preemption.nominated):
-            return True
-        if decision.unknown_reason:
-            return None
-        return self.scale_ups.adds_node(self.old, pod.pod)
-
-    @cached_property
     def lack(self) -> StartObstacle | None:
         """The worst obstacle to its start. A template that is not rolled out may have a new one."""
         item, world = self.source, self.world
@@ -165,27 +106,6 @@ class Restart(Record, dict=True):
             start = PodStart(item, self.pod.pod.spec, stored, world.snapshot)
             return next(iter(start.obstacles()), None)
         return worst_lack(item, world.snapshot)
-
-    @property
-    def fails(self) -> bool:
-        return bool(self.refusal or (self.lack and self.lack.is_certain) or self.gets_node is False)
-
-    def evidence(self) -> Evidence:
-        """Return the replay of a new pod that gets no node."""
-        pod = self.pod.pod
-        snapshot = self.cluster.snapshot.with_objects([pod])
-        cluster = self.cluster.with_snapshot(snapshot).with_waiting(self.pod)
-        evidence = plain_evidence(self.plane.scheduler_for(pod), pod, cluster)
-        return replace(with_autoscaler(evidence, self.world), planned=True)
-
-    def why(self) -> Summary:
-        """Return why it fails."""
-        if self.refusal is not None:
-            rows = tuple(refusal_rows(self.refusal))
-            return Summary(refusal_reason(self.refusal), rows, symptom="a new pod would be refused")
-        if self.lack and self.lack.is_certain:
-            return Summary(self.lack.clause)
-        return replace(pending_summary(self.evidence(), ""), symptom="a new pod would stay Pending")
 
 
 class _NodeChange(NamedTuple):
@@ -261,7 +181,7 @@ class NextRestarts(Record, dict=True):
         same = world.store.pods.get(restart.old.key)
         pods = [same] if same else pods_under(owner, world.store)
         running = (live for live in pods if live.node in world.cluster.nodes)
-        return next((Restart(world, self.plane, live, _ScaleUps(world)) for live in running), None)
+        return next((Restart(world, self.plane, ScaleUps(world), live) for live in running), None)
 
     @cached_property
     def _first_world(self) -> World:
@@ -271,7 +191,7 @@ class NextRestarts(Record, dict=True):
     def _restarts(self) -> list[tuple[Owner, Restart]]:
         """One restart for all pods that are alike."""
         world, alike = self.world, dict[object, tuple[Owner, Restart]]()
-        scale_ups = _ScaleUps(world)
+        scale_ups = ScaleUps(world)
         for live in sorted(self._touched_pods(), key=lambda each: each.key):
             owner = world.store.workload_of(live)
             if (
@@ -282,7 +202,7 @@ class NextRestarts(Record, dict=True):
                 continue
             if owner.kind != "Node" and not workload_kind(owner.kind).runs_to_completion:
                 key = live.owner, _claim_keys(live), self._node_changes.get(live.node)
-                alike.setdefault(key, (owner, Restart(world, self.plane, live, scale_ups)))
+                alike.setdefault(key, (owner, Restart(world, self.plane, scale_ups, live)))
         return list(alike.values())
 
     def _touched_pods(self) -> Iterator[LivePod]:
@@ -310,21 +230,15 @@ class NextRestarts(Record, dict=True):
         if any(self.before.get(Namespace, name) for name in self._changed(Namespace)):
             selecting = (key for key, pod in pods.objects().items() if _selects_namespaces(pod))
             yield from map(pods.__getitem__, selecting)
-        yield from self._with_other_templates()
+        yield from self._with_changed_classes()
 
-    def _with_other_templates(self) -> Iterator[LivePod]:
-        """Yield the pods whose class has changed, or whose template changes without a rollout."""
-        world, pods = self.world, self.world.store.pods
+    def _with_changed_classes(self) -> Iterator[LivePod]:
+        """Yield the pods whose PriorityClass or RuntimeClass has changed."""
+        pods = self.world.store.pods
         if classes := {*self._changed(PriorityClass), *self._changed(RuntimeClass)}:
             for key, pod in pods.objects().items():
                 if {pod.spec.priority_class_name, pod.spec.runtime_class_name} & classes:
                     yield pods[key]
-        for owner in world.subjects:
-            if (
-                isinstance(item := world.store.workloads.get(owner), Rollable)
-                and not item.replaces_pods
-            ):
-                yield from filter(world.initial.has, pods_under(owner, world.store))
 
     def _feels_node_change(self, live: LivePod) -> bool:
         """Return False if its node has only changed labels that neither it nor a volume reads."""

@@ -11,6 +11,8 @@ from kschedx.changes.risks.assessment import Assessment
 from kschedx.changes.risks.origin import RiskOrigin
 from kschedx.changes.risks.risk import DRAIN, Doubt, Issue, Obstacle, Risk, Verdict
 from kschedx.changes.safety.next_restart import NextRestarts
+from kschedx.changes.safety.next_runs import NextRuns
+from kschedx.changes.safety.on_delete import OnDeleteReplacements
 from kschedx.changes.safety.runs import rollouts_in
 from kschedx.changes.scenarios.drain.report import DrainSummary
 from kschedx.changes.scenarios.rollout.report import Search
@@ -112,9 +114,13 @@ class ChangeResult(Record, dict=True):
     """The simulation in which the new pods were placed, if that is not the worst run."""
     rollouts_to_come: Mapping[ObjectName, bool] = field(default_factory=dict)
     """The workloads whose rollouts are not in the runs, and whether each is proved to complete."""
+    rolled_out: Callable[[], World] | None = None
+    """A function that simulates those rollouts, and returns the cluster after them."""
     of_parts: Sequence[Issue] = ()
     """What the detectors have found in the parts that are simulated apart, such as hooks."""
     notes: Sequence[str] = ()
+    without_room_anyway: Collection[ObjectName] = ()
+    """The written CronJobs whose next run has no room, which is not the fault of the change."""
 
     @cached_property
     def worst(self) -> Simulated:
@@ -185,14 +191,31 @@ class ChangeResult(Record, dict=True):
         """The test of the next restarts."""
         # These get other pods, whose start is tested anyway.
         renewed = {t.owner for t in self.targets if t.change != SAME and self.unknowns is not None}
-        restarts = NextRestarts(self.world, self.plane, self.before, renewed)
-        return restarts if self.looks_ahead else None
+        if not self.looks_ahead:
+            return None
+        renewed.update(self.replacements.owners)
+        return NextRestarts(self.world, self.plane, self.before, renewed)
+
+    @cached_property
+    def replacements(self) -> OnDeleteReplacements:
+        """The test of the pods that get a new template only when somebody deletes them."""
+        # The rollouts of manifests are simulated apart, with those deletions.
+        is_simulated_here = self.looks_ahead and self.unknowns is None
+        return OnDeleteReplacements(self.worst, self.targets if is_simulated_here else ())
+
+    @cached_property
+    def next_runs(self) -> NextRuns | None:
+        """The test of the next runs of CronJobs."""
+        if not self.looks_ahead:
+            return None
+        return NextRuns(self.world, self.plane, self.before, self.targets, self.rolled_out)
 
     @cached_property
     def lacking_pods(self) -> Collection[ObjectName]:
         """The workloads that do not get their pods, now or after a restart."""
         unfinished = (owner for owner, run in rollouts_in(self.worst).items() if not run.complete)
-        owners = *unfinished, *(self.restarts.failing if self.restarts else ())
+        failing_restarts = self.restarts.failing if self.restarts else ()
+        owners = *unfinished, *failing_restarts, *self.replacements.failing
         found = (
             *self.refusals,
             *self.obstacles,

@@ -1,6 +1,7 @@
 """A risk or a doubt is also found behind a harmless object, and in the rarer forms of its cause."""
 
 import json
+import re
 
 import pytest
 
@@ -17,6 +18,7 @@ from tests.changes.safety.manifests import (
     saved,
 )
 from tests.changes.safety.recordings import merged, report_of, risks_of, tried
+from tests.grid.cells import cell_named, head_and_fixes
 from tests.replay.simulate import clusters
 
 POD_LABELS = ["spec", "template", "metadata", "labels"]
@@ -273,3 +275,22 @@ def test_more_replicas_leave_no_room_for_the_next_rollout(tmp_path):
 
     for report in both_reports(tmp_path, deployment(medium, replicas=2), cluster=cluster):
         assert risks_of(report) == {"no-rollout prod/new"}
+
+
+def test_a_loss_of_data_leads_the_answer_if_the_rollout_is_stuck_too(tmp_path):
+    cell = cell_named("harmless.statefulset")
+    target = f"sts/{cell.names[0]} -n {cell.space}"
+    policy = json.dumps(
+        {"spec": {"persistentVolumeClaimRetentionPolicy": {"whenScaled": "Delete"}}}
+    )
+    script = f"""
+        kubectl patch {target} -p '{policy}'
+        kubectl scale {target} --replicas=2
+        kubectl set resources {target} --requests=cpu=30
+    """
+
+    head, fixes = head_and_fixes(cell._replace(script=script).tried(tmp_path))
+
+    assert re.match(r"Stuck: the claim \S+ would be deleted, and the rollout of .* deadlock", head)
+    assert "The volume and its data would be deleted too" in head
+    assert "whenScaled" in fixes[0]

@@ -20,7 +20,6 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
 from kschedx.model.api.validation import Fault
-from kschedx.model.api.workloads.job import NEXT_RUN, Job
 from kschedx.model.api.workloads.workload import (
     Scalable,
     Workload,
@@ -163,8 +162,6 @@ def _next_jobs(manifests: Manifests, server: Release) -> Iterator[Target]:
     for cron in manifests.cron_jobs:
         if cron.spec.suspend:
             continue
-        name = cron.name + NEXT_RUN
-        metadata = replace(cron.metadata, name=name)
-        job = apply_defaults(Job(metadata=metadata, spec=cron.spec.job_template.spec), server)
+        job = apply_defaults(cron.next_run(), server)
         shown = ObjectName("CronJob", cron.namespace, cron.name)
         yield Target(job, None, shown, manifests.source(cron), NEW)

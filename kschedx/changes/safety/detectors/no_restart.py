@@ -1,4 +1,4 @@
-"""The pods that keep running, but would not be replaced."""
+"""The pods that keep running but would not be replaced, and the next runs of CronJobs."""
 
 from collections.abc import Iterator, Mapping
 from typing import Final
@@ -12,11 +12,9 @@ from kschedx.changes.safety.next_restart import Restart, weight_of
 from kschedx.changes.safety.result import ChangeResult
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
-from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.references import ObjectName
-from kschedx.model.cluster.required_objects import worst_lack
 from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.replay.simulate.effect import Effect
 
 _MAX_EXPLAINED: Final = 3
 
@@ -26,12 +24,8 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     if change.restarts is None:
         return
     yield from _failing_restarts(change, change.restarts.failing)
-    snapshot = change.world.snapshot
-    for item in snapshot.all(CronJob).values() if snapshot.rewritten else ():
-        if (lack := worst_lack(item, snapshot)) and lack.is_certain:
-            name = ObjectName.of(item)
-            clause = f"the next Job of {name} could not start"
-            yield Risk(RiskCode.NO_RESTART, name, clause, lack.clause, weight=(0, 0))
+    yield from _failing_replacements(change)
+    yield from _failing_runs(change)
     if change.options.as_it_stands:
         yield from _refused_already(change)
 
@@ -46,9 +40,38 @@ def _failing_restarts(change: ChangeResult, failing: Mapping[Owner, Restart]) ->
         restart = failing[effect.owner]
         is_affordable = restart.refusal or restart.lack or place < _MAX_EXPLAINED
         why = restart.why() if change.options.explains and is_affordable else Summary()
-        clause = f"{effect.workload} keeps running, but could not replace a pod afterwards"
-        risk = Risk(RiskCode.NO_RESTART, effect.workload, clause, why.reason, rows=why.rows)
-        yield replace(risk, effect=effect, note="cannot restart", weight=weights[effect.owner])
+        yield _cannot_replace(effect, why, weights[effect.owner])
+
+
+def _failing_replacements(change: ChangeResult) -> Iterator[Risk]:
+    """Yield the workloads with OnDelete that could not replace all their pods in turn."""
+    replacements = change.replacements
+    for owner in replacements.failing:
+        effect = change.worst.result.reader.effect(owner)
+        why = replacements.why(owner) if change.options.explains else Summary()
+        weight = weight_of(change.world.store.pods_of_workload(owner))
+        yield _cannot_replace(effect, why, weight, replacements.replaced_pods(owner))
+
+
+def _cannot_replace(
+    effect: Effect, why: Summary, weight: tuple[int, ...], replaced_pods: int = 0
+) -> Risk:
+    clause = f"{effect.workload} keeps running, but could not replace a pod afterwards"
+    if replaced_pods:
+        pods = f"{replaced_pods} of its {effect.wanted} pods"
+        clause = f"{effect.workload} keeps running, but could replace only {pods} afterwards"
+    risk = Risk(RiskCode.NO_RESTART, effect.workload, clause, why.reason, rows=why.rows)
+    return replace(risk, effect=effect, note="cannot restart", weight=weight)
+
+
+def _failing_runs(change: ChangeResult) -> Iterator[Risk]:
+    """Yield the CronJobs whose next run would not start because of the change."""
+    failing = change.next_runs.failing if change.next_runs else {}
+    for place, (name, run) in enumerate(failing.items()):
+        is_affordable = run.refusal or run.lack or place < _MAX_EXPLAINED
+        why = run.why() if change.options.explains and is_affordable else Summary()
+        clause = f"the next Job of {name} could not start"
+        yield Risk(RiskCode.NO_RESTART, name, clause, why.reason, rows=why.rows, weight=(0, 0))
 
 
 def _refused_already(change: ChangeResult) -> Iterator[Risk]:

@@ -9,6 +9,7 @@ from kschedx.base.record import Record, cached_property
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.safety.new_pods.pending import NewPods
 from kschedx.changes.safety.new_pods.rollouts import WrittenRollout, uncertain_rollouts
+from kschedx.changes.safety.next_runs import lacked_room_before
 from kschedx.changes.safety.result import AssessmentOptions
 from kschedx.model.api.optional import LOCAL_QUEUE, QUEUE_LABEL
 from kschedx.model.cluster.references import ObjectName
@@ -28,6 +29,18 @@ class NewPodAnalysis(Record, dict=True):
     @cached_property
     def new_pods(self) -> NewPods:
         return NewPods(self.applied.for_new_pods)
+
+    @cached_property
+    def without_room_anyway(self) -> Collection[ObjectName]:
+        """The written CronJobs whose next run has no room, and had none before the change."""
+        if self.options.as_it_stands:
+            return ()
+        before = self.options.before or self.applied.before
+        return [
+            pending.target.shown
+            for pending in self.new_pods.pending
+            if lacked_room_before(pending.target, before, self.applied.control_plane)
+        ]
 
     @cached_property
     def rollouts(self) -> Sequence[WrittenRollout]:

@@ -28,7 +28,11 @@ if TYPE_CHECKING:
 def unplaced_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
     """Yield the workloads whose new pods get no node, or cannot use their volumes there."""
     new_pods, kueue = analysis.new_pods, analysis.kueue
-    rejected = [pending for pending in new_pods.pending if pending.rejected]
+    rejected = [
+        pending
+        for pending in new_pods.pending
+        if pending.rejected and pending.target.shown not in analysis.without_room_anyway
+    ]
     by_volumes = [pending for pending in rejected if pending.first.blocked_by_volumes]
     others = (p for p in rejected if not p.first.blocked_by_volumes)
     for origin in (

@@ -6,6 +6,7 @@ Differences: a CronJob's schedule is not read.
 
 from typing import ClassVar, Final
 
+from kschedx.base.record import replace
 from kschedx.model.api.meta import LabelSelector, ObjectMeta, Struct
 from kschedx.model.api.numbers import Int32
 from kschedx.model.api.pod import PodTemplate
@@ -132,3 +133,8 @@ class CronJob(PodOwner, frozen=True, kw_only=True):
     @property
     def template(self) -> PodTemplate:
         return self.spec.job_template.spec.template
+
+    def next_run(self) -> Job:
+        """Return a Job that stands for the next run. No cluster has a Job of that name."""
+        metadata = replace(self.metadata, name=self.name + NEXT_RUN)
+        return Job(metadata=metadata, spec=self.spec.job_template.spec)

@@ -1,0 +1,158 @@
+"""Would a pod that is created after a change be admitted, get a node, and start?
+
+A change can do its harm later: a new taint stops no pod, but keeps the next one Pending. This is
+the quick test of one such pod. It asks admission and the scheduler once, and runs no simulation.
+"""
+
+from collections.abc import Collection
+from typing import Final
+
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.work import Units, charge
+from kschedx.changes.scenarios.pending_pod import pending_summary, with_autoscaler
+from kschedx.changes.scenarios.summary import Summary
+from kschedx.diagnosis.explain.evidence import Evidence, plain_evidence
+from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
+from kschedx.model.api.meta import Object
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.policy import ResourceQuota
+from kschedx.model.cluster.claims import named_claims
+from kschedx.model.cluster.pod_creation import CreationRefusal, refusals
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.quotas import quota_refusals
+from kschedx.model.cluster.start_obstacles import StartObstacle
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.scheduler import Ability
+from kschedx.replay.simulate.autoscaler import model_now, scale_up
+from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.replay.simulate.other_pods import may_get
+from kschedx.replay.simulate.placing import ample_node
+from kschedx.replay.simulate.world import World
+
+_MAX_NODES_ASKED_ABOUT: Final = 30_000
+"""Each question to the autoscaler looks at all nodes. Beyond this sum, the rest is a doubt."""
+
+
+class ScaleUps:
+    """The autoscaler's answers in one state of the cluster, once for the replicas of a workload."""
+
+    def __init__(self, world: World) -> None:
+        self._world = world
+        self._model = model_now(world)
+        self._answers: dict[object, bool | None] = {}
+
+    @property
+    def are_used_up(self) -> bool:
+        return len(self._answers) * len(self._world.cluster.nodes) >= _MAX_NODES_ASKED_ABOUT
+
+    def adds_node(self, pod: Pod) -> bool | None:
+        """Return whether the autoscaler would add a node for the pod; None if that is unknown."""
+        if self._model() is None:
+            return False
+        key = pod.namespace, pod.metadata.controller or pod.name, tuple(named_claims(pod.spec))
+        if key not in self._answers:
+            charge(Units.NODE_IN_SCALE_UP * len(self._world.cluster.nodes))
+            answer = scale_up(self._world, pod, self._model)
+            is_known = answer is not None and not answer.undecided
+            adds = bool(answer and answer.adds and not answer.trouble)
+            self._answers[key] = adds if is_known else None
+        return self._answers[key]
+
+
+class NextPod(Record, dict=True):
+    """One pod that is created later, in one state of the cluster. Subclasses say which pod."""
+
+    world: World
+    plane: ControlPlane
+    scale_ups: ScaleUps
+
+    @cached_property
+    def source(self) -> Object:
+        """The object whose template the pod is made from."""
+        raise NotImplementedError
+
+    @cached_property
+    def pod(self) -> PodView:
+        """The pod as the API server would store it."""
+        raise NotImplementedError
+
+    @property
+    def gone(self) -> Collection[str]:
+        """The keys of the pods that have ended by the time that this one is created."""
+        raise NotImplementedError
+
+    @property
+    def usual_node(self) -> str:
+        """The node that the pod is likeliest to fit; empty if there is none."""
+        return ""
+
+    @cached_property
+    def lack(self) -> StartObstacle | None:
+        """The worst obstacle to its start, such as a deleted Secret; None if there is none."""
+        raise NotImplementedError
+
+    @cached_property
+    def cluster(self) -> ClusterView:
+        """The cluster in which the pod is scheduled."""
+        return self.world.cluster.without_pods(self.gone)
+
+    @cached_property
+    def refusal(self) -> CreationRefusal | None:
+        """Why the API server would not create the pod; None if it would."""
+        world = self.world
+        pod = self.pod
+        found = list(refusals(pod.pod, world.admission.rules, self.source))
+        if quotas := world.snapshot.in_namespace(ResourceQuota, pod.namespace):
+            pods = world.store.pods.in_namespace(pod.namespace)
+            others = (live.view for live in pods if live.active and live.key not in self.gone)
+            found += quota_refusals(pod, quotas.values(), others)
+        return next(iter(found), None) or world.webhooks.lasting_refusal(pod.pod, world.snapshot)
+
+    @cached_property
+    def gets_node(self) -> bool | None:
+        """Whether it gets a node, also by preemption or from an autoscaler; None if unknown."""
+        pod = self.pod
+        cluster = self.cluster
+        scheduler = self.plane.scheduler_for(pod.pod)
+        usual_node = cluster.nodes.get(self.usual_node)
+        if not scheduler.serves(pod) or Ability.FILTER_NODE not in scheduler.abilities:
+            if usual_node and may_get(pod, usual_node) and not usual_node.node.spec.unschedulable:
+                return True
+            return None
+        if usual_node is None:
+            if ample_node(pod, cluster, scheduler, others=0):
+                return True
+        elif (rules := scheduler.rules_if_tried(pod, cluster)) and rules.fits(usual_node):
+            return True
+        if self.scale_ups.are_used_up:
+            return None
+        decision = self.plane.without_ties.decisions.session([pod], cluster)[pod.key]
+        if decision.winners or (decision.preemption and decision.preemption.nominated):
+            return True
+        if decision.unknown_reason:
+            return None
+        return self.scale_ups.adds_node(pod.pod)
+
+    @property
+    def fails(self) -> bool:
+        """Whether it is certain that the pod would not run."""
+        cannot_start = self.lack is not None and self.lack.is_certain
+        return self.refusal is not None or cannot_start or self.gets_node is False
+
+    def evidence(self) -> Evidence:
+        """Return the scheduler's replay for the pod, which gets no node."""
+        pod = self.pod.pod
+        # Diagnoses compare the pod with its template, and blame admission for any difference.
+        snapshot = self.cluster.snapshot.with_objects([self.source, pod])
+        cluster = self.cluster.with_snapshot(snapshot).with_waiting(self.pod)
+        evidence = plain_evidence(self.plane.scheduler_for(pod), pod, cluster)
+        return replace(with_autoscaler(evidence, self.world), planned=True)
+
+    def why(self) -> Summary:
+        """Return why the pod would not run."""
+        if self.refusal is not None:
+            rows = tuple(refusal_rows(self.refusal))
+            return Summary(refusal_reason(self.refusal), rows, symptom="a new pod would be refused")
+        if self.lack and self.lack.is_certain:
+            return Summary(self.lack.clause)
+        return replace(pending_summary(self.evidence(), ""), symptom="a new pod would stay Pending")

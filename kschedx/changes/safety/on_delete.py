@@ -1,0 +1,98 @@
+"""Could the workloads with the strategy OnDelete replace all their pods after a change?
+
+A new template does nothing to such a workload until its operator, or a person, deletes the pods.
+That is simulated here, for all these workloads together, because they share nodes and quotas: a
+quota may admit the first two larger pods and refuse the third.
+"""
+
+from collections.abc import Sequence
+
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.changes.deploy.target import Target
+from kschedx.changes.scenarios.missing_pods import why_missing, why_undecided
+from kschedx.changes.scenarios.summary import Summary
+from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.replay.simulate.change import Apply, Settle, Step, waits_for_deletion
+from kschedx.replay.simulate.rollout import Rollout, SimulatedRollout
+from kschedx.replay.simulate.run import Result
+from kschedx.replay.simulate.scenario import Simulated
+from kschedx.replay.simulate.simulation import Simulation
+
+
+class ReplaceOldPods(Step):
+    """Delete the outdated pods of workloads with OnDelete, each once the one before is Ready."""
+
+    owners: tuple[Owner, ...]
+
+    def perform(self, simulation: Simulation) -> None:
+        workloads = map(simulation.world.store.workloads.get, self.owners)
+        rolling = [item.one_pod_at_a_time() for item in workloads if isinstance(item, Rollable)]
+        Apply(tuple(rolling)).perform(simulation)
+        Settle().perform(simulation)
+
+
+class OnDeleteReplacements(Record, dict=True):
+    """The replacement of all old pods, after one simulated change."""
+
+    run: Simulated
+    targets: Sequence[Target]
+    """The workloads that the change writes."""
+
+    @cached_property
+    def owners(self) -> tuple[Owner, ...]:
+        """The workloads that end with all their pods, but with a template that none has."""
+        waiting = (t.owner for t in self.targets if waits_for_deletion(t.item, t.before))
+        effects = map(self.run.result.reader.effect, waiting)
+        return tuple(effect.owner for effect in effects if effect.after.min >= effect.expected > 0)
+
+    @cached_property
+    def result(self) -> Result:
+        """The simulation of the change, followed by the replacements."""
+        # Further steps change a simulation, so the one that the verdict rests on is run again.
+        again = self.run.scenario.simulate(self.run.world.choices.repeat())
+        return again.result.then(ReplaceOldPods(self.owners))
+
+    @cached_property
+    def failing(self) -> list[Owner]:
+        """The workloads that get stuck, and would not without the change."""
+        stuck = (owner for owner in self.owners if not self._rollout_of(owner).succeeds)
+        return [
+            owner
+            for owner in stuck
+            if not why_undecided(self.result.world, owner) and not self._was_stuck(owner)
+        ]
+
+    def replaced_pods(self, owner: Owner) -> int:
+        """Return how many pods of a workload are replaced and Ready in the end."""
+        return self._rollout_of(owner).updated
+
+    def why(self, owner: Owner) -> Summary:
+        """Return why a workload in `failing` gets stuck."""
+        world = self.result.world
+        symptom = "a new pod would not start"
+        if any(not live.node for live in world.store.pods_of_workload(owner)):
+            symptom = "a new pod would stay Pending"
+        elif world.refusal_of(owner):
+            symptom = "a new pod would be refused"
+        return replace(why_missing(world, owner), symptom=symptom)
+
+    def _rollout_of(self, owner: Owner) -> SimulatedRollout:
+        item = self.result.world.store.workloads[owner]
+        assert isinstance(item, Rollable)
+        scenario = self.run.scenario
+        return SimulatedRollout(
+            Rollout(scenario.control_plane, scenario.snapshot, [item]), self.result
+        )
+
+    def _was_stuck(self, owner: Owner) -> bool:
+        """Return whether the workload could not have replaced its pods before the change either."""
+        stored = self.run.world.initial.store.workloads.get(owner)
+        if not isinstance(stored, Rollable):
+            return False
+        scenario = self.run.scenario
+        restart = Rollout(
+            scenario.control_plane, scenario.snapshot, [with_restart_annotation(stored, "next")]
+        )
+        return not replace(restart, deletes_old_pods=True).simulate().succeeds

@@ -1,0 +1,53 @@
+"""Each ordinary fault is known for each kind of workload, before the change and after it."""
+
+import re
+
+import pytest
+
+from tests.grid.cells import CELLS, FAULTS, NO_ROOM_ANYWAY, cell_named, head_and_fixes
+
+UNTRUE = r"webhook or policy|admission adds|not bound|began to enforce"
+"""No cell has a webhook, an unbound claim or a new level of Pod Security."""
+HARMLESS = [name for name in CELLS if name.startswith("harmless.")] + [NO_ROOM_ANYWAY]
+FAULTY = [name for name in CELLS if not name.startswith("harmless.")]
+FORESEEN = [n for n in FAULTY if FAULTS[n.partition(".")[0]].is_foreseen and n != NO_ROOM_ANYWAY]
+HAPPENED = [name for name in FAULTY if not name.startswith("new-selector.")]
+
+
+@pytest.mark.parametrize("name", HARMLESS)
+def test_a_harmless_release_is_not_stopped(name, tmp_path):
+    screen = cell_named(name).tried(tmp_path, "--no-fixes")
+
+    assert screen.startswith(("OK", "Caution"))
+    assert not re.search(f"{UNTRUE}|could not", screen)
+
+
+@pytest.mark.parametrize("name", FORESEEN)
+def test_try_foresees_the_fault_and_its_cause(name, tmp_path):
+    cell = cell_named(name)
+
+    head, _ = head_and_fixes(cell.tried(tmp_path, "--no-fixes"))
+
+    assert head.startswith(("Caution", "Unsafe", "Stuck", "Refused"))
+    assert re.search(cell.fault.cause, head)
+    assert not re.search(UNTRUE, head)
+
+
+@pytest.mark.parametrize("name", HAPPENED)
+def test_why_names_the_cause(name, tmp_path):
+    cell = cell_named(name)
+
+    head, _ = head_and_fixes(cell.asked_why(tmp_path, "--no-fixes"))
+
+    assert re.search(cell.fault.cause, head)
+    assert not re.search(UNTRUE, head)
+
+
+@pytest.mark.parametrize("name", [name for name in HAPPENED if name.startswith("pod-security.")])
+def test_a_new_host_path_is_blamed_on_the_workload_or_on_nobody(name, tmp_path):
+    cell = cell_named(name)
+
+    head, _ = head_and_fixes(cell.asked_why(tmp_path, "--no-fixes"))
+
+    # A Job has no earlier revision.
+    assert ("set hostPath.path of volume logs" in head) is not name.endswith(".cronjob")
