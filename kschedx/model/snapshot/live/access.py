@@ -10,6 +10,7 @@ from typing import Final
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, cached_property, replace
+from kschedx.model.api.meta import DEFAULT_NAMESPACE
 from kschedx.model.snapshot.live.client import Cluster
 from kschedx.model.snapshot.live.credentials import Login
 from kschedx.model.snapshot.live.kubeconfig import (
@@ -78,7 +79,23 @@ def _target(options: ClusterOptions) -> ResolvedContext:
     chosen = options.context or kubeconfig.current or overrides.cluster or overrides.server.server
     if not chosen and (found is None or _own_server()):
         return overrides.apply_to(_own_cluster())
-    return kubeconfig.target(options.context, overrides)
+    # In a pod, kubectl falls back to the pod's namespace even if a kubeconfig names the cluster.
+    is_in_pod = _own_server() and _has_service_account()
+    default_namespace = _own_namespace() if is_in_pod else DEFAULT_NAMESPACE
+    return kubeconfig.target(options.context, overrides, default_namespace)
+
+
+def _has_service_account() -> bool:
+    return os.path.isfile(_SERVICE_ACCOUNT / "token")  # noqa: PTH113 - Path raises without rights
+
+
+def _own_namespace() -> str:
+    """Return the namespace of the pod in which kschedx runs, or "default" if nothing names it."""
+    namespace = os.environ.get("POD_NAMESPACE")
+    if not namespace:
+        with suppress(OSError, UnicodeDecodeError):
+            namespace = (_SERVICE_ACCOUNT / "namespace").read_text("utf-8").strip()
+    return namespace or DEFAULT_NAMESPACE
 
 
 def _own_server() -> str:
@@ -100,9 +117,7 @@ def _own_cluster() -> ResolvedContext:
             hint="-f FILE reads a snapshot, -f example:pending an example; "
             "--kubeconfig PATH names a cluster",
         )
-    try:
-        namespace = (_SERVICE_ACCOUNT / "namespace").read_text("utf-8").strip()
-    except (OSError, UnicodeDecodeError):
+    if not _has_service_account():
         raise KschedxError(
             "no-service-account",
             (
@@ -110,10 +125,10 @@ def _own_cluster() -> ResolvedContext:
                 f"and this pod has no service account in {_SERVICE_ACCOUNT}"
             ),
             hint="set automountServiceAccountToken: true for the pod",
-        ) from None
+        )
     return ResolvedContext(
         "",
-        os.environ.get("POD_NAMESPACE") or namespace or "default",
+        _own_namespace(),
         Server(server=_own_server(), certificate_authority=str(_SERVICE_ACCOUNT / "ca.crt")),
         User(token_file=str(_SERVICE_ACCOUNT / "token")),
         shown="this pod's cluster",

@@ -13,6 +13,7 @@ import ssl
 import sys
 import tempfile
 from collections.abc import Collection, Generator, Iterable, Iterator, Mapping
+from contextlib import suppress
 from functools import partial
 from http import HTTPStatus
 from importlib.util import find_spec, module_from_spec
@@ -48,6 +49,7 @@ _READ_SECONDS: Final = 60.0
 _MAX_REDIRECTS: Final = 10
 _SUCCESS: Final = (HTTPStatus.OK, HTTPStatus.CREATED)
 _CERTIFICATE_PROBLEM: Final = lazy_compile(r"certificate verify failed: ([^(]*)")
+_PEM_BLOCK: Final = lazy_compile(r"-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----")
 
 
 class HttpResponse(Record):
@@ -386,11 +388,24 @@ def _tls(target: ResolvedContext, login: Login) -> ssl.SSLContext:
             file = Path(folder) / "client.pem"
             file.write_bytes(certificate)
             try:
-                context.load_cert_chain(file, password=str)  # never ask for a password
+                _load_client_certificate(context, file)
             except (OSError, ValueError):
                 problem = "the client certificate and its key cannot be used"
                 raise KschedxError("no-credentials", f"{target.shown}: {problem}") from None
     return context
+
+
+def _load_client_certificate(context: ssl.SSLContext, file: Path) -> None:
+    """Load a client certificate and its key, without asking for a password. Raises OSError."""
+    try:
+        context.load_cert_chain(file, password=str)
+    except ssl.SSLError as error:
+        if error.reason != "EE_KEY_TOO_SMALL":
+            raise
+        # Go accepts RSA keys from 1024 bits on, as OpenSSL does at level 1. The ciphers stay.
+        ciphers = ":".join(cipher["name"] for cipher in context.get_ciphers())
+        context.set_ciphers(f"{ciphers}:@SECLEVEL=1")
+        context.load_cert_chain(file, password=str)
 
 
 def _context_with_cas(server: Server) -> ssl.SSLContext:
@@ -400,10 +415,21 @@ def _context_with_cas(server: Server) -> ssl.SSLContext:
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE
     elif server.certificate_authority_data:
-        data = base64.b64decode(server.certificate_authority_data)
-        context.load_verify_locations(cadata=data.decode("ascii", errors="ignore"))
+        _trust(context, base64.b64decode(server.certificate_authority_data))
     elif server.certificate_authority:
-        context.load_verify_locations(cafile=server.certificate_authority)
+        _trust(context, Path(server.certificate_authority).read_bytes())
     else:
         context.load_default_certs()
     return context
+
+
+def _trust(context: ssl.SSLContext, bundle: bytes) -> None:
+    """Trust the certificates of a PEM bundle. Raises ValueError if none of them is usable.
+
+    Go skips a broken block, whereas OpenSSL would refuse the whole bundle.
+    """
+    for block in _PEM_BLOCK.findall(bundle.decode("ascii", errors="ignore")):
+        with suppress(ssl.SSLError):
+            context.load_verify_locations(cadata=block)
+    if not context.cert_store_stats()["x509"]:
+        raise ValueError("the bundle has no certificate")

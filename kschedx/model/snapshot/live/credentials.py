@@ -10,6 +10,7 @@ import math
 import threading
 import time
 from collections.abc import Callable
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final, NoReturn
 from urllib.parse import quote
@@ -22,6 +23,8 @@ from kschedx.model.snapshot.live.plugin import PluginError, run_plugin
 
 _TOKEN_FILE_SECONDS: Final = 50.0
 """Seconds after which a token file is read again, because the kubelet rotates tokens."""
+_NO_EXPIRY: Final = datetime(1, 1, 1, tzinfo=UTC)
+"""Go's zero time, which a plugin prints if its credentials do not expire."""
 _RENEW_OIDC: Final = "run any kubectl command, such as kubectl get pods: it renews the oidc token"
 
 
@@ -106,6 +109,7 @@ def _source(user: User, target: ResolvedContext) -> Callable[[], Credentials]:
     """Return a function that gets the user's credentials.
 
     A credentials plugin is used only if the user has no token, password or client certificate.
+    A token is sent beside a client certificate.
     """
     shown = target.shown
     if user.token_file:
@@ -115,20 +119,19 @@ def _source(user: User, target: ResolvedContext) -> Callable[[], Credentials]:
     if user.username or user.password:
         text = base64.b64encode(f"{user.username}:{user.password}".encode()).decode()
         return lambda: Credentials(f"Basic {text}")
+    provider = user.auth_provider
+    if provider is not None and provider.name == "oidc" and provider.config.get("id-token"):
+        return lambda: Credentials(_bearer(provider.config["id-token"], shown))
     if user.client_certificate or user.client_certificate_data:
         return Credentials
     if user.exec is not None:
         plugin = user.exec
         return lambda: _of_plugin(plugin, target)
-    if user.auth_provider is not None:
-        provider = user.auth_provider
-        if provider.name != "oidc":
-            return lambda: _refuse(shown, f"the auth provider {provider.name} is not supported")
-        token = provider.config.get("id-token", "")
-        if not token:
-            return lambda: _refuse(shown, "the oidc provider has no id-token", _RENEW_OIDC)
-        return lambda: Credentials(_bearer(token, shown))
-    return Credentials
+    if provider is None:
+        return Credentials
+    if provider.name == "oidc":
+        return lambda: _refuse(shown, "the oidc provider has no id-token", _RENEW_OIDC)
+    return lambda: _refuse(shown, f"the auth provider {provider.name} is not supported")
 
 
 class _TokenFile:
@@ -179,5 +182,5 @@ def _of_plugin(plugin: ExecConfig, target: ResolvedContext) -> Credentials:
     return Credentials(
         _bearer(status.token, shown) if status.token else "",
         f"{status.client_certificate_data or ''}\n{status.client_key_data or ''}".strip().encode(),
-        math.inf if expiry is None else expiry.timestamp(),
+        math.inf if expiry is None or expiry == _NO_EXPIRY else expiry.timestamp(),
     )

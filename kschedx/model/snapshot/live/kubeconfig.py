@@ -15,7 +15,7 @@ import msgspec
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
-from kschedx.model.api.meta import Struct
+from kschedx.model.api.meta import DEFAULT_NAMESPACE, Struct
 from kschedx.model.snapshot.files.convert import WrongTypeError, convert
 from kschedx.model.snapshot.files.sources import in_utf_8
 from kschedx.model.snapshot.files.yaml_values import documents
@@ -225,23 +225,32 @@ class Kubeconfig:
         """The names of all contexts, sorted."""
         return sorted(self._contexts)
 
-    def target(self, context: str | None, overrides: Overrides = _NO_OVERRIDES) -> ResolvedContext:
-        """Resolve this context, or the current one. Raises KschedxError if it cannot be used."""
+    def target(
+        self,
+        context: str | None,
+        overrides: Overrides = _NO_OVERRIDES,
+        default_namespace: str = DEFAULT_NAMESPACE,
+    ) -> ResolvedContext:
+        """Resolve this context, or the current one. Raises KschedxError if it cannot be used.
+
+        `default_namespace` is for a context that names no namespace.
+        """
         name = context or self.current
         found = self._context(name, needed=not (overrides.cluster or overrides.server.server))
         cluster, user = overrides.cluster or found.cluster, overrides.user_name or found.user
         if overrides.cluster and cluster not in self._servers:
             raise self._unusable(f"there is no cluster {cluster!r}", "clusters", self._servers)
-        if user and user not in self._users:
+        # A context may name a user that is not defined, as behind `kubectl proxy`. --user may not.
+        if overrides.user_name and user not in self._users:
             raise self._unusable(f"there is no user {user!r}", "users", self._users)
         shown = f"cluster {cluster}" if overrides.cluster else f"context {name}"
         entries = (("cluster", cluster), ("user", user), ("context", name))
         target = overrides.apply_to(
             ResolvedContext(
                 name,
-                found.namespace or "default",
+                found.namespace or default_namespace,
                 self._servers.get(cluster, Server()),
-                self._users[user] if user else User(),
+                self._users.get(user, User()) if user else User(),
                 "the cluster of --server" if overrides.server.server else shown,
                 () if overrides.server.server else entries[: 2 if overrides.cluster else 3],
             )

@@ -64,8 +64,11 @@ MAX_PAGES: Final = 10_000
 """Maximum number of pages of one list. A page may be empty."""
 MAX_OBJECTS: Final = 1_000_000
 """Maximum number of objects of one kind. Kubernetes supports 150,000 pods."""
-MAX_TRIES: Final = 8
-"""Maximum number of attempts to get one page before the server counts as unavailable."""
+MAX_TRIES: Final = 11
+"""Maximum number of attempts to get one page before the server counts as unavailable.
+
+kubectl repeats a request ten times if the server is busy.
+"""
 MAX_FIRST_TRIES: Final = 3
 """Maximum number of attempts for a request if the API server has not yet responded at all.
 

@@ -6,8 +6,10 @@ Without a terminal, that output is shown only if the plugin fails, and possible 
 """
 
 import base64
+import errno
 import os
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -128,6 +130,7 @@ def _output(plugin: ExecConfig, request: str) -> bytes:
     variables = {variable.name: variable.value for variable in plugin.env}
     process = subprocess.Popen(
         [plugin.command, *plugin.args],
+        executable=_executable(plugin.command),
         bufsize=0,
         stdin=None if _interactive(plugin) else subprocess.DEVNULL,
         stdout=subprocess.PIPE,
@@ -153,6 +156,19 @@ def _output(plugin: ExecConfig, request: str) -> bytes:
     errors.join(_ERRORS_SECONDS)
     words = plain_words(bytes(errors.received), plugin)
     raise PluginError(f"{problem}: {words}" if words else problem)
+
+
+def _executable(command: str) -> str:
+    """Return the file that a plugin's command names. Raises FileNotFoundError.
+
+    kubectl searches its own PATH, whereas Popen would search the one in the plugin's `env`.
+    """
+    if Path(command).name != command:
+        return command
+    found = shutil.which(command)
+    if found is None:
+        raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT))
+    return found
 
 
 def _end(process: subprocess.Popen[bytes], *, with_children: bool) -> None:

@@ -109,6 +109,55 @@ def test_service_account_is_used_in_a_pod_without_a_context(
     assert (chosen.target.shown, chosen.target.namespace) == ("this pod's cluster", "ci")
 
 
+@pytest.mark.parametrize(
+    ("in_context", "variable", "files", "expected"),
+    [
+        ("", "", {"token": "own", "namespace": "ci\n"}, "ci"),
+        ("", "jobs", {"token": "own", "namespace": "ci"}, "jobs"),
+        ("default", "jobs", {"token": "own", "namespace": "ci"}, "default"),
+        ("shop", "", {"token": "own", "namespace": "ci"}, "shop"),
+        ("", "jobs", {"namespace": "ci"}, "default"),
+        ("", "", {"token": "own"}, "default"),
+    ],
+)
+def test_context_without_a_namespace_gets_that_of_the_pod(
+    in_context: str,
+    variable: str,
+    files: dict[str, str],
+    expected: str,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    for name, text in files.items():
+        (tmp_path / name).write_text(text)
+    path = write_kubeconfig(tmp_path / "config", {"server": "https://127.0.0.1:1"}, {})
+    config = json.loads(path.read_text())
+    config["contexts"][0]["context"]["namespace"] = in_context
+    path.write_text(json.dumps(config))
+    options = ClusterOptions(kubeconfig=str(path))
+    monkeypatch.setattr(access, "_SERVICE_ACCOUNT", tmp_path)
+    monkeypatch.setenv("POD_NAMESPACE", variable)
+    monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1")
+    monkeypatch.setenv("KUBERNETES_SERVICE_PORT", "1")
+
+    assert Access(options).target.namespace == expected
+
+    monkeypatch.delenv("KUBERNETES_SERVICE_HOST")
+    assert Access(options).target.namespace == (in_context or "default")
+
+
+def test_only_a_context_may_name_a_user_that_is_not_defined(tmp_path: Path) -> None:
+    with tls_server(empty_lists) as (address, requests):
+        path = write_kubeconfig(tmp_path / "config", {"server": address, **TRUSTED}, {})
+        path.write_text(json.dumps(json.loads(path.read_text()) | {"users": []}))
+        for overrides in (Overrides(), Overrides(user=User(token="t"))):
+            ask(Access(ClusterOptions(kubeconfig=str(path), overrides=overrides)))
+        with pytest.raises(KschedxError, match="there is no user 'u'"):
+            ask(Access(ClusterOptions(kubeconfig=str(path), overrides=Overrides(user_name="u"))))
+
+    assert [request.headers["Authorization"] for request in requests] == [None, "Bearer t"]
+
+
 def test_connecting_needs_no_feature_that_windows_lacks(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import gzip
 import json
+import shutil
+import subprocess
 import threading
 from contextlib import nullcontext
 from pathlib import Path
@@ -140,6 +142,30 @@ def test_client_verifies_the_server_and_sends_token_and_impersonation(tmp_path: 
     assert headers["Impersonate-User"] == "guest"
     assert headers["Impersonate-Group"] == "readers"
     assert headers["Impersonate-Extra-a%2Fb"] == "c"
+
+
+def test_broken_block_in_a_bundle_of_authorities_is_skipped(tmp_path: Path) -> None:
+    broken = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"
+    bundle = tmp_path / "bundle.pem"
+    cluster = {"certificate-authority": str(bundle)}
+
+    bundle.write_text(broken + CERTIFICATE.read_text() + broken)
+    assert asked(cluster, {"token": "t"}, tmp_path)["Authorization"] == "Bearer t"
+
+    bundle.write_text(broken)
+    with pytest.raises(KschedxError, match="certificate-authority cannot be used"):
+        asked(cluster, {"token": "t"}, tmp_path)
+
+
+@pytest.mark.skipif(not shutil.which("openssl"), reason="needs openssl")
+def test_client_key_of_1024_bits_is_accepted(tmp_path: Path) -> None:
+    command = "openssl req -x509 -newkey rsa:1024 -nodes -keyout key -out crt -subj /CN=alice"
+    subprocess.run(command.split(), cwd=tmp_path, check=True, capture_output=True)
+    user = {"client-certificate": "crt", "client-key": "key", "token": "t"}
+
+    headers = asked({"certificate-authority": str(CERTIFICATE)}, user, tmp_path)
+
+    assert headers["Authorization"] == "Bearer t"
 
 
 def test_a_server_of_another_name_is_not_trusted(tmp_path: Path) -> None:

@@ -13,6 +13,7 @@ from kschedx.base.errors import KschedxError
 from kschedx.cli.kubectl_options import KubectlOptions, overrides_of
 from kschedx.model.snapshot.live.credentials import Login
 from kschedx.model.snapshot.live.kubeconfig import (
+    AuthProvider,
     EnvironmentVariable,
     ExecConfig,
     ResolvedContext,
@@ -83,11 +84,32 @@ def test_plugin_gets_its_environment_and_no_input() -> None:
 
 def test_a_plugin_runs_again_when_its_answer_expires(tmp_path: Path) -> None:
     count = f"echo >> {tmp_path}/runs; "
-    for expiry, runs in (("2020-01-01T00:00:00Z", 2), ("2999-01-01T00:00:00Z", 3)):
+    never = "0001-01-01T00:00:00Z"
+    for expiry, runs in (("2020-01-01T00:00:00Z", 2), ("2999-01-01T00:00:00Z", 3), (never, 4)):
         user = login(plugin(count + answer(token="t", expirationTimestamp=expiry)))
         user.credentials()
         user.credentials()
         assert len((tmp_path / "runs").read_text()) == runs
+
+
+def test_plugin_is_not_looked_for_in_the_path_of_its_own_environment(tmp_path: Path) -> None:
+    (tmp_path / "own-plugin").write_text(f"#!/bin/sh\n{answer(token='t')}")
+    (tmp_path / "own-plugin").chmod(0o755)
+    path = (EnvironmentVariable("PATH", str(tmp_path)),)
+
+    assert login(plugin(answer(token="t"), env=path)).credentials().authorization == "Bearer t"
+    assert refused(User(exec=ExecConfig(command="own-plugin", env=path, api_version=API))) == (
+        "the credentials plugin own-plugin cannot be started: no such file or directory"
+    )
+
+
+@pytest.mark.parametrize(("config", "authorization"), [({"id-token": "t"}, "Bearer t"), ({}, "")])
+def test_oidc_token_is_sent_beside_a_client_certificate(
+    config: dict[str, str], authorization: str
+) -> None:
+    user = User(client_certificate="client.pem", auth_provider=AuthProvider("oidc", config))
+
+    assert login(user).credentials().authorization == authorization
 
 
 FAILING = {

@@ -79,6 +79,12 @@ READ: dict[str, tuple[Sequence[Scripted], Sequence[str], Sequence[str], Sequence
         [ONE, ONE],
         [3.0],
     ),
+    "busy ten times, which kubectl outlasts": (
+        [*[status(429, headers={"Retry-After": "1"})] * 10, page("a")],
+        ["a"],
+        [ONE] * 11,
+        [1.0] * 10,
+    ),
     "busy, with a delay too long": (
         [status(429, headers={"retry-after": "100000"}), page("a")],
         ["a"],
@@ -400,12 +406,12 @@ def test_device_taint_rules_are_empty_if_the_api_is_not_served() -> None:
 
 REFUSED: dict[str, tuple[Sequence[Scripted], str, str]] = {
     "busy for ever": (
-        [status(429, "too many requests")] * 8,
+        [status(429, "too many requests")] * 11,
         "api-busy",
         "context test: /api/v1/nodes returned 429 too many requests",
     ),
     "failing for ever": (
-        [status(500, "etcd\n is   down")] * 8,
+        [status(500, "etcd\n is   down")] * 11,
         "api-failed",
         "context test: /api/v1/nodes returned 500 etcd is down",
     ),
@@ -416,9 +422,9 @@ REFUSED: dict[str, tuple[Sequence[Scripted], str, str]] = {
     ),
     "three timeouts": ([lost(timed_out=True)] * 3, "api-unreachable", "gone"),
     "not there at all": ([lost()] * 3, "api-unreachable", "gone"),
-    "broken for ever": ([status(500), *[lost()] * 7], "api-unreachable", "gone"),
+    "broken for ever": ([status(500), *[lost()] * 10], "api-unreachable", "gone"),
     "no API server": (
-        [HttpResponse(200, {}, b"<html>")] * 8,
+        [HttpResponse(200, {}, b"<html>")] * 11,
         "api-unusable",
         "context test: the answer to /api/v1/nodes?limit=500&resourceVersion=0 is not JSON",
     ),
