@@ -108,6 +108,14 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
 
 
 @pytest.fixture(scope="session", autouse=True)
+def _without_own_kuberc() -> Iterator[None]:
+    """Keep the developer's preferences for kubectl out of the commands that `try` reads."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("KUBERC", "off")
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
 def _one_process_for_all_commands() -> Iterator[None]:
     """Let thousands of commands run in one process without each paying for a start of its own.
 

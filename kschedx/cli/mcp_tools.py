@@ -334,8 +334,10 @@ class Tools:
 
         def ask(snapshot: Snapshot, setup: Setup) -> BriefReport:
             programs = ScriptPrograms(self._cluster.sources)
-            readers = Readers(kustomization=programs.kustomization, helm=programs.helm)
-            script = read_script(commands, readers if self._renders else None)
+            readers = Readers(defaults=programs.kubectl_defaults)
+            if self._renders:
+                readers = replace(readers, kustomization=programs.kustomization, helm=programs.helm)
+            script = read_script(commands, readers)
             self._require_own_cluster(script)
             chosen = replace(snapshot, context_namespace=namespace or snapshot.context_namespace)
             chosen = self._cluster.ask(chosen, lambda s: writes_of_script(s, script, setup))

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 class ScriptPrograms:
-    """The readers for `helm` and for `-k` in one script."""
+    """The readers for `helm`, for `-k` and for kubectl's preferences in one script."""
 
     def __init__(self, sources: Sources, *, may_download: bool = False) -> None:
         self._sources = sources
@@ -42,6 +42,16 @@ class ScriptPrograms:
                 sources.context or script.context, sources.kubeconfig or script.kubeconfig
             )
         return script
+
+    def kubectl_defaults(self) -> dict[str, dict[str, str]]:
+        """Return the default flags of kubectl's commands, from kuberc. Raises KschedxError."""
+        return self._kubectl_defaults
+
+    @cached_property
+    def _kubectl_defaults(self) -> dict[str, dict[str, str]]:
+        from kschedx.model.snapshot.live.kuberc import command_defaults
+
+        return command_defaults(self._sources.kubectl.kuberc or "")
 
     def kustomization(self, folder: str) -> list[dict[str, Any]]:
         from kschedx.changes.deploy.errors import UnreadableError

@@ -170,7 +170,7 @@ def _read_script(
         raise UnreadableError("a script is read from standard input", "use kschedx try - < FILE")
     return read_script(
         source,
-        Readers(read_file, programs.kustomization, programs.helm),
+        Readers(read_file, programs.kustomization, programs.helm, programs.kubectl_defaults),
         sources.context,
         sources.kubeconfig,
         given_variables(env, os.environ),

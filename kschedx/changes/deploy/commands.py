@@ -8,6 +8,7 @@ from kschedx.changes.deploy.accounting import WriteAccount, deletion_doubts, unr
 from kschedx.changes.deploy.contents import contents_after_patch
 from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.kind_roles import KindRole, role_of
+from kschedx.changes.deploy.kubectl.default_flags import DefaultFlags
 from kschedx.changes.deploy.kubectl.edits import Edit
 from kschedx.changes.deploy.request import DeletedOwner, Request
 from kschedx.changes.deploy.script_server import ScriptServer
@@ -46,6 +47,7 @@ class Command(Record, kw_only=True):
     without_effect: str = ""
     """Why it changes nothing in any cluster, such as "it only reads"; else empty."""
     program: str = "kubectl"
+    defaults: DefaultFlags = DefaultFlags()
 
     @property
     def name(self) -> str:

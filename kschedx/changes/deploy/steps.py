@@ -263,8 +263,13 @@ class _SimulatingRunner(Runner):
         """Carry out one command. Return False if the script stops in it."""
         step, ends = self._step, self._ends
         self._server.corrections = [each for each in step.corrections if each.line == command.line]
-        for part in command.parts(Progress(self.server, lambda: ends[-1].fails)):
+        parts = command.parts(Progress(self.server, lambda: ends[-1].fails))
+        for position, part in enumerate(parts):
             request = part.send(self.server() if part.selection.named else self._server)
+            if position == 0:
+                notes = [*request.notes, *command.defaults.notes]
+                doubts = [*request.doubts, *command.defaults.doubts]
+                request = replace(request, notes=notes, doubts=doubts)
             end = replace(step.carry_out(part, request, self._simulation), whole=command)
             ends.append(end)
             hangs = (end.is_stuck and not end.gives_up) or not self._world.settled

@@ -99,7 +99,7 @@ _SYNONYMS: Final = {
 _HINTS: Final = {
     "--applyset": "kschedx check NEW --base OLD also tests what is removed",
     **dict.fromkeys(
-        ("--as", "--cluster", "--server", "--token", "--user"),
+        ("--as", "--cluster", "--kuberc", "--server", "--token", "--user"),
         "give it to kschedx itself, before the word kubectl",
     ),
 }
@@ -146,10 +146,22 @@ def shown(word: str) -> str:
 def parse_call(words: Sequence[str]) -> Call:
     """Parse the words after "kubectl". Raises UnreadableError."""
     verb, length = _verb(leading_arguments(words))
-    flags = flags_in(
-        words, f"{GLOBAL_FLAGS} {_FLAGS.get(verb) or _LENIENT[verb]}", strict=verb in _FLAGS
-    )
+    flags = flags_in(words, _flags_of(verb), strict=verb in _FLAGS)
     return Call(verb, flags.pop("", ())[length:], flags)
+
+
+def verb_of(words: Sequence[str]) -> str:
+    """Return the verb in the words after "kubectl". Raises UnreadableError."""
+    return _verb(leading_arguments(words))[0]
+
+
+def flag_names(verb: str) -> set[str]:
+    """Return the long names of the flags that kschedx reads for a verb."""
+    return {name for name, _ in _table(_flags_of(verb)).values()}
+
+
+def _flags_of(verb: str) -> str:
+    return f"{GLOBAL_FLAGS} {_FLAGS.get(verb) or _LENIENT[verb]}"
 
 
 def leading_arguments(words: Sequence[str]) -> list[str]:

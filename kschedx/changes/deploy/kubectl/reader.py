@@ -22,6 +22,7 @@ from kschedx.changes.deploy.commands import (
 )
 from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.kubectl import derived, edits
+from kschedx.changes.deploy.kubectl.default_flags import ReadDefaults, default_flags
 from kschedx.changes.deploy.kubectl.flags import READING_VERBS, Call, parse_call
 from kschedx.changes.deploy.kubectl.generators import generated
 from kschedx.changes.deploy.kubectl.prune import ApplyAndPrune, pruned_kinds
@@ -92,6 +93,7 @@ class Readers(Record):
     kustomization: Callable[[str], Iterable[Any]] | None = None
     """The function that returns the rendered objects of a folder."""
     helm: Callable[[Line], Script] | None = None
+    defaults: ReadDefaults = dict
 
 
 def read_line(line: Line, readers: Readers) -> Script:
@@ -103,9 +105,11 @@ def read_line(line: Line, readers: Readers) -> Script:
     if (arguments := kubectl_arguments(line.words)) is None:
         seconds = seconds_in(" ".join(line.words[1:]), "sleep")
         return Script((Sleep(line=line.number, verb="sleep", seconds=seconds),))
-    call = parse_call(arguments)
+    defaults = default_flags(line.words, readers.defaults)
+    call = parse_call((*defaults.arguments, *arguments))
+    first, *others = _Reader(line, call, readers).commands()
     return Script(
-        tuple(_Reader(line, call, readers).commands()),
+        (replace(first, defaults=defaults), *others),
         call.text("context"),
         call.text("kubeconfig"),
     )

@@ -17,7 +17,7 @@ from kschedx.changes.deploy.shell import Line
 from kschedx.changes.deploy.shell.dates import date_output
 from kschedx.changes.deploy.shell.limits import TooLargeError
 from kschedx.changes.deploy.shell.lines import LineReader
-from kschedx.changes.deploy.shell.pipes import DISPLAYS, SEARCHES, parse_xargs, piped_manifest
+from kschedx.changes.deploy.shell.pipes import DISPLAYS, SEARCHES, parse_xargs
 from kschedx.changes.deploy.shell.programs import (
     SELECT_INSTEAD,
     kubectl_arguments,
@@ -208,7 +208,9 @@ class Interpreter:
         _require_plain_output(pipeline.commands[0])
         if program_of(last.words) == "xargs":
             return self._xargs(first, last)
-        text = None if has_unknown(first) else self._session.attempt(piped_manifest, first.words)
+        text = None
+        if not has_unknown(first):
+            text = self._session.attempt(self._session.printed_manifest, first)
         return self._session.run(replace(last, stdin=text or UNKNOWN))
 
     def _display(self, first: Line, others: Sequence[Line]) -> _Success:

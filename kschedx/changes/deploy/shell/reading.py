@@ -6,14 +6,13 @@ expands it anew, since what `kubectl get` prints depends on the commands before 
 
 import re
 from collections.abc import Mapping, Sequence
-from functools import partial
 from typing import Final
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.changes.deploy.commands import Command, Runner, Sleep
 from kschedx.changes.deploy.errors import UnreadableError
-from kschedx.changes.deploy.kubectl.reader import Readers, Script, read_line
+from kschedx.changes.deploy.kubectl.reader import Readers, Script
 from kschedx.changes.deploy.shell.interpreter import Interpreter
 from kschedx.changes.deploy.shell.limits import require_size
 from kschedx.changes.deploy.shell.lines import LineReader
@@ -56,7 +55,7 @@ def read_script(
     """
     problems = Problems()
     statements = _statements(source, problems)
-    lines = LineReader(partial(read_line, readers=readers or Readers()), context, kubeconfig)
+    lines = LineReader(readers or Readers(), context, kubeconfig)
 
     def expand(runner: Runner) -> None:
         Interpreter(variables or {}, lines, runner).run(statements)

@@ -14,6 +14,7 @@ from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.shell import Line
 from kschedx.changes.deploy.shell.limits import MAX_COMMANDS, Counted
 from kschedx.changes.deploy.shell.lines import LineReader
+from kschedx.changes.deploy.shell.pipes import piped_manifest
 from kschedx.changes.deploy.shell.programs import (
     READ_PROGRAMS,
     kubectl_arguments,
@@ -77,12 +78,19 @@ class ShellSession:
         if leading_arguments(arguments)[:1] != ["get"]:
             raise ShellError(f"of kubectl, only get is read {place}", hint)
         commands = self._commands(line)
-        query = self.attempt(parse_query, arguments) if commands else None
+        if not commands:
+            return UNKNOWN, True
+        query = self.attempt(parse_query, (*self._lines.default_arguments(line), *arguments))
         if query is None:
             return UNKNOWN, True
         if self._runner.is_rehearsal or self._runner.has_stopped or self.is_skipping:
             return query.sample(), all(map(self._carry_out, commands))
         return self._answer(query, line.number)
+
+    def printed_manifest(self, line: Line) -> str:
+        """Return what a `kubectl create --dry-run` before a pipe prints. Raises KschedxError."""
+        program, *arguments = line.words or ("",)
+        return piped_manifest((program, *self._lines.default_arguments(line), *arguments))
 
     def _answer(self, query: Query, line: int) -> tuple[str, bool]:
         text, errors = self.attempt(query.answer, self._runner.server().snapshot) or (UNKNOWN, [])

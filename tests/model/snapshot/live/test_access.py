@@ -121,6 +121,7 @@ def test_service_account_is_used_in_a_pod_without_a_context(
     ],
 )
 def test_context_without_a_namespace_gets_that_of_the_pod(
+    *,
     in_context: str,
     variable: str,
     files: dict[str, str],
