@@ -53,16 +53,13 @@ _VARIABLE: Final = lazy_compile(r"\$(?:(\$)|\{(\w+)\}|(\w+))")
 _GLOB: Final = lazy_compile(r"[*?[]")
 _OF_EACH_OBJECT: Final = tuple(
     option.word
-    for option in (
-        *ARGO_CD.keep,
-        ARGO_CD.prune_last,
-        ARGO_CD.replace,
-        ARGO_CD.force,
-        ARGO_CD.server_side,
-    )
+    for option in (*ARGO_CD.keep, ARGO_CD.prune_last, ARGO_CD.replace, ARGO_CD.server_side)
     if option
 )
-"""The sync options that an object can also have itself."""
+"""The sync options that an object can also have itself.
+
+`Force=true` is not among them: Argo CD reads it only from an object (controller/sync.go).
+"""
 
 
 class _Source(Record):

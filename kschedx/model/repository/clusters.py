@@ -41,16 +41,36 @@ class Cluster(Record):
     @property
     def prunes(self) -> bool | None:
         """Whether all its builds delete what they no longer have; None if unknown."""
-        ways = set[bool | None]()
+        of_all, of_losing = set[bool | None](), set[bool | None]()
         for part in self.parts:
-            old, name = part.rendered.old, part.name
+            old, new, name = part.rendered.old, part.rendered.new, part.name
             if old is None or not _has_own_objects(old, name):
                 continue
-            if name.kind == "Kustomization" and name not in part.rendered.new.builds:
-                ways.add(prunes_when_removed(old.declarations[name].item))
-            else:
-                ways.add(old.builds[name].prunes)
+            prunes = _prunes(old, new, name)
+            of_all.add(prunes)
+            if _object_names(old, name) - _object_names(new, name):
+                of_losing.add(prunes)
+        # A build that loses nothing, such as a folder with an edited Application, does not count.
+        ways = of_losing or of_all
         return ways.pop() if len(ways) == 1 else None
+
+
+def _prunes(old: Rendering, new: Rendering, name: Name) -> bool | None:
+    """Return whether a build of the base deletes what the change takes from it; None if unknown."""
+    before = old.builds[name].prunes
+    if name not in new.builds:
+        is_of_flux = name.kind == "Kustomization"
+        return prunes_when_removed(old.declarations[name].item) if is_of_flux else before
+    after = new.builds[name].prunes
+    # The tool may sync the objects before or after the changed declaration reaches the cluster.
+    if before or before == after:
+        return before
+    # Argo CD goes on tracking an object that it has not pruned, so its next sync deletes it.
+    return True if after and name.kind == "Application" else None
+
+
+def _object_names(rendering: Rendering, build: Name) -> set[Name]:
+    return {item.name for item in rendering.outputs.get(build, Output()).items}
 
 
 def _has_own_objects(rendering: Rendering, name: Name) -> bool:

@@ -293,14 +293,25 @@ def _removed_kustomizations(cluster: Cluster) -> Iterator[ManifestKey]:
 def _with_deletions(
     deployers: Mapping[ManifestKey, Deployer], cluster: Cluster
 ) -> dict[ManifestKey, Deployer]:
-    """Return the deployers of a base. An Application that the change removes has other rules."""
-    staying = {_deployer_name(name) for part in cluster.parts for name in part.rendered.new.builds}
-    return {
-        key: replace(each, tool=ARGO_CD_DELETION)
-        if each.tool is ARGO_CD and each.name not in staying
-        else each
-        for key, each in deployers.items()
+    """Return the deployers of a base, with the rules by which they delete its objects.
+
+    Argo CD prunes with the options that an Application has at the sync, and so after the change.
+    An Application that the change removes has other rules.
+    """
+    new_options = {
+        _deployer_name(name): build.sync_options
+        for part in cluster.parts
+        for name, build in part.rendered.new.builds.items()
     }
+
+    def with_rules(deployer: Deployer) -> Deployer:
+        if deployer.tool is not ARGO_CD:
+            return deployer
+        if deployer.name not in new_options:
+            return replace(deployer, tool=ARGO_CD_DELETION)
+        return replace(deployer, options_at_pruning=new_options[deployer.name])
+
+    return {key: with_rules(deployer) for key, deployer in deployers.items()}
 
 
 def _deployer(build: Build, item: Item) -> Deployer:

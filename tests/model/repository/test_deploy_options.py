@@ -292,7 +292,7 @@ def keeping(pointer):
         (flux({}, ignore=[{"paths": ["/spec/template"], "target": {"kind": "Job"}}]), UNKNOWN),
         (flux({}, ignore=[{"paths": ["/spec/template"], "target": {"name": "mig.*"}}]), UNKNOWN),
         (flux({}, ignore=[{"paths": ["/spec"], "target": {"name": "other"}}]), ["immutable-field"]),
-        (argo({}, {"syncOptions": ["Force=true"]}), PASSES),
+        (argo({}, {"syncOptions": ["Force=true"]}), ["immutable-field"]),
         (keeping("/spec/template"), UNKNOWN),
         (keeping("/spec/parallelism"), ["immutable-field"]),
     ],

@@ -38,8 +38,8 @@ def claim(annotation="", **more):
     )
 
 
-def argo_cd(*options):
-    policy = {"automated": {"prune": True}, "syncOptions": list(options)}
+def argo_cd(*options, prune=True):
+    policy = {"automated": {"prune": prune}, "syncOptions": list(options)}
     return application("web", source={"repoURL": URL, "path": "charts/app"}, syncPolicy=policy)
 
 
@@ -51,7 +51,6 @@ def argo_cd(*options):
         (argo_cd(), f"{OPTIONS}=PruneLast=true", OF_ARGO_CD),
         (argo_cd("PruneLast=true"), "", OF_ARGO_CD),
         (argo_cd(), OF_ARGO_CD, None),
-        (argo_cd("Prune=false"), "", None),
         (argo_cd("Prune=false"), f"{OPTIONS}=Prune=true", OF_ARGO_CD),
         (helm_release("web"), OF_ARGO_CD, OF_HELM),
         (helm_release("web"), OF_HELM, None),
@@ -65,6 +64,31 @@ def test_only_the_annotation_of_its_tool_keeps_a_claim(declaration, annotation, 
     text = " ".join(check(".", "--no-cluster", "--base-ref=HEAD").out.split())
 
     assert f"annotate it with {advice}" in text if advice else text.count("would be deleted") == 0
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "annotation", "verdict"),
+    [
+        (argo_cd("Prune=false"), argo_cd(), "", "unsafe"),
+        (argo_cd("Prune=confirm"), argo_cd(), "", "unsafe"),
+        (argo_cd(prune=False), argo_cd(), "", "unsafe"),
+        (argo_cd("Prune=false"), argo_cd("Prune=false"), "", "not-checked"),
+        (argo_cd(), argo_cd("Prune=confirm"), "", "not-checked"),
+        (argo_cd("Prune=false"), argo_cd("Prune=false"), OF_ARGO_CD, "ok"),
+        (argo_cd("Prune=false"), argo_cd(), OF_ARGO_CD, "ok"),
+        (argo_cd("Prune=false", prune=False), argo_cd(prune=False), "", "ok"),
+    ],
+)
+def test_argo_cd_prunes_with_the_options_of_the_new_application(old, new, annotation, verdict):
+    files = chart("charts/app", **{"templates/claim.yaml": claim(annotation)})
+    commit(files | {"apps/web.yaml": old})
+    Path("charts/app/templates/claim.yaml").unlink()
+    write({"apps/web.yaml": new})
+
+    found = report(".", "--no-cluster", "--base-ref=HEAD")
+
+    assert found["assessment"]["verdict"] == verdict
+    assert ("on an Application only since 3.4" in str(found)) == (verdict == "not-checked")
 
 
 OF_FLUX = "kustomize.toolkit.fluxcd.io/"

@@ -36,7 +36,7 @@ from kschedx.model.ecosystem.deploy_tools import (
     DeployTool,
     release_of,
 )
-from kschedx.model.ecosystem.tool_options import ARGO_CD_HOOK
+from kschedx.model.ecosystem.tool_options import ARGO_CD_HOOK, Option
 from kschedx.model.snapshot.admission.field_owners import FieldOwners, deployer_of, field_owners
 from kschedx.model.snapshot.admission.object_options import ObjectOptions
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
@@ -171,6 +171,11 @@ class ApplyPlan(Record, dict=True):
         if shown is UNKNOWN and not isinstance(stored, APPLIED):
             shown = self.release.deploy_tool
         return declared or shown
+
+    def application_option(self, name: ObjectName, *options: Option | None) -> Option | None:
+        """Return the first of these options that an object's Application has when it prunes."""
+        words = self.base.deployer(name.parts).options_at_pruning if self.base else ()
+        return next((option for option in options if option and option.word in words), None)
 
     @property
     def pruned_by(self) -> dict[ObjectName, DeployTool]:
@@ -462,10 +467,25 @@ def _pruned_objects(
         by_default = certain or plan.sync.method.removes_if_owner_unknown
         prunes = by_default if change.prune is None else change.prune
         options = ObjectOptions(plan.before, stored, last=item)
-        if prunes and not options.has_at_pruning(*deploy_tool.keep):
-            is_delayed = options.has_at_pruning(deploy_tool.prune_last)
-            (delayed if is_delayed else first).append(stored)
+        name = ObjectName.of(item)
+        if not prunes or _is_kept(name, options, deploy_tool, plan):
+            continue
+        prune_last = deploy_tool.prune_last
+        is_delayed = options.has(prune_last) or plan.application_option(name, prune_last)
+        (delayed if is_delayed else first).append(stored)
     return (*first, *_pruned_last(delayed, plan))
+
+
+def _is_kept(name: ObjectName, options: ObjectOptions, tool: DeployTool, plan: ApplyPlan) -> bool:
+    """Return whether an option keeps an object that the manifests no longer have."""
+    if options.has(*tool.keep):
+        return True
+    # Argo CD reads such an option on an Application only since 3.4 (argo-cd#23370). The release is
+    # not known, so this is one of the uncertain removals.
+    inherited = plan.application_option(name, *tool.keep)
+    if inherited is None or options.overrides(inherited):
+        return False
+    return not plan.sync.method.removes_if_owner_unknown
 
 
 def _pruned_last(items: Sequence[Object], plan: ApplyPlan) -> Sequence[Object]:
@@ -490,7 +510,7 @@ def _pruned_unread(change: ManifestChange, plan: ApplyPlan) -> Iterator[Write]:
         tool = change.base.deployer(key).tool or plan.release.deploy_tool
         prunes = tool.keeps_releases if change.prune is None else change.prune
         options = ObjectOptions(plan.before, None, last=last.item)
-        if prunes and not options.has_at_pruning(*tool.keep):
+        if prunes and not _is_kept(ObjectName(*key), options, tool, plan):
             named = as_named(last)
             if named.type in (None, Service) or key[0] in CONFIG_KINDS:
                 yield Write(None, None, named, last.value)

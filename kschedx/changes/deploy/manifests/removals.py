@@ -8,6 +8,7 @@ from kschedx.changes.deploy.manifests.plan import ApplyPlan, ManifestChange, pla
 from kschedx.changes.deploy.target import Target
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.references import ObjectName
+from kschedx.model.ecosystem.deploy_tools import ARGO_CD
 
 
 class UnknownRemovals(Record):
@@ -34,9 +35,11 @@ def find_unknown_removals(keeping: ApplyPlan, change: ManifestChange) -> Unknown
     removing = plan_apply(change, keeping.before, keeping.sync.release, assume_removal=True)
     pairs = zip(keeping.targets, removing.targets, strict=False)
     changed = [str(one.shown) for one, other in pairs if _differ_in_fields(one, other)]
-    pruned = [str(ObjectName.of(item)) for item in removing.pruned if item not in keeping.pruned]
+    uncertain = [ObjectName.of(item) for item in removing.pruned if item not in keeping.pruned]
+    known_unread = {write.name for write in keeping.pruned_unread}
+    uncertain += (write.name for write in removing.pruned_unread if write.name not in known_unread)
     rows = []
-    if changed and not pruned and keeping.before.assumed_nodes:  # the base shows all else
+    if changed and not uncertain and keeping.before.assumed_nodes:  # the base shows all else
         doubt = (
             "Helm 4 installs server-side, and Helm 3 does not: add --server-side or --client-side"
         )
@@ -48,6 +51,19 @@ def find_unknown_removals(keeping: ApplyPlan, change: ManifestChange) -> Unknown
             proof = "--server-side, --client-side or a new snapshot"
         doubt = f"which fields of {join_names(changed)} were applied last, and how"
         rows.append(Row(Label.UNSURE, f"{doubt}: use {proof}"))
+    pruned, by_option = list[str](), dict[str, list[str]]()
+    for name in uncertain:
+        if option := keeping.application_option(name, *ARGO_CD.keep):
+            by_option.setdefault(option.word, []).append(str(name))
+        else:
+            pruned.append(str(name))
+    for word, names in by_option.items():
+        doubt = (
+            f"whether Argo CD deletes {join_names(names)}: it reads {word} on an Application only "
+            "since 3.4, and only once that has reached the cluster. An annotation on the object "
+            "does not need 3.4"
+        )
+        rows.append(Row(Label.UNSURE, doubt))
     if pruned:
         doubt = (
             f"whether {keeping.release.deploy_tool.name} deletes {join_names(pruned)}, "

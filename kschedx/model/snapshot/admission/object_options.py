@@ -1,6 +1,6 @@
 """The options that a deploy tool finds for an object, in its manifest and in the cluster."""
 
-from kschedx.base.record import Record
+from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import Object
 from kschedx.model.ecosystem.tool_options import LIVE, MANIFEST, Option
 from kschedx.model.snapshot.admission.field_owners import saved_owners
@@ -24,11 +24,15 @@ class ObjectOptions(Record):
             for each in filter(None, options)
         )
 
-    def has_at_pruning(self, *options: Option | None) -> bool:
-        """Like `has`, for an object whose manifest is gone. Its Application's options count."""
-        last = self.last
-        is_inherited = any(last and each and each.is_inherited(last.metadata) for each in options)
-        return is_inherited or self.has(*options)
+    def overrides(self, option: Option) -> bool:
+        """Return whether the object gives a sync option another value, such as `Prune=true`."""
+        start = option.word.partition("=")[0] + "="
+        for item in filter(None, (self.stored, self.last)):
+            for word in option.words(item.metadata):
+                other = replace(option, word=word)
+                if word.startswith(start) and other != option and _owns(item, other):
+                    return True
+        return False
 
     def is_live(self, option: Option) -> bool:
         """Return whether the object in the cluster has an option."""

@@ -87,6 +87,8 @@ class Deployer(Record):
     """Whether it is known to apply server-side."""
     kept_fields: tuple[str, ...] = ()
     """The fields that it leaves as the cluster has them, such as "spec.replicas"."""
+    options_at_pruning: tuple[str, ...] = ()
+    """In a base, the sync options that the Application has after the change."""
 
 
 class ManifestBuilder(SnapshotBuilder):
