@@ -8,7 +8,7 @@ from kschedx.advice.commands.diffs import Diff, diff_of, field_diff
 from kschedx.advice.edits.drains import AllowOneEviction, BudgetEdit, NarrowBudget
 from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.base.words import join_names
+from kschedx.base.words import join_names, noun_and_names
 from kschedx.changes.deploy.manifests.scaling import ReplicasReset
 from kschedx.changes.risks.origin import RiskFacts, RiskOrigin
 from kschedx.changes.safety.detectors.namespaces import namespaces_in_words
@@ -35,7 +35,7 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.served_kinds import is_stable
-from kschedx.model.cluster.printed_commands import kschedx, kubectl, patch_command
+from kschedx.model.cluster.printed_commands import join_commands, kschedx, kubectl, patch_command
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import (
     ARGO_CD,
@@ -177,7 +177,25 @@ def _keep_pruned_claim(facts: PrunedClaim, name: ObjectName) -> tuple[Candidate,
 def _retain_claims(facts: ClaimsNotRetained, name: ObjectName) -> tuple[Candidate, ...]:
     field = f"persistentVolumeClaimRetentionPolicy.{facts.policy}"
     diff = field_diff(f"{name.kind} {name.name}", f"spec.{field}", "Delete", "Retain")
-    return manual_fixes(f"Set {field} to Retain first", "the claims and their data stay", diff=diff)
+    action, result = f"Set {field} to Retain first", "the claims and their data stay"
+    if not facts.without_pod:
+        return manual_fixes(action, result, diff=diff)
+    claims = noun_and_names("claim", [claim.name for claim in facts.without_pod])
+    removal = f"the owner reference of the {claims}"
+    disown = {"metadata": {"ownerReferences": None}}
+    commands = [patch_command(*claim.parts, disown) for claim in facts.without_pod]
+    if facts.policy:
+        retain = {"spec": {"persistentVolumeClaimRetentionPolicy": {facts.policy: "Retain"}}}
+        commands.insert(0, patch_command(*name.parts, retain))
+    step = ManualStep(
+        f"{action}, and remove {removal}" if facts.policy else f"Remove {removal} first",
+        (Row(Label.NOTE, "Retain does not reach a claim whose pod is gone"),),
+        command=join_commands(commands),
+        result=result,
+        diff=diff if facts.policy else None,
+        remedy=RemedyKind.CORRECT_VALUE,
+    )
+    return (Candidate.of_manual_step(step),)
 
 
 def _keep_namespaces(facts: LostNamespaces, _: ObjectName) -> tuple[Candidate, ...]:

@@ -141,6 +141,9 @@ class ClaimsNotRetained(RiskFacts):
     """The claims that a StatefulSet's retention policy deletes."""
 
     policy: str
+    """The field of the policy that would keep some of the claims; empty if it would keep none."""
+    without_pod: Sequence[ObjectName] = ()
+    """The claims that a new policy does not reach, because their pods are gone."""
 
 
 class LostNamespaces(RiskFacts):

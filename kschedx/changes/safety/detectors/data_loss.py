@@ -27,6 +27,7 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate.controllers.statefulset_claims import (
     claims_by_ordinal,
     deletes_claims_with_set,
+    owned_claims_without_pod,
 )
 from kschedx.replay.simulate.effect import BARE_POD
 
@@ -79,9 +80,13 @@ def _origins(
     for item in (each for kind in ROLLED_OUT for each in before.all(kind).values()):
         now = change.world.store.workloads.get(Owner.of(item))
         is_smaller = now is not None and now.replicas < item.replicas
-        if not (is_smaller or deletes_claims_with_set(item)):
-            continue
-        own = (left.pop(key_of(claim), None) for claim in claims_by_ordinal(item, before))
+        is_deleted = now is None or now.metadata.uid != item.metadata.uid
+        endangered = list[PersistentVolumeClaim]()
+        if is_smaller or deletes_claims_with_set(item):
+            endangered += claims_by_ordinal(item, before)
+        if is_deleted:
+            endangered += owned_claims_without_pod(item, before)
+        own = (left.pop(key_of(claim), None) for claim in endangered)
         if lost := list(filter(None, own)):
             yield _of_set(item, lost, "whenScaled" if is_smaller else "whenDeleted", before)
     for claim in left.values():
@@ -109,11 +114,17 @@ def _of_set(
     item: Workload, claims: Sequence[PersistentVolumeClaim], policy: str, before: Snapshot
 ) -> RiskOrigin:
     name, names = ObjectName.of(item), join_names([claim.name for claim in claims])
+    owned = owned_claims_without_pod(item, before) if policy == "whenDeleted" else []
+    without_pod = [ObjectName.of(claim) for claim in claims if claim in owned]
+    follows_policy = len(without_pod) < len(claims)
+    reason = f"its policy {policy} is Delete"
+    if not follows_policy:
+        reason = f"it is still {agree(len(claims), 'its', 'their')} owner"
     return RiskOrigin(
         name,
         f"{name} would lose its {agree(len(claims), 'claim', 'claims')} {names}",
-        f"its policy {policy} is Delete, and {_fate(claims, before)}",
-        facts=ClaimsNotRetained(policy),
+        f"{reason}, and {_fate(claims, before)}",
+        facts=ClaimsNotRetained(policy if follows_policy else "", without_pod),
         suspects=suspects.at("spec.replicas"),
         amount=len(claims),
     )

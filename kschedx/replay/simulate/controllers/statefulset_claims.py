@@ -125,11 +125,30 @@ def claims_by_ordinal(item: Workload, cluster: Snapshot) -> Iterator[PersistentV
             yield from [claim] if 0 <= int(number) - item.first_ordinal < item.replicas else []
 
 
+def owned_claims_without_pod(item: Workload, cluster: Snapshot) -> list[PersistentVolumeClaim]:
+    """Return the claims that only a StatefulSet owns, and whose pod is gone, as after a scale-down.
+
+    The controller updates the owners of a claim only through its pod. So these claims are deleted
+    with the StatefulSet even after `whenDeleted` is set to Retain.
+    """
+    if not item.claim_templates:
+        return []
+    found = []
+    for _, claim in sorted(cluster.in_namespace(PersistentVolumeClaim, item.namespace).items()):
+        owners = [(each.kind, each.name, each.uid) for each in claim.metadata.owner_references]
+        ordinal = claim.name.rpartition("-")[2]
+        pod = cluster.get(Pod, f"{item.namespace}/{item.name}-{ordinal}")
+        if owners == [(_SET, item.name, item.metadata.uid)] and pod is None:
+            found.append(claim)
+    return found
+
+
 def claims_deleted_with(item: Object, cluster: Snapshot) -> Iterable[PersistentVolumeClaim]:
     """Return the claims that the garbage collector deletes together with an object."""
-    if isinstance(item, Workload) and deletes_claims_with_set(item):
-        return claims_by_ordinal(item, cluster)
-    return ()
+    if not isinstance(item, Workload):
+        return ()
+    claims = list(claims_by_ordinal(item, cluster)) if deletes_claims_with_set(item) else []
+    return claims + [each for each in owned_claims_without_pod(item, cluster) if each not in claims]
 
 
 def _claims(world: World, item: Workload, live: LivePod) -> Iterator[PersistentVolumeClaim]:
