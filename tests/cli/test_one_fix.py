@@ -3,12 +3,15 @@
 import copy
 import json
 import re
+import shutil
+import subprocess
 from pathlib import Path
 
 import pytest
 
 from kschedx.cli.main import run
 from kschedx.model.snapshot.files.yaml_values import read_value
+from tests.changes.safety.manifests import deployment, running
 from tests.questions import ask
 from tests.screens import Screen
 
@@ -97,3 +100,28 @@ def test_fix_has_the_same_number_in_every_view(
     for number, text in every.items():
         assert run([*ask, "--fix", str(number)]) == 0
         assert capsys.readouterr().out.lower().startswith(f"# {text}")
+
+
+@pytest.mark.skipif(not shutil.which("kustomize"), reason="needs kustomize")
+@pytest.mark.parametrize(
+    "strategy", ["", 'strategy: {rollingUpdate: {maxSurge: "25%", maxUnavailable: "0%"}},']
+)
+def test_kustomize_patch_applies_to_a_manifest_without_the_servers_defaults(
+    strategy: str, tmp_path: Path
+) -> None:
+    defaults = {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
+    live = deployment({"resources": {"requests": {"cpu": "5"}}})
+    live["spec"]["strategy"] = defaults
+    question = "try", *running(tmp_path, live), "--fix", "1", "-o", "yaml"
+    patches = ask(*question, "kubectl rollout restart deploy/new -n prod").out
+    (tmp_path / "kustomization.yaml").write_text(f"resources: [web.yaml]\n{patches}")
+    (tmp_path / "web.yaml").write_text(
+        "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: new, namespace: prod}\n"
+        f"spec: {{{strategy} replicas: 1}}"
+    )
+
+    built = subprocess.run(["kustomize", "build", tmp_path], capture_output=True, check=True)
+
+    (tmp_path / "built.yaml").write_bytes(built.stdout)
+    limits = read_value(str(tmp_path / "built.yaml"))["spec"]["strategy"]["rollingUpdate"]
+    assert limits == {"maxSurge": 0, "maxUnavailable": 1}
