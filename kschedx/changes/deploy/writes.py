@@ -32,7 +32,7 @@ from kschedx.model.cluster.webhooks import selects
 from kschedx.model.cluster.workload import has_failure_on_record
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.events import short_workloads
-from kschedx.model.snapshot.kinds import BY_TYPE
+from kschedx.model.snapshot.kinds import BY_TYPE, scaled_kind
 from kschedx.model.snapshot.snapshot import Contents, Snapshot, key_of
 from kschedx.replay.apiserver.errors import RefusedError
 from kschedx.replay.apiserver.write import Write
@@ -283,7 +283,7 @@ class Writer(Record):
         """Yield the autoscaler's workload, if its replicas must change to be within the limits."""
         reference = scaler.spec.scale_target_ref
         item = self._world.store.workloads.get(
-            Owner(reference.kind, scaler.namespace, reference.name)
+            Owner(scaled_kind(reference), scaler.namespace, reference.name)
         )
         if isinstance(item, Scalable) and item.replicas:
             replicas = max(scaler.minimum, min(item.replicas, scaler.maximum))

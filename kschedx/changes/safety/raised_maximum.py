@@ -11,6 +11,7 @@ from kschedx.changes.scenarios.drain.maintenance import SettleNewPods
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.ownership import Owner
+from kschedx.model.snapshot.kinds import scaled_kind
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.change import Apply
 
@@ -53,6 +54,6 @@ def _at_maximum(result: ChangeResult) -> Iterator[Scalable]:
         old, new = result.before.get(kind, key), world.snapshot.get(kind, key)
         if old and new and old.maximum < new.maximum:
             target = new.spec.scale_target_ref
-            item = world.store.workloads.get(Owner(target.kind, new.namespace, target.name))
+            item = world.store.workloads.get(Owner(scaled_kind(target), new.namespace, target.name))
             if isinstance(item, Scalable) and 0 < item.replicas < new.maximum:
                 yield item.with_replicas(new.maximum)

@@ -11,6 +11,10 @@ class ScaleTarget(Struct, frozen=True):
     kind: str = ""
     name: str = ""
 
+    def names_kind(self, kind: str) -> bool:
+        """Return whether it refers to this kind. client-go also finds a kind in lower case."""
+        return self.kind in (kind, kind.lower())
+
 
 class MetricTarget(Struct, frozen=True):
     average_utilization: Int32 | None = None

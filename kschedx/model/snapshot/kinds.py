@@ -17,7 +17,7 @@ from kschedx.model.api import optional
 from kschedx.model.api.cluster_autoscaler import STATUS_MAP
 from kschedx.model.api.core import ConfigMap, Namespace, Service, ServiceAccount
 from kschedx.model.api.event import Event
-from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
+from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler, ScaleTarget
 from kschedx.model.api.karpenter import EC2NodeClass, NodeClaim, NodePool
 from kschedx.model.api.lease import Lease
 from kschedx.model.api.meta import Object
@@ -408,3 +408,8 @@ POD_SPEC_PATHS: Final[Mapping[str, str]] = {
     },
 }
 """JSON pointer to the pod spec in a manifest of each kind. For custom resources it is unknown."""
+
+
+def scaled_kind(target: ScaleTarget) -> str:
+    """Return the kind of workload that an autoscaler scales, in its usual spelling."""
+    return next((kind for kind in WORKLOADS_BY_NAME if target.names_kind(kind)), target.kind)

@@ -3,11 +3,12 @@
 from typing import Any, Final, Self
 
 from kschedx.base.record import Record
-from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
+from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler, ScaleTarget
 from kschedx.model.api.numbers import parse_integer
 from kschedx.model.ecosystem.custom_resources import RENDERERS, makes_pods, text_at
 from kschedx.model.ecosystem.replica_scalers import KEDA, scaler_behind
 from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.model.snapshot.kinds import scaled_kind
 from kschedx.model.snapshot.snapshot import Source
 
 _PAUSED_AT: Final = "autoscaling.keda.sh/paused-replicas"
@@ -40,7 +41,7 @@ class ReplicaRange(Record):
     def of(cls, item: HorizontalPodAutoscaler, source: Source | None = None) -> Self:
         target, (known, name) = item.spec.scale_target_ref, scaler_behind(item)
         return cls(
-            target.kind,
+            scaled_kind(target),
             item.namespace,
             target.name,
             item.minimum,
@@ -122,7 +123,7 @@ class OtherResource(Record):
         paused = str(annotations.get(_PAUSED, False)).lower() not in _NOT_PAUSED
         paused_out = str(annotations.get(_PAUSED_OUT, False)).lower() not in _NOT_PAUSED
         return ReplicaRange(
-            text_at(self.spec, "scaleTargetRef.kind") or "Deployment",
+            scaled_kind(ScaleTarget(text_at(self.spec, "scaleTargetRef.kind") or "Deployment")),
             self.namespace,
             text_at(self.spec, "scaleTargetRef.name"),
             minimum,
