@@ -70,6 +70,7 @@ def _may_run(cluster: Snapshot) -> bool:
     is_of_one_namespace = len({pod.namespace for pod in cluster.all(Pod).values()}) == 1
     if (
         cluster.assumed_nodes
+        or cluster.redacted  # its images have pseudonyms
         or unseen_pods(cluster)
         or (is_of_one_namespace and not cluster.complete)
     ):
@@ -77,4 +78,4 @@ def _may_run(cluster: Snapshot) -> bool:
     images = {
         c.image for pod in cluster.all(Pod).values() if pod.ready for c in pod.spec.containers
     }
-    return any(split_image(image)[0].rpartition("/")[2] == reloader.IMAGE for image in images)
+    return any(reloader.is_image(split_image(image)[0]) for image in images)

@@ -19,7 +19,6 @@ from kschedx.model.ecosystem.tool_options import (
     RELOADER_SEARCH,
 )
 
-IMAGE: Final = "reloader"
 SWITCHES: Final = tuple(
     each.key for each in (RELOADER_AUTO, RELOADER_SEARCH, *RELOADER_AUTO_FOR.values())
 )
@@ -36,6 +35,18 @@ class RestartRule(Record):
     """Whether it does so if the pods refer to the object."""
     patterns: tuple[str, ...] = ()
     """Go's regular expressions for the object's name."""
+
+
+def is_image(repository: str) -> bool:
+    """Return whether an image, given without its tag, is Reloader.
+
+    Mirrors and rebuilds have names such as stakater-reloader-fips. Other programs have the word
+    too, such as prometheus-config-reloader.
+    """
+    name = repository.rpartition("/")[2]
+    return name in ("reloader", "reloader-fips") or (
+        "reloader" in name and "stakater" in repository
+    )
 
 
 def restart_rule(item: Rollable, kind: str, name: str, changed: ObjectMeta) -> RestartRule:

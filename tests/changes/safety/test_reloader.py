@@ -2,8 +2,12 @@
 
 import pytest
 
+from kschedx.model.api.workloads.deployment import Deployment
+from kschedx.model.snapshot.admission.requirements import requirements_of
+from kschedx.model.snapshot.files.load import read_files
 from tests.changes.safety.manifests import both_reports, deployment, manifest, running
 from tests.changes.safety.recordings import merged, risks_of, tried
+from tests.questions import ask
 
 AUTO = {"reloader.stakater.com/auto": "true"}
 SEARCH = {"reloader.stakater.com/search": "true"}
@@ -83,3 +87,35 @@ def test_a_patch_of_the_data_restarts_and_a_label_does_not(tmp_path):
 
     assert risks_of(patched) == OUTAGE
     assert risks_of(tried(cluster, "kubectl label cm settings -n prod a=b")) == set()
+
+
+@pytest.mark.parametrize(
+    ("image", "risks"),
+    [
+        ("cgr.dev/example/stakater-reloader:latest", OUTAGE),
+        ("cgr.dev/example/stakater-reloader-fips@sha256:" + "0" * 64, OUTAGE),
+        ("mirror.example:5000/reloader:v1", OUTAGE),
+        ("quay.io/prometheus-operator/prometheus-config-reloader:v1", set()),
+        ("ghcr.io/stakater/forecastle:v1", set()),
+    ],
+)
+def test_reloader_is_known_under_the_names_of_its_rebuilds(image, risks, tmp_path):
+    candidate = merged(deployment({"image": image}), ["metadata", "name"], "candidate")
+    cluster = running(tmp_path, candidate, app(AUTO), settings("1"))
+
+    assert [risks_of(e) for e in both_reports(tmp_path, settings("2"), cluster=cluster)] == [
+        risks
+    ] * 2
+
+
+def test_reloader_is_taken_to_run_if_redaction_has_replaced_the_images(tmp_path):
+    required = deployment({"envFrom": [{"configMapRef": {"name": "settings"}}]}, replicas=2)
+    cluster = running(tmp_path, RELOADER, merged(required, ["metadata", "annotations"], AUTO))
+    file = str(tmp_path / "redacted.json")
+    assert ask("snapshot", file, "--redact", *cluster).code == 0
+    snapshot = read_files([file])
+    workload = next(each for each in snapshot.all(Deployment).values() if each.replicas == 2)
+    (used,) = requirements_of(workload, snapshot)
+    patch = f"kubectl patch cm {used.name} -n {workload.namespace} -p '{{data: {{a: b}}}}'"
+
+    assert "Reloader restarts" in str(tried(("-f", file), patch))
