@@ -81,6 +81,23 @@ def test_a_helm_command_gets_its_answer(command, text):
     assert text in said(f"helm {command}")
 
 
+@pytest.mark.parametrize(
+    ("annotations", "is_kept"),
+    [
+        ("{helm.sh/resource-policy: ''}", True),
+        ("{helm.sh/resource-policy: delete}", True),
+        ("{}", False),
+    ],
+)
+def test_uninstall_keeps_an_object_with_any_resource_policy(annotations, is_kept):
+    item = f"apiVersion: v1\nkind: ConfigMap\nmetadata: {{name: own, annotations: {annotations}}}"
+    write(chart("kept", **{"templates/own.yaml": item}))
+
+    report = tried(SNAPSHOT, "helm install web kept -n prod\nhelm uninstall web -n prod")
+
+    assert ("Helm keeps ConfigMap prod/own" in str(report)) == is_kept
+
+
 def test_a_forgotten_namespace_is_named():
     template = deployment("extra")
     write(chart("pinned", **{"templates/app.yaml": template}))

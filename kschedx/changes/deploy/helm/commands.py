@@ -365,7 +365,8 @@ class _Action(Record, dict=True):
             if keep is not None:
                 return options.has(HELM_KEEP)
             if named.manifest:
-                return options.has(HELM_KEEP_AT_UNINSTALL)
+                # Helm deletes only what has no policy at all (pkg/action/resource_policy.go).
+                return HELM_KEEP_AT_UNINSTALL.key in manifest.metadata.annotations
             if stored is None or not options.is_live(HELM_KEEP_AT_UNINSTALL):
                 return False
             if (is_own := _has_set_keep(self.progress.server().first.original(stored))) is None:
