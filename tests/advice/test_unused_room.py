@@ -44,11 +44,12 @@ class Cluster:
         spec = {"scaleTargetRef": WIKI, "maxReplicas": 5, "metrics": metrics}
         self.add("autoscaling/v2", "HorizontalPodAutoscaler", spec=spec)
 
-    def add_vpa(self, bound, mode="Off", **policy):
+    def add_vpa(self, bound, mode="Off", conditions=(), **policy):
         policies = {"containerPolicies": [{"containerName": "*", **policy}]}
         spec = {"targetRef": WIKI, "updatePolicy": {"updateMode": mode}, "resourcePolicy": policies}
         found = [{"containerName": "wiki", "upperBound": bound}]
         status = {"recommendation": {"containerRecommendations": found}}
+        status["conditions"] = [{"type": name, "status": "True"} for name in conditions]
         self.add("autoscaling.k8s.io/v1", "VerticalPodAutoscaler", spec=spec, status=status)
 
     def set_ready(self, **fields):
@@ -253,3 +254,47 @@ def test_known_resource_of_a_neighbour_is_patched(idle):
 
     assert command.startswith("kubectl patch rabbitmqcluster")
     assert "-n docs" in command
+
+
+@pytest.mark.parametrize(
+    ("condition", "is_cut"),
+    [
+        ("RecommendationProvided", True),
+        ("NoPodsMatched", False),
+        ("ConfigUnsupported", False),
+        ("LowConfidence", False),
+    ],
+)
+def test_bound_that_its_autoscaler_doubts_permits_no_cut_of_memory(idle, condition, is_cut):
+    idle.fill_memory()
+    idle.add_vpa({"memory": "2Gi"}, conditions=[condition])
+
+    assert bool(idle.fix("Lower the memory")) == is_cut
+    assert bool(idle.fix("ind out whether")) != is_cut
+
+
+def test_highest_bound_of_several_autoscalers_counts(idle):
+    idle.fill_memory()
+    idle.add_vpa({"memory": "3Gi"})
+    idle.items[-1]["metadata"]["name"] = "z"
+    idle.add_vpa({"memory": "2Gi"})
+
+    assert "VerticalPodAutoscaler z recommends at most 3Gi" in " ".join(idle.text().split())
+
+
+def test_bound_permits_no_cut_of_memory_after_an_oom_kill(idle):
+    idle.fill_memory()
+    idle.add_vpa({"memory": "2Gi"})
+    killed = {"terminated": {"reason": "OOMKilled", "exitCode": 137}}
+    status = {"name": "wiki", "ready": True, "restartCount": 1, "lastState": killed}
+    idle.of("wiki", "Pod")[0]["status"]["containerStatuses"] = [status]
+
+    assert idle.fix("Lower the memory") is None
+    assert idle.fix("ind out whether")
+
+
+def test_row_for_the_whole_pod_is_not_added_to_its_containers(idle):
+    rows = idle.of("wiki", "PodMetrics")[0]["containers"]
+    rows.append(rows[0] | {"name": ""})
+
+    assert "docs/wiki uses 20m of" in Screen.of(idle.text()).rows["In use"]

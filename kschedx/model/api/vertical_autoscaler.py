@@ -23,6 +23,14 @@ OFF: Final = "Off"
 VPA_WEBHOOK: Final = "vpa.k8s.io"
 """The name of the webhook that applies the recommendations."""
 ALL_CONTAINERS: Final = "*"
+_DOUBTING: Final = (
+    ("ConfigUnsupported", "True"),
+    ("FetchingHistory", "True"),
+    ("LowConfidence", "True"),
+    ("NoPodsMatched", "True"),
+    ("RecommendationProvided", "False"),
+)
+"""The conditions with which an autoscaler may still show an old or unreliable recommendation."""
 _UPDATED_BY: Final = lazy_compile(r"Pod resources updated by ([a-z0-9.-]{1,253}):")
 _CONTAINER: Final = lazy_compile(r"(?<!init )container ([0-9]{1,4}): ([^;]*)")
 
@@ -89,8 +97,15 @@ class Recommendation(Struct, frozen=True):
     container_recommendations: tuple[ContainerRecommendation, ...] = ()
 
 
+class VerticalAutoscalerCondition(Struct, frozen=True):
+    type: str = ""
+    status: str = ""
+
+
 class VerticalAutoscalerStatus(Struct, frozen=True):
     recommendation: Recommendation = Recommendation()
+    conditions: tuple[VerticalAutoscalerCondition, ...] = ()
+    """Older snapshots lack them."""
 
 
 class VerticalPodAutoscaler(Object, frozen=True, kw_only=True):
@@ -103,6 +118,11 @@ class VerticalPodAutoscaler(Object, frozen=True, kw_only=True):
     def is_off(self) -> bool:
         """Whether it only recommends."""
         return self.spec.update_policy.update_mode == OFF
+
+    @property
+    def doubts_recommendation(self) -> bool:
+        """Whether a condition says that the recommendation may not fit the workload's pods."""
+        return any((each.type, each.status) in _DOUBTING for each in self.status.conditions)
 
     @property
     def policies(self) -> tuple[ContainerPolicy, ...]:

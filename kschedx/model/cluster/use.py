@@ -1,5 +1,6 @@
 """What pods really use of their cpu and memory, and how low a request may therefore be."""
 
+from collections.abc import Sequence
 from typing import Final, Self
 
 from kschedx.base.record import Record
@@ -8,7 +9,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY, amount
 from kschedx.model.api.vertical_autoscaler import VerticalPodAutoscaler, VpaUpdates
 from kschedx.model.cluster.clock import seconds_between
-from kschedx.model.cluster.mutations.vertical import autoscaler_of
+from kschedx.model.cluster.mutations.vertical import autoscaler_of, with_same_target
 from kschedx.model.cluster.ownership import Owner, pods_of, template_owner, top_controller_of
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.scalers import scaler_of
@@ -32,9 +33,12 @@ def use_of(pod: Pod, resource: str, snapshot: Snapshot, container: str = "") -> 
     if seconds_between(pod.metadata.creation_timestamp, sample.timestamp) < 0:
         return None  # it is of an earlier pod with this name
     names = {each.name for each in sample.containers}
-    if not (container or "" in names or names.issuperset(c.name for c in pod.spec.containers)):
-        return None
-    parts = [e.usage for e in sample.containers if not container or e.name in ("", container)]
+    wanted = [container] if container else [each.name for each in pod.spec.containers]
+    # A row without a name is the pod's sum, which prometheus-adapter may give beside the others.
+    if names.issuperset(wanted):
+        parts = [e.usage for e in sample.containers if e.name and container in ("", e.name)]
+    else:
+        parts = [e.usage for e in sample.containers if not e.name]
     if not parts or any(resource not in each for each in parts):
         return None
     return sum(amount(resource, each[resource]) for each in parts)
@@ -61,7 +65,7 @@ class ContainerUse(Record):
     recommended: int
     """The most that a VerticalPodAutoscaler thinks it needs; 0 without one."""
     bounded_by: str
-    """That autoscaler, if `recommended` is an upper bound that nothing has capped."""
+    """That autoscaler, if `recommended` is an upper bound that is current and not capped."""
     is_autoscaled: bool
     """Whether an autoscaler sets the request, or would answer a lower one with more replicas."""
 
@@ -83,7 +87,11 @@ class ContainerUse(Record):
             is_set = VpaUpdates.of(pod).has_set(pod, container, resource)
         else:
             is_set = not vertical.is_off and vertical.policy_for(container).controls(resource)
-        recommended, bounded_by = _bound(vertical, container, resource) if vertical else (0, "")
+        autoscalers = with_same_target(vertical, snapshot) if vertical else []
+        recommended, bounded_by = _bound(autoscalers, container, resource)
+        # After such a kill, a working recommender raises its bound above the limit.
+        if resource == MEMORY and any(_was_oom_killed(each, container) for each in pods):
+            bounded_by = ""
         highest = max(each or 0 for each in uses.values())
         is_autoscaled = is_set or _scales_on(resource, pod, snapshot)
         return cls(highest, witnesses, len(running), recommended, bounded_by, is_autoscaled)
@@ -93,13 +101,35 @@ class ContainerUse(Record):
         return max(HEADROOM * self.highest, self.recommended)
 
 
-def _bound(autoscaler: VerticalPodAutoscaler, container: str, resource: str) -> tuple[int, str]:
-    found = autoscaler.recommendation_for(container)
-    upper = amount(resource, found.upper_bound.get(resource, 0))
-    uncapped = amount(resource, found.uncapped_target.get(resource, 0))
-    _, allowed = autoscaler.policy_for(container).bounds(resource)
-    is_capped = 0 < allowed <= upper or uncapped > upper
-    return max(upper, uncapped), autoscaler.name if upper and not is_capped else ""
+def _bound(
+    autoscalers: Sequence[VerticalPodAutoscaler], container: str, resource: str
+) -> tuple[int, str]:
+    """Return the highest recommendation, and the name of its autoscaler.
+
+    The name is empty unless all recommendations are upper bounds that can be trusted.
+    """
+    highest, name, is_trusted = 0, "", True
+    for autoscaler in autoscalers:
+        found = autoscaler.recommendation_for(container)
+        upper = amount(resource, found.upper_bound.get(resource, 0))
+        uncapped = amount(resource, found.uncapped_target.get(resource, 0))
+        _, allowed = autoscaler.policy_for(container).bounds(resource)
+        is_capped = 0 < allowed <= upper or uncapped > upper
+        if is_capped or (upper and autoscaler.doubts_recommendation):
+            is_trusted = False
+        if max(upper, uncapped) > highest:
+            highest, name = max(upper, uncapped), autoscaler.name
+    return highest, name if is_trusted else ""
+
+
+def _was_oom_killed(pod: Pod, container: str) -> bool:
+    statuses = (*pod.status.container_statuses, *pod.status.init_container_statuses)
+    return any(
+        state.terminated is not None and state.terminated.reason == "OOMKilled"
+        for status in statuses
+        if status.name == container
+        for state in (status.state, status.last_state)
+    )
 
 
 def _scales_on(resource: str, pod: Pod, snapshot: Snapshot) -> bool:

@@ -255,6 +255,7 @@ _FIELDS: Final[Mapping[Text, str]] = {
         NodePoolCondition.reason NodePoolCondition.status NodePoolCondition.type
         Condition.reason Condition.status Condition.type Container.restart_policy
         ContainerPort.protocol ContainerRestartRule.action DaemonSetUpdateStrategy.type
+        VerticalAutoscalerCondition.status VerticalAutoscalerCondition.type
         DeploymentStrategy.type Device.binding_conditions Device.binding_failure_conditions
         DeviceCondition.reason DeviceCondition.status DeviceCondition.type
         DeviceRequestAllocationResult.binding_conditions

@@ -65,6 +65,15 @@ def autoscaler_of(workload: Owner | None, snapshot: Snapshot) -> VerticalPodAuto
     return items.get(f"{workload.namespace}/{name}")
 
 
+def with_same_target(
+    autoscaler: VerticalPodAutoscaler, snapshot: Snapshot
+) -> list[VerticalPodAutoscaler]:
+    """Return an autoscaler and all others with the same target, sorted by name."""
+    items = snapshot.in_namespace(VerticalPodAutoscaler, autoscaler.namespace)
+    target = autoscaler.spec.target_ref
+    return [item for _, item in sorted(items.items()) if item.spec.target_ref == target]
+
+
 def _lacks_webhook(snapshot: Snapshot) -> bool:
     """Return whether neither a webhook nor a pod shows that recommendations are applied."""
     configurations = snapshot.all(MutatingWebhookConfiguration).values()

@@ -54,6 +54,7 @@ _ITEM_HEAD: Final = lazy_compile(
 
 Both kubectl and kschedx write items in this order.
 """
+_ROW_OF_TOP: Final = lazy_compile(r" \d{1,9}m +\d{1,9}Mi\b")
 _MAX_DIGITS: Final = 300
 _MAX_UNCLOSED: Final = 10_000
 _LONG_LIST_BYTES: Final = PART_BYTES
@@ -523,6 +524,12 @@ class _Values:
             self._read_object(value, *self._implied, 0)
         elif self._discovered:
             self._builder.skip("")
+        elif isinstance(value, str) and _ROW_OF_TOP.search(value):
+            raise KschedxError(
+                "not-an-object",
+                f"{self._source(value)}: this looks like kubectl top pods without its heading",
+                hint="keep the heading, which says what the columns are: leave out --no-headers",
+            )
         else:
             raise KschedxError(
                 "not-an-object", f"{self._source(value)}: this is text, not a Kubernetes object"

@@ -30,7 +30,11 @@ def read_row(heading: re.Match[str], line: str, namespace: str) -> UseRow | None
     """Read a row; None if the line is none. `namespace` is that of the command."""
     has_namespace, has_container = map(bool, heading.groups())
     row = _ROW.fullmatch(line)
-    if row is None or len(names := row[1].split()) != 1 + has_namespace + has_container:
+    if row is None:
+        return None
+    names, most = row[1].split(), 1 + has_namespace + has_container
+    # With --containers, prometheus-adapter may add a row without a container for the whole pod.
+    if not most - has_container <= len(names) <= most:
         return None
     namespace = names.pop(0) if has_namespace else namespace
     return UseRow(namespace, names[0], "".join(names[1:]), int(row[2]), int(row[3]))

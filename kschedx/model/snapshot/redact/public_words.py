@@ -364,6 +364,7 @@ _WORDS: Final = """
     Unschedulable VolumeAttributesClass WaitForFirstConsumer false hard nodev noexec nosuid soft
     Fail Ignore CONNECT CREATE DELETE UPDATE * */* */eviction pods/* pods/eviction
     Auto InPlace InPlaceOrRecreate Initial Off RequestsAndLimits RequestsOnly pods
+    ConfigUnsupported FetchingHistory LowConfidence NoPodsMatched RecommendationProvided
     Percent Pods never onsuccess progressively
     preferred replica required restart supervised switchover unsupervised
     true

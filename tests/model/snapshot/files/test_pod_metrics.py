@@ -34,6 +34,7 @@ TEXTS = {
     "sum": (f"{HEAD}bare   21m   50Mi\n     ________   ________\n     21m   50Mi\n", SUM),
     "repeated": (f"{HEAD}bare   21m   9Mi\n{HEAD}bare   3m   50Mi\n", SUM),
     "two-forms": (f"{HEAD}bare   21m   50Mi\nPOD   {HEAD}bare   main   21m   50Mi\n", MAIN),
+    "with-pod-row": (f"POD   {HEAD}bare          21m   50Mi\nbare   main   21m   50Mi\n", MAIN),
     "gone": (f"{HEAD}bare   21m   50Mi\nold   1m   1Mi\n", [*SUM, ("default/old", "", 1, 1)]),
 }
 
@@ -83,6 +84,12 @@ def test_top_nodes_asks_for_top_pods(share):
 
     with pytest.raises(KschedxError, match="needs kubectl top pods"):
         read(CLUSTER, nodes)
+
+
+@pytest.mark.parametrize("above", ["", "$ kubectl top pods -A --no-headers\n"])
+def test_top_without_its_heading_asks_for_it(above):
+    with pytest.raises(KschedxError, match="kubectl top pods without its heading"):
+        read(CLUSTER, f"{above}prod   bare   21m   50Mi   \nprod   web   1m   5Mi   \n")
 
 
 def test_use_alone_is_no_cluster():
