@@ -66,7 +66,7 @@ def test_kustomization_tests_the_items_of_a_list(tmp_path: Path) -> None:
 
     assert patch_of(tmp_path, items, "why", "es/es")[1] == [
         {"op": "test", "path": "/spec/nodeSets/0/name", "value": "data"},
-        {"op": "replace", "path": "/spec/nodeSets/0/resources/requests/cpu", "value": "4"},
+        {"op": "add", "path": "/spec/nodeSets/0/resources/requests/cpu", "value": "4"},
     ]
 
 

@@ -3,7 +3,6 @@
 import pytest
 
 from kschedx.model.api.workloads.deployment import Deployment
-from kschedx.model.snapshot.admission.requirements import requirements_of
 from kschedx.model.snapshot.files.load import read_files
 from tests.changes.safety.manifests import both_reports, deployment, manifest, running
 from tests.changes.safety.recordings import merged, risks_of, tried
@@ -109,13 +108,13 @@ def test_reloader_is_known_under_the_names_of_its_rebuilds(image, risks, tmp_pat
 
 
 def test_reloader_is_taken_to_run_if_redaction_has_replaced_the_images(tmp_path):
-    required = deployment({"envFrom": [{"configMapRef": {"name": "settings"}}]}, replicas=2)
-    cluster = running(tmp_path, RELOADER, merged(required, ["metadata", "annotations"], AUTO))
+    names = "configmap.reloader.stakater.com/reload"
+    cluster = running(tmp_path, RELOADER, app({names: "settings"}))
     file = str(tmp_path / "redacted.json")
     assert ask("snapshot", file, "--redact", *cluster).code == 0
-    snapshot = read_files([file])
-    workload = next(each for each in snapshot.all(Deployment).values() if each.replicas == 2)
-    (used,) = requirements_of(workload, snapshot)
-    patch = f"kubectl patch cm {used.name} -n {workload.namespace} -p '{{data: {{a: b}}}}'"
+    workload = next(each for each in read_files([file]).all(Deployment).values() if each.recreates)
+    config_map = f"cm/{workload.metadata.annotations[names]} -n {workload.namespace}"
 
-    assert "Reloader restarts" in str(tried(("-f", file), patch))
+    report = tried(("-f", file), f"kubectl patch {config_map} -p '{{data: {{a: b}}}}'")
+
+    assert "Reloader restarts" in str(report)

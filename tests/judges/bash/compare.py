@@ -87,6 +87,9 @@ class _Recorder(Runner):
             )
         ]
 
+    def default_arguments(self, line: Line) -> tuple[str, ...]:
+        return ()
+
     def run(self, command: Report) -> bool:
         if not self.has_stopped:
             self.lines.append(self._line)
