@@ -43,7 +43,7 @@ SNAPSHOTS = {
     "86e8c64c/scaling.json": ("86e8c64c/scaling.json", 1),
     "f8bf77e5/options.json": ("f8bf77e5/options.json", 0),
     "1f361cf8/use.json": ("1f361cf8/use.json", 1),
-    "9eb0f2f7/conditions.json": ("9eb0f2f7/conditions.json", 1),
+    "12b08a36/conditions.json": ("12b08a36/conditions.json", 1),
 }
 
 
