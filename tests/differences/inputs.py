@@ -1,4 +1,4 @@
-"""Questions about other people's clusters and repositories, which lie in one folder."""
+"""Questions about other people's clusters, repositories and charts, which lie in one folder."""
 
 import subprocess
 from collections.abc import Iterator
@@ -30,11 +30,15 @@ KINDS_WITHOUT_ROLLOUT = ("Job", "CronJob", "Node", "ReplicaSet")
 def questions_about(inputs: Path, scratch: Path) -> Iterator[tuple[str, Question]]:
     """Yield the named questions about each entry of a folder. Commits are put into `scratch`.
 
-    Raises KschedxError for an entry that is neither a git repository nor a dump.
+    Raises KschedxError for an entry that is no git repository, upgrade of a chart or dump.
     """
     for entry in sorted(inputs.resolve().glob("[!.]*")):
-        is_repository = (entry / ".git").exists()
-        asked = _about_repository(entry, scratch) if is_repository else _about_dump(entry)
+        if (entry / ".git").exists():
+            asked = _about_repository(entry, scratch)
+        elif (entry / "new" / "Chart.yaml").exists():
+            asked = _about_chart_upgrade(entry)
+        else:
+            asked = _about_dump(entry)
         for name, question in asked:
             yield f"inputs/{entry.name}/{name}", question
 
@@ -65,6 +69,18 @@ def _about_dump(dump: Path) -> Iterator[tuple[str, Question]]:
             new_tag = question("simulate-upgrade", *target, "--image", image)
         yield f"restart/{kind}/{pod.metadata.namespace}/{name}", restart
         yield f"new-tag/{kind}/{pod.metadata.namespace}/{name}", new_tag
+
+
+def _about_chart_upgrade(folder: Path) -> Iterator[tuple[str, Question]]:
+    """Ask about the upgrade from the chart `old` to `new`, also in a cluster that runs `old`."""
+    values = ("--values", "values.yaml") if (folder / "values.yaml").exists() else ()
+    check = Question.of("check", "new", "--base", "old", "--no-cluster", "-n", "app", *values)
+    yield "check", check._replace(folder=str(folder))
+    if (folder / "before.json").exists():
+        upgrade = "helm", "upgrade", "demo", "./new", "-n", "app", "--reset-values", *values
+        if (folder / "new.yaml").exists():
+            upgrade = "kubectl", "apply", "-n", "app", "-f", "new.yaml"
+        yield "try", Question.of("try", "-f", "before.json", *upgrade)._replace(folder=str(folder))
 
 
 def _some_workloads(snapshot: Snapshot) -> list[tuple[str, str, Pod]]:

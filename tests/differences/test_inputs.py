@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.differences.inputs import LISTS, git, questions_about, with_new_tag
+from tests.model.repository.trees import chart, needs_programs, write
 from tests.questions import ask
 
 
@@ -20,6 +21,19 @@ def test_dump_gets_the_lists_a_restart_and_a_new_tag(tmp_path):
     for change in ("restart", "new-tag"):
         answer = ask(*questions[f"inputs/dump.json/{change}/StatefulSet/prod/db"].arguments)
         assert json.loads(answer.out)["assessment"]["verdict"] == "stuck"
+
+
+@needs_programs
+def test_upgrade_of_a_chart_is_checked_against_its_old_version(tmp_path):
+    folder = tmp_path / "inputs" / "web"
+    folder.mkdir(parents=True)
+    with contextlib.chdir(folder):
+        write(chart("old") | chart("new"))
+
+        [(name, question)] = questions_about(folder.parent, tmp_path / "unused")
+
+        assert (name, question.folder) == ("inputs/web/check", str(folder))
+        assert json.loads(ask(*question.arguments).out)["kind"] == "CheckReport"
 
 
 @pytest.mark.skipif(not shutil.which("git"), reason="needs git")
