@@ -24,13 +24,13 @@ from kschedx.model.cluster.mutations.new_pod import recreated
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.simulate.control_plane import ControlPlane
-from kschedx.replay.simulate.controllers.controller import MAX_PODS_PER_CONTROLLER
 from kschedx.replay.simulate.effect import Effect, Range
 from kschedx.replay.simulate.effect_reader import pods_under
 from kschedx.replay.simulate.end_state import with_moves
 from kschedx.replay.simulate.experiment import Experiment, Wanted
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.outcome import Outcome
+from kschedx.replay.simulate.pod_limit import MAX_PODS_PER_CONTROLLER
 
 _Key = tuple[str, Edits]
 

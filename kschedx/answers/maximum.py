@@ -34,9 +34,9 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.upgrade import RolloutReport
 from kschedx.output.reports.what_if import Limit, MaximumReport
 from kschedx.replay.simulate.control_plane import ControlPlane
-from kschedx.replay.simulate.controllers.controller import MAX_PODS_PER_CONTROLLER
 from kschedx.replay.simulate.controllers.kinds import why_not_simulated
 from kschedx.replay.simulate.effect import Effect
+from kschedx.replay.simulate.pod_limit import MAX_PODS_PER_CONTROLLER
 from kschedx.replay.simulate.rollout import Rollout, SimulatedRollout
 from kschedx.replay.simulate.unready_pods import Recovery
 

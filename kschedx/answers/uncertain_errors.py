@@ -10,6 +10,7 @@ from kschedx.check.findings import Finding, Severity
 from kschedx.check.settings import CheckSettings
 from kschedx.model.api.workloads.workload import Scalable
 from kschedx.output.reports.check import CheckReport
+from kschedx.replay.simulate.pod_limit import MAX_PODS_IN_CLUSTER
 
 _NEED_NODES: Final = (RiskTopic.NO_NODE, RiskTopic.DEADLOCK, RiskTopic.NEVER_ROLLS)
 _MAX_NODES: Final = 200
@@ -34,7 +35,7 @@ def for_any_number_of_nodes(
     check_with: Callable[[int], CheckReport],
 ) -> CheckReport:
     """Keep only those errors that `check_with` also finds with plenty of nodes."""
-    suspects = [finding for finding in report.findings if finding.topic in _NEED_NODES]
+    suspects = [finding for finding in report.findings if _may_lack_nodes(finding)]
     if not suspects:
         return report
     # Each pod that waits or runs may need a node of its own, and so may its successor.
@@ -46,8 +47,13 @@ def for_any_number_of_nodes(
     failing = {finding.object for finding in findings if finding.topic in _NEED_NODES}
 
     def passes(finding: Finding) -> bool:
-        return finding.topic in _NEED_NODES and finding.object not in failing
+        return _may_lack_nodes(finding) and finding.object not in failing
 
     return with_warnings(
         report, settings, passes, "it works with more nodes than the check assumes"
     )
+
+
+def _may_lack_nodes(finding: Finding) -> bool:
+    """Return whether a larger cluster, of a size that Kubernetes supports, may end a finding."""
+    return finding.topic in _NEED_NODES and finding.amount <= MAX_PODS_IN_CLUSTER

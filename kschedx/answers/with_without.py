@@ -34,6 +34,7 @@ from kschedx.replay.simulate.change import (
 from kschedx.replay.simulate.controllers.kinds import why_not_simulated
 from kschedx.replay.simulate.run import run
 from kschedx.replay.simulate.sampling import sample_effects
+from kschedx.replay.simulate.world import World
 
 _GATE: Final = PodSchedulingGate("kschedx.io/what-if")
 _NOT_SIMULATED: Final = "how controllers react to your changes was not simulated"
@@ -82,12 +83,21 @@ def after_reactions(
     end = end.with_objects(kept)
     is_known = result.world.settled and not any(map(_is_unknown, pairs))
     end = end if is_known else _with_doubt(end)
+    end = replace(end, warnings=(*end.warnings, *_notes_on_counted_pods(result.world)))
     deleted = (event.pod.pod for event in result.world.events if event.code == "gone")
     replaced = {pod.key: top_workload(pod, start) for pod in deleted if pod.metadata.controller}
     effects = sample_effects(
         [result.effects], lambda order: simulate(order).effects, result
     ).effects
     return end, replace(setup, known_cluster=None, effects=effects, replaced=replaced)
+
+
+def _notes_on_counted_pods(world: World) -> Iterator[str]:
+    """Yield a note for each workload that has more pods than the simulation has created."""
+    for owner, count in world.unsimulated_pods.items():
+        if count > 0:
+            workload = world.store.top_owner(owner)
+            yield f"{workload} gets more pods than were simulated, so more may be Pending"
 
 
 def _before(snapshot: Snapshot, pairs: Iterable[Versions]) -> Snapshot:

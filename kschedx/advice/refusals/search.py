@@ -65,13 +65,13 @@ from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.change import Apply, Change, MarkNew, Settle
 from kschedx.replay.simulate.control_plane import ControlPlane
-from kschedx.replay.simulate.controllers.controller import MAX_PODS_PER_CONTROLLER
 from kschedx.replay.simulate.controllers.kinds import why_not_simulated
 from kschedx.replay.simulate.controllers.templates import pod_from_template
 from kschedx.replay.simulate.effect_reader import pods_under
 from kschedx.replay.simulate.experiment import Experiment
 from kschedx.replay.simulate.outcome import Outcome, StopCode
 from kschedx.replay.simulate.placing import work_to_place
+from kschedx.replay.simulate.pod_limit import MAX_PODS_PER_CONTROLLER
 from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.scenario import PlainChange
 

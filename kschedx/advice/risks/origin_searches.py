@@ -9,6 +9,7 @@ from kschedx.advice.edit_problem import EditProblem, SolvedProblem, with_price
 from kschedx.advice.edits.corrections import CorrectValue
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.edit import Cost, Edit, Edits, PodEdit, Step, Wording
+from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.placement import DropNodeName
 from kschedx.advice.nodes.pools import is_up_to, node_pool_fixes
 from kschedx.advice.outcomes import Outcomes
@@ -17,6 +18,7 @@ from kschedx.advice.pods.candidates import is_fixable
 from kschedx.advice.pods.search import Hints, solve_pod
 from kschedx.advice.problem import ProblemFacts
 from kschedx.advice.proposers.table import proposer_for
+from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.review import Review
 from kschedx.advice.risks.goal import Goal
 from kschedx.advice.risks.missing_keys import steps_for_keys
@@ -40,6 +42,7 @@ from kschedx.changes.safety.new_pods.pending import PodsWithoutNode
 from kschedx.changes.safety.result import AssessmentOptions
 from kschedx.changes.safety.rollout_result import AssessedRollout
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.addition import changes_additions
@@ -51,6 +54,7 @@ from kschedx.model.snapshot.admission.unread_fields import IS_DRAFT
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.initial_state import SIMULATED_UID_PREFIX
 from kschedx.replay.simulate.kubelet import admission_failure
+from kschedx.replay.simulate.pod_limit import MAX_PODS_IN_CLUSTER
 from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.scenario import PlainChange
 
@@ -82,6 +86,14 @@ def _against_harm(facts: HarmByApply, _: OriginSearch) -> Problem | None:
 
 def _for_pods(facts: PodsWithoutNode, search: OriginSearch) -> Problem:
     target = facts.pending.target
+    if facts.not_created > MAX_PODS_IN_CLUSTER:  # no number of nodes would help
+        fewer = ManualStep(
+            "Ask for fewer pods",
+            (Row(Label.NOTE, f"Kubernetes supports at most {MAX_PODS_IN_CLUSTER} in a cluster"),),
+            result="no pod is left without a node",
+            remedy=RemedyKind.FEWER_REPLICAS,
+        )
+        return ManualProblem([fewer])
     if target.change == SCALED and (problem := _for_stuck(facts.applied, target)):
         return problem
     stored = target.before if isinstance(target.before, Workload) else None

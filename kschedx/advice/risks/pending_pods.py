@@ -35,6 +35,7 @@ from kschedx.replay.engine.scheduler import Ability
 from kschedx.replay.simulate.effect import harmed_in
 from kschedx.replay.simulate.effect_reader import pods_under
 from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.pod_limit import has_endless_queue
 
 _MAX_NEW_NODES: Final = 200
 
@@ -90,6 +91,8 @@ def for_missing_pod(goal: Goal) -> Iterator[ChangeTrial | Edits]:
 
 def more_room(goal: Goal) -> Iterator[ChangeTrial]:
     """Yield the moves or the nodes with which all workloads get their pods, or else this one."""
+    if has_endless_queue(goal.run.world):
+        return
     owners = [goal.owner]
     if goal.rollout is None:
         owners += (each.owner for each in harmed_in(goal.run.effects) if each.owner != goal.owner)

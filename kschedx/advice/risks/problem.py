@@ -52,8 +52,8 @@ from kschedx.model.cluster.ownership import Owner, rollable_owner
 from kschedx.model.cluster.quotas import QuotaRefusal
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.control_plane import ControlPlane
-from kschedx.replay.simulate.controllers.controller import MAX_PODS_PER_CONTROLLER
 from kschedx.replay.simulate.orders import MAX_RUNS
+from kschedx.replay.simulate.pod_limit import MAX_PODS_PER_CONTROLLER
 from kschedx.replay.simulate.rollout import Rollout
 
 _MAX_GOALS: Final = 8

@@ -22,6 +22,7 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import MAX_RUNS, Choices, explore, share_for
 from kschedx.replay.simulate.other_pods import may_get
 from kschedx.replay.simulate.placing import ample_node, any_node
+from kschedx.replay.simulate.pod_limit import exceeds_any_cluster
 from kschedx.replay.simulate.sampling import may_vary, sample_effects
 from kschedx.replay.simulate.scenario import Scenario, Simulated
 from kschedx.replay.simulate.world import World
@@ -83,7 +84,7 @@ def with_writes(result: ChangeResult) -> ChangeResult:
 
 def _orders_worth_trying(first: Simulated) -> int:
     """Return how many orders of events to simulate. In a large cluster, each takes long."""
-    if _is_large_drain(first):
+    if _is_large_drain(first) or exceeds_any_cluster(first.world):
         return 1
     if rollouts_in(first):
         return MAX_RUNS

@@ -15,6 +15,7 @@ from kschedx.replay.simulate.controllers.facts import Basis
 from kschedx.replay.simulate.controllers.kinds import controller_of
 from kschedx.replay.simulate.effect_reader import pods_under
 from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.pod_limit import room_if_too_small
 from kschedx.replay.simulate.world import World
 
 
@@ -49,7 +50,19 @@ def why_missing(world: World, owner: Owner, new_pod: str = "") -> Summary:
             disk = unreachable_volume(world, owner) if world.failed_nodes else ""
             return Summary(disk or f"pod {live.key} {why_not_removed(world, live)}")
     unready = (live for live in pods if not live.ready)
-    return next((Summary(f"{name(p)} {state_on_node(p, world)}") for p in unready), Summary())
+    return next(
+        (Summary(f"{name(p)} {state_on_node(p, world)}") for p in unready),
+        _why_too_many(world, owner),
+    )
+
+
+def _why_too_many(world: World, owner: Owner) -> Summary:
+    """Return why the pods that were only counted get no node; empty if that is not known."""
+    room = room_if_too_small(world, owner)
+    if room is None:
+        return Summary()
+    clause = too_little_room_clause(room, world.store.workloads[owner].desired_pods)
+    return Summary(clause, symptom="not all of its pods get a node")
 
 
 def unreachable_volume(world: World, owner: Owner) -> str:
@@ -83,8 +96,15 @@ def why_undecided(world: World, owner: Owner) -> str:
         return ENDLESS.cause
     missing = [live for live in pods_under(owner, world.store) if not live.ready]
     if not missing and world.count_unsimulated_pods(owner):
+        if room_if_too_small(world, owner) is not None:
+            return ""
         return f"only some pods of {owner} were simulated"
     return next(filter(None, (world.not_checked.get(live.key) for live in missing)), "")
+
+
+def too_little_room_clause(room: int, wanted: int) -> str:
+    """Return why a workload gets stuck although all of its simulated pods have nodes."""
+    return f"even empty nodes would hold only {room} of its {wanted} pods"
 
 
 def _waiting(world: World, owner: Owner) -> list[LivePod]:

@@ -37,6 +37,7 @@ from kschedx.replay.simulate.events import SimulationEvent
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.other_pods import Anyway, doubt_if_they_matter, set_aside_undecided
+from kschedx.replay.simulate.pod_limit import room_if_too_small
 from kschedx.replay.simulate.run import Result, run
 from kschedx.replay.simulate.scenario import Scenario
 from kschedx.replay.simulate.simulation import Simulation
@@ -306,6 +307,11 @@ class SimulatedRollout(Record, dict=True):
         """
         waits = any(not live.node for live in self.pods)
         return 0 if waits else self.world.count_unsimulated_pods(self.owner)
+
+    @cached_property
+    def too_little_room(self) -> int | None:
+        """The room on empty nodes, if only that shows that not all pods get a node; else None."""
+        return room_if_too_small(self.world, self.owner) if self.unsimulated_pods else None
 
     @property
     def complete(self) -> bool:

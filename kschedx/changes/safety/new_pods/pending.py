@@ -31,6 +31,7 @@ from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.engine.causes.never_tried import SchedulerNotServed
 from kschedx.replay.simulate.controllers.kinds import controller_of
 from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.pod_limit import room_on_empty_nodes
 
 if TYPE_CHECKING:
     from kschedx.changes.safety.new_pods.diagnosed_pod import DiagnosedPod
@@ -140,7 +141,7 @@ class NewPods(Record, dict=True):
         for target in applied.new_or_scaled:
             pods = applied.pods(target) if world.count_unsimulated_pods(target.owner) else []
             if pods and not self._without_node(target):
-                capacity = sum(n.max_copies_of(pods[0].view) for n in world.cluster.nodes.values())
+                capacity = room_on_empty_nodes(world, pods[0].view)
                 yield PartlySimulated(target, len(pods), wanted_pods(applied, target), capacity)
 
     @property

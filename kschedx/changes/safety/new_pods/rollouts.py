@@ -17,6 +17,7 @@ from kschedx.changes.risks.risk import (
     located,
     would,
 )
+from kschedx.changes.safety import suspects
 from kschedx.changes.safety.card import outlook_of
 from kschedx.changes.safety.detectors.table import find_issues
 from kschedx.changes.safety.failed_starts import start_origin, start_topic
@@ -94,6 +95,9 @@ class WrittenRollout(Record):
             RiskTopic.DEADLOCK if result.outcome is RolloutOutcome.DEADLOCK else RiskTopic.MAY_STOP
         )
         run = result.analysis.worst
+        if run.too_little_room is not None:
+            excess = run.wanted - run.too_little_room
+            origin = replace(origin, suspects=suspects.replicas(run.wanted), amount=excess)
         obstacle = run.world.cannot_start.get(run.stuck_pod.uid) if run.stuck_pod else None
         if obstacle and obstacle.need in (None, NeedKind.OBJECT):
             own, topic = start_origin(target.shown, obstacle), start_topic(obstacle)

@@ -7,6 +7,7 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, join_names
+from kschedx.changes.scenarios.missing_pods import too_little_room_clause
 from kschedx.changes.scenarios.rollout.report import (
     Competitor,
     RolloutOutcome,
@@ -63,6 +64,8 @@ def describe(rollout: SimulatedRollout) -> RolloutRun:
 
 
 def _verdict_on(rollout: SimulatedRollout, end_state: Outcome) -> RolloutOutcome:
+    if rollout.too_little_room is not None:
+        return RolloutOutcome.DEADLOCK
     if rollout.world.not_checked or not rollout.world.settled or rollout.unsimulated_pods:
         return RolloutOutcome.NOT_CHECKED
     if end_state.stop is None:
@@ -146,6 +149,7 @@ class _Description:
             room_holders=tuple(self._room_holder()) if stuck else (),
             unchanged=rollout.controller.unchanged_pods(),
             strategy_step=rollout.controller.strategy_step(),
+            is_partly_simulated=bool(rollout.unsimulated_pods),
             refusals=tuple(rollout.refusals) if stuck else (),
             notes=tuple(filter(None, notes)),
             not_checked=tuple(
@@ -229,6 +233,8 @@ class _Description:
 
     def _reason(self) -> str:
         rollout = self.rollout
+        if rollout.too_little_room is not None:
+            return too_little_room_clause(rollout.too_little_room, rollout.wanted)
         if not rollout.world.settled:
             return "the simulation never settles: the same events repeat"
         if self.world.not_checked:

@@ -161,6 +161,8 @@ class RolloutRun(Record):
     """The scheduler's plugins that the pods depend on, and that the simulation has left out."""
     is_refused: Hidden[bool] = False
     """Whether the API server refuses the template itself, so that nothing rolls out."""
+    is_partly_simulated: Hidden[bool] = False
+    """Whether all simulated pods have nodes, so that the step at which it stops is not known."""
     refusals: Hidden[tuple[CreationRefusal, ...]] = ()
     """The reasons why the API server refuses the next pod or ReplicaSet of a stuck rollout."""
 
@@ -212,6 +214,8 @@ class RolloutRun(Record):
     @property
     def where(self) -> str:
         """The end of "would deadlock", such as " at its first pod"; empty for a single pod."""
+        if self.is_partly_simulated:
+            return ""
         if self.named_step:
             return f" at {self.named_step}"
         if self.step > 1:

@@ -42,6 +42,8 @@ class RolloutSummarizer(Record, dict=True):
             return Summary(cause, outlook="No pod is replaced.", symptom="its template is invalid")
         if self.outcome is RolloutOutcome.NOT_CHECKED:
             summary = not_checked_summary(self.rollout, self.run)
+        elif self.run.is_partly_simulated:
+            summary = Summary(self.run.reason, symptom="not all of its pods get a node")
         elif self.outcome.finding:
             summary = DeadlockCause(self.rollout, self.run, self.new_pod).summary()
             summary = replace(summary, outlook=" ".join((*self._serving(), *self._rollback())))

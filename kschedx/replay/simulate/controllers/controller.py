@@ -6,7 +6,7 @@ simulation are in `model/api/workloads/workload.py`.
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import ClassVar, Final, Generic, TypeVar, cast
+from typing import ClassVar, Generic, TypeVar, cast
 
 from kschedx.base.record import Record
 from kschedx.model.api.pod import PodTemplate
@@ -17,15 +17,10 @@ from kschedx.replay.simulate.controllers.facts import Basis, OutsideWait, Strate
 from kschedx.replay.simulate.controllers.templates import pod_from_template, pod_suffix
 from kschedx.replay.simulate.events import RESYNC
 from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.pod_limit import pod_limit
 from kschedx.replay.simulate.world import World
 
 W = TypeVar("W", bound=Workload)
-MAX_PODS_PER_CONTROLLER: Final = 1000
-"""Maximum number of pods that are simulated for one controller.
-
-A manifest may ask for two billion replicas, so pods beyond the limit are only counted. If the
-controller already has more pods in the snapshot, that number is the limit instead.
-"""
 
 
 class MissedDeadline(Record):
@@ -175,10 +170,7 @@ def cap_pods_to_create(world: World, owner: Owner, existing: int, missing: int) 
     The controller has `existing` pods and wants `missing` more. Pods beyond the limit are only
     counted, in `World.unsimulated_pods`.
     """
-    parent = world.store.owner_of(owner)
-    siblings = world.initial.store.replica_sets_of(parent) if parent is not None else (owner,)
-    before = sum(map(world.initial.count_active, siblings))
-    count = min(missing, max(MAX_PODS_PER_CONTROLLER, before) - existing)
+    count = min(missing, max(pod_limit(world, owner, existing + missing) - existing, 0))
     world.unsimulated_pods[owner] = missing - count
     return count
 

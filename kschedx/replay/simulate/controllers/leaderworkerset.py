@@ -33,7 +33,6 @@ from kschedx.model.cluster.ownership import Owner
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.simulate.controllers.controller import (
-    MAX_PODS_PER_CONTROLLER,
     Controller,
     cap_pods_to_create,
 )
@@ -47,6 +46,7 @@ from kschedx.replay.simulate.controllers.templates import pod_from_template, tem
 from kschedx.replay.simulate.events import RESYNC
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Race
+from kschedx.replay.simulate.pod_limit import MAX_PODS_PER_CONTROLLER
 from kschedx.replay.simulate.world import World
 
 _MOMENT_SECONDS: Final = Fraction(1, 10)
