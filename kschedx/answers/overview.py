@@ -111,13 +111,14 @@ class _Ranking:
             own = by_owner.setdefault(top_workload(pod, self._snapshot), [])
             own += [] if (age := self._age(pod)) is None else [age]
         ages = [age for own in by_owner.values() for age in own]
+        lacks_status = any(each.lacks_status for each in row.explanations)
         row = replace(
             row,
             owners=tuple(by_owner),
             target=pods[0].key,
             waited_seconds=max(ages, default=None),
             shortest_wait=min((max(own) for own in by_owner.values() if own), default=None),
-            down=self._down(by_owner),
+            down=() if lacks_status else self._down(by_owner),
         )
         is_effect, urgency = _is_effect(row), self._urgency(pods[0])
         row = replace(row, is_old=urgency.is_old, is_critical=urgency.signs < -1)

@@ -99,8 +99,11 @@ def _merged(report: WhyReport, full: WhyReport, target: str, other_pods: int) ->
         # A pod without a controller is named as its own workload.
         is_counted = other_pods and any(owner.kind != BARE_POD for owner in others)
         who = f"{format_count(other_pods, 'more pod')} of " if is_counted else ""
-        verb = agree(other_pods or len(others), "waits", "wait")
-        text = f"{who}{few_names(row.workloads[1:])} {verb} for the same reason"
+        count, names = other_pods or len(others), few_names(row.workloads[1:])
+        if report.explanations and all(each.lacks_status for each in report.explanations):
+            text = f"{who}{names} {agree(count, 'has', 'have')} no status either"
+        else:
+            text = f"{who}{names} {agree(count, 'waits', 'wait')} for the same reason"
         notes = Row(Label.NOTE, text), *notes
     fixes = {each.pod.key: each.fixes for each in full.explanations}
     return replace(

@@ -29,7 +29,14 @@ from kschedx.answers.targets import find_node, find_target, means_all_pods, with
 from kschedx.base.errors import KschedxError
 from kschedx.base.parallel import ParallelMap, map_sequentially
 from kschedx.base.record import Record, field, replace
-from kschedx.base.words import OnProgress, agree, no_progress, noun_and_names
+from kschedx.base.words import (
+    OnProgress,
+    agree,
+    few_names,
+    format_count,
+    no_progress,
+    noun_and_names,
+)
 from kschedx.diagnosis.explain.investigation import Investigation, investigate
 from kschedx.diagnosis.explain.replay import replay_on_node
 from kschedx.diagnosis.explain.reported.agreement import AgreementStatus
@@ -417,8 +424,12 @@ def _crashes(pods: Sequence[Pod], replays: AllReplays) -> Iterator[tuple[str, Fa
 
 
 def _crash_rows(crashes: Mapping[str, Fault], *, has_others: bool) -> Iterator[Row]:
-    for key, fault in islice(crashes.items(), _MAX_CRASH_ROWS):
-        row = Row.of(Label.FOUND, fault.clause(f"pod {key}"))
+    listed = islice(crashes.items(), _MAX_CRASH_ROWS)
+    rows = [Row.of(Label.FOUND, fault.clause(f"pod {key}")) for key, fault in listed]
+    if others := list(crashes)[_MAX_CRASH_ROWS:]:
+        more = f"{format_count(len(others), 'more pod')} {agree(len(others), 'crashes', 'crash')}"
+        rows.append(Row(Label.FOUND, f"{more}: {few_names(others)}"))
+    for row in rows:
         yield row.as_detail() if has_others else row
 
 

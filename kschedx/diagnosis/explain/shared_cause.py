@@ -185,6 +185,7 @@ _FURTHER_VALUES: Final[Mapping[str, Callable[[Evidence, Any], Hashable]]] = {
     "volume-not-mounted": _error_of_kubelet,
     "sandbox-not-created": _error_of_kubelet,
     "not-started": lambda e, _: (e.pod.runs_its_containers, e.pod.has_started_container),
+    "kubelet-silent": lambda evidence, diagnosis: diagnosis.lacks_status(evidence),
     "fields-not-read": _shown_by_text,
     "nodes-not-read": _shown_by_text,
     "scheduling-gated": lambda _, d: next(filter(None, map(known_gate, d.gates)), d.gates),

@@ -123,7 +123,7 @@ class ReportedDiagnosis(Record):
             found.clauses,
             found.shared_cause,
             found.culprit.changes if found.culprit else (),
-            down_workload(found.evidence),
+            _down(found),
         )
 
 
@@ -164,6 +164,8 @@ class Explanation(Record):
     scheduler: str
     """The name of the scheduler that handles the pods."""
     node_count: int
+    lacks_status: Hidden[bool] = False
+    """Whether the input has no status for the pods, so that they may well be running."""
     priority_rows: tuple[Row, ...] = ()
     """Which priority would let the pod preempt; empty unless it lacks room and fixes are sought."""
     implied_row: Hidden[Row | None] = None
@@ -380,14 +382,21 @@ def explain_briefly(found: Investigation) -> Explanation:
         pods=(PodReference.of(evidence.pod),),
         situation=evidence.situation,
         diagnosis=ReportedDiagnosis(
-            diagnosis.code, state, found.reason, "", (), (), {}, down=down_workload(evidence)
+            diagnosis.code, state, found.reason, "", (), (), {}, down=_down(found)
         ),
         owners=(top_workload(evidence.pod, evidence.snapshot),),
         scheduler=evidence.attempt.scheduler,
         node_count=evidence.attempt.node_count,
+        lacks_status=diagnosis.lacks_status(evidence),
         winners=() if evidence.situation in NO_LONGER_TRIED else evidence.attempt.winners,
         placement=evidence.placement if evidence.replayed else None,
     )
+
+
+def _down(found: Investigation) -> ObjectName | None:
+    """Return the workload if it is known to be down, which a pod without a status does not show."""
+    evidence = found.evidence
+    return None if found.diagnosis.lacks_status(evidence) else down_workload(evidence)
 
 
 def explain(found: Investigation, *, with_nodes: bool = False) -> Explanation:
@@ -417,6 +426,7 @@ def outline_of(found: Investigation) -> Explanation:
         owners=(top_workload(pod, evidence.snapshot),),
         scheduler=attempt.scheduler,
         node_count=attempt.node_count,
+        lacks_status=diagnosis.lacks_status(evidence),
     )
     if not evidence.replayed:
         return common(recorded=recorded_message(pod))

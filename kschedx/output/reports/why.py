@@ -199,7 +199,7 @@ class WhyReport(Report, kw_only=True):
             first = self.explanations[0]
             pods = _pending_pods(self.alike_count, first)
             subject = _subject(str(first.owners[0]), first.diagnosis)
-            return f"{subject} has {pods}: {first.diagnosis.reason}."
+            return _with_reason(f"{subject} has {pods}", first.diagnosis.reason, first)
         if not self.asked:
             first = self.explanations[0]
             down = first.diagnosis.down
@@ -226,8 +226,11 @@ class WhyReport(Report, kw_only=True):
     def _overview_headline(self) -> str:
         where = "" if self.all_namespaces else f" in {self.asked}"
         queued = {name for each in self.admissions for name in each.workloads}
+        unknown = sum(len(each.pods) for each in self.shown if each.lacks_status)
+        pending = sum(len(each.pods) for each in self.shown) - unknown
         waiting = _clauses(
-            (sum(len(each.pods) for each in self.shown), "pod", "is Pending", "are Pending"),
+            (pending, "pod", "is Pending", "are Pending"),
+            (unknown, "pod", "has no status", "have no status"),
             (len(queued), "workload", "waits for Kueue", "wait for Kueue"),
         )
         missing = sum(each.missing for each in self.lacking)
@@ -295,7 +298,7 @@ class WhyReport(Report, kw_only=True):
         if self.pod_count > 1 and (is_per_pod or self._reason_count > 1) and not is_partial:
             pending += f", such as {first.pod.name}"
         reason = self.overview[0].message if is_partial else first.diagnosis.reason
-        return f"{pending}: {reason}."
+        return _with_reason(pending, reason, first)
 
     @property
     def featured(self) -> Explanation | None:
@@ -388,9 +391,16 @@ def _subject(name: str, diagnosis: ReportedDiagnosis) -> str:
 
 def _pending_pods(count: int, first: Explanation) -> str:
     """Return words such as "3 Pending pods". A single one with a lasting name is named."""
-    pods = format_count(count, "Pending pod")
+    pods = format_count(count, "pod" if first.lacks_status else "Pending pod")
     has_name = any(workload_kind(owner.kind).has_ordinals for owner in first.owners[:1])
     return f"{pods}, {first.pod.name}" if count == 1 and has_name else pods
+
+
+def _with_reason(has_pods: str, reason: str, first: Explanation) -> str:
+    """Return the sentence that a workload has pods that wait, and why."""
+    if first.lacks_status:
+        return f"{has_pods} whose state is not known: the input has no status."
+    return f"{has_pods}: {reason}."
 
 
 def _clauses(*counts: tuple[int, str, str, str]) -> list[str]:

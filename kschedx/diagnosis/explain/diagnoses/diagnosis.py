@@ -95,6 +95,10 @@ class Diagnosis(BaseDiagnosis[Evidence]):
         is_undecided = evidence.situation is Situation.NOT_CHECKED
         return "may be Pending" if is_undecided else "would be Pending"
 
+    def lacks_status(self, evidence: Evidence) -> bool:
+        """Return whether the pod counts as Pending only because the input has no status for it."""
+        return False
+
     def autoscaler_clause(self, evidence: Evidence) -> str:
         """Return the clause on the autoscaler that the verdict adds to the `reason`; often none."""
         return refusal_clause(evidence)

@@ -66,8 +66,12 @@ def other_pod_rows(report: WhyReport) -> Iterator[Row]:
     """Yield the rows on pods that wait like the one that was asked about, and on left-over ones."""
     others = report.alike_count - 1
     if others > 0 and not report.stands_for_workload:
-        first, verb = report.explanations[0], agree(others, "waits", "wait")
-        text = f"{format_count(others, 'more pod')} of {first.owners[0]} {verb} for the same reason"
+        first = report.explanations[0]
+        pods = f"{format_count(others, 'more pod')} of {first.owners[0]}"
+        if first.lacks_status:
+            text = f"{pods} {agree(others, 'has', 'have')} no status either"
+        else:
+            text = f"{pods} {agree(others, 'waits', 'wait')} for the same reason"
         yield Row(Label.NOTE, text, is_detail=first.situation not in FITS_NO_NODE)
     if groups := [group for group in report.rejected if group.leftover]:
         count = sum(len(group.pods) for group in groups)

@@ -216,6 +216,12 @@ class KubeletSilent(PlacedDiagnosis):
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
         return cls(evidence.pod.spec.node_name) if progress.silent else None
 
+    def lacks_status(self, evidence: Evidence) -> bool:
+        return is_export(evidence)
+
+    def state(self, evidence: Evidence) -> str:
+        return f"is assigned to {self.node}" if is_export(evidence) else super().state(evidence)
+
     def reason(self, evidence: Evidence) -> str:
         if is_export(evidence):
             return "the input has no status for it, so its state is not known"
