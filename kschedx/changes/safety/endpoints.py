@@ -42,6 +42,13 @@ class Backend(NamedTuple):
     pod: Pod
 
 
+class DeclaredPort(NamedTuple):
+    """The number of a named port, with the name of its container."""
+
+    container: str
+    number: int
+
+
 class Endpoints(Record, dict=True):
     """Finds the pods and ports that Services can lead to after one change."""
 
@@ -182,11 +189,20 @@ class Endpoints(Record, dict=True):
 
     def named_ports(self, spec: PodSpec) -> dict[str, int]:
         """Return the numbers of the ports that a targetPort can name, by their `port_key`."""
+        return {key: ports[0].number for key, ports in self.declared_ports(spec).items()}
+
+    def declared_ports(self, spec: PodSpec) -> dict[str, list[DeclaredPort]]:
+        """Return all ports that have each `port_key`. A targetPort leads to the first of them."""
         containers = list(spec.containers)
         if self.change.plane.server.minor >= _FIRST_MINOR_WITH_SIDECAR_PORTS:
             containers += (each for each in spec.init_containers if each.restartable)
-        ports = (port for container in containers for port in container.ports if port.name)
-        return {port_key(port.name, port.protocol): port.container_port for port in ports}
+        ports: dict[str, list[DeclaredPort]] = {}
+        for container in containers:
+            for port in container.ports:
+                if port.name:
+                    declared = DeclaredPort(container.name, port.container_port)
+                    ports.setdefault(port_key(port.name, port.protocol), []).append(declared)
+        return ports
 
     def unresolved(self, service: Service, specs: Iterable[PodSpec]) -> list[ServicePort]:
         """Return the ports whose targetPort has a name that none of these pods has."""

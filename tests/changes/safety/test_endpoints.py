@@ -297,3 +297,44 @@ def test_a_service_of_one_member_is_a_doubt_if_that_member_goes(replicas, is_dou
 
     assert not messages(report, "no-endpoints")
     assert bool(messages(report, "traffic")) is is_doubted
+
+
+def with_containers(*ports):
+    """Return the app with a container for each name, port name and number."""
+    item = app()
+    spec = item["spec"]["template"]["spec"]
+    (own,) = spec["containers"]
+    spec["containers"] = [
+        own | {"name": name or own["name"], "ports": [{"name": port, "containerPort": number}]}
+        for name, port, number in ports
+    ]
+    return item
+
+
+def test_container_that_takes_the_name_of_a_target_port_is_unsafe(cluster, tmp_path):
+    item = with_containers(("stats", "http", 9100), ("", "http", 8080))
+
+    checked, _ = both_reports(tmp_path, item, cluster=cluster)
+    script = tried(cluster, f"kubectl apply -f {saved(tmp_path, item)}")
+
+    (finding,) = checked["findings"]
+    assert (finding["rule"], finding["severity"]) == ("no-endpoints", "warning")
+    assert "port 9100 of container stats, and no longer port 8080" in finding["message"]
+    assert [risk["code"] for risk in script["assessment"]["risks"]] == ["no-endpoints"]
+
+
+@pytest.mark.parametrize(
+    "ports",
+    [
+        [("", "http", 8080), ("stats", "http", 9100)],
+        [("stats", "metrics", 9100), ("", "http", 8080)],
+        [("proxy", "http", 8443), ("", "inner", 8080)],
+        [("twin", "http", 8080), ("", "http", 8080)],
+        [("", "http", 9090)],
+    ],
+    ids=["a later container", "another name", "a proxy", "the same number", "a new number"],
+)
+def test_target_port_that_stays_or_moves_on_purpose_is_no_risk(ports, cluster, tmp_path):
+    checked, _ = both_reports(tmp_path, with_containers(*ports), cluster=cluster)
+
+    assert checked["findings"] == []

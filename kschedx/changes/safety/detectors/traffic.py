@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from functools import cache
+from itertools import product
 from typing import Final
 
 from kschedx.base.record import Record, cached_property, replace
@@ -130,6 +131,8 @@ class _KeptService(Record, dict=True):
             return _doubt(self.old, "may lead to no pod", why)
         if ports := self._lost_ports(each.pod for each in selected):
             return self._without_port(ports[0], selected[0])
+        if risk := next(self._taken_ports(selected), None):
+            return risk
         if any(pod.ready for pod in self.served) and self._has_gap():
             is_same = self.old.spec == self.new.spec
             when = "for a time" if is_same else "until the first new one is Ready"
@@ -153,6 +156,39 @@ class _KeptService(Record, dict=True):
             if port_key(port.target_port, port.protocol)
             not in endpoints.injected_ports(self.served[0])
         ]
+
+    def _taken_ports(self, selected: list[Backend]) -> Iterator[Risk]:
+        """Yield a risk for each named targetPort that another container takes over.
+
+        If the container that has served the port gives up the name, the move is meant.
+        """
+        endpoints, name = self.endpoints, ObjectName.of(self.new)
+        old_pods = {endpoints.workload_of(pod): pod for pod in self.served}
+        new_pods = {workload: pod for workload, pod in selected if workload in old_pods}
+        old_keys = {port_key(port.target_port, port.protocol) for port in self.old.spec.ports}
+        for port, (workload, pod) in product(self.new.spec.ports, new_pods.items()):
+            key = port_key(port.target_port, port.protocol)
+            before = endpoints.declared_ports(old_pods[workload].spec).get(key)
+            after = endpoints.declared_ports(pod.spec).get(key)
+            if not (before and after and key in old_keys):
+                continue
+            served, first = before[0], after[0]
+            hidden = (each for each in after[1:] if each.container == served.container)
+            if (own := next(hidden, None)) is None or own.number == first.number:
+                continue
+            found = f"containers {first.container} and {own.container} both have a port named {key}"
+            origin = RiskOrigin(
+                name,
+                f"the port {port.port} of {name} would lead to another container",
+                f"its targetPort {key} means port {first.number} of container {first.container}, "
+                f"and no longer port {served.number} of container {served.container}",
+                (Row(Label.FOUND, f"in {workload}, {found}, and the first one counts"),),
+                suspects=(
+                    replace(_port_name_field(first.container, port), object=workload),
+                    replace(_port_field(port), object=name),
+                ),
+            )
+            yield _risk(origin, workload, endpoints.change)
 
     def _has_gap(self) -> bool:
         """Return whether it leaves its pods before it has others."""
@@ -275,6 +311,12 @@ def _of_unknown(service: Service, pods: list[Backend], endpoints: Endpoints) -> 
 
 def _port_field(port: ServicePort) -> Suspect:
     return Suspect(("spec", "ports", Where(("port",), str(port.port)), "targetPort"))
+
+
+def _port_name_field(container: str, port: ServicePort) -> Suspect:
+    """Return the name of the container's port that is the targetPort of a Service's port."""
+    named = Where(("name",), str(port.target_port))
+    return suspects.in_pod("containers", Where(("name",), container), "ports", named, "name")
 
 
 def _risk(origin: RiskOrigin, workload: ObjectName, change: ChangeResult) -> Risk:
