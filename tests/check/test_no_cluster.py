@@ -48,7 +48,59 @@ NFS, DISK = volume(nfs={"server": "a", "path": "/"}), volume(csi={"driver": "dis
 APART = affinity("podAntiAffinity")
 PORT = [{"name": "main", "image": "a:1", "ports": [{"containerPort": 80, "hostPort": 80}]}]
 ONE_AT_A_TIME = web(volumes=DATA, workload_spec=RECREATE)
+TOGETHER = affinity("podAffinity")
+AGENT = workload("DaemonSet", "agent", None, "1", tolerations=[{"operator": "Exists"}])
+
+
+def rack(**spec):
+    return document("v1", "Node", {"name": "rack-7", "labels": {"edge": "true"}}, spec=spec)
+
+
+def together(**more):
+    (term,) = TOGETHER["podAffinity"][REQUIRED]
+    return {"podAffinity": {REQUIRED: [term | more]}}
+
+
+def on_hosts(*names):
+    rule = {"key": "kubernetes.io/hostname", "operator": "In", "values": names}
+    return {"nodeAffinity": {REQUIRED: {"nodeSelectorTerms": [{"matchExpressions": [rule]}]}}}
+
+
+def sharing(replicas=2, **more):
+    return claim() + web(replicas, volumes=DATA, **more)
+
+
 CASES = {
+    "a node that only gets labels": (rack() + AGENT, []),
+    "a node that only gets a taint": (
+        rack(taints=[{"key": "a", "effect": "NoSchedule"}]) + AGENT,
+        [],
+    ),
+    "a pod for a node that gets a taint": (
+        rack(taints=[{"key": "a", "effect": "NoSchedule"}])
+        + web(nodeSelector={"kubernetes.io/hostname": "rack-7"}),
+        ["unschedulable"],
+    ),
+    "a claim of pods that keep together": (sharing(affinity=TOGETHER), []),
+    "a claim of a pod whose successor joins it": (sharing(1, affinity=TOGETHER), []),
+    "a claim of pods for one host": (sharing(affinity=on_hosts("a")), []),
+    "a claim of pods that select a host": (
+        sharing(nodeSelector={"kubernetes.io/hostname": "a"}),
+        [],
+    ),
+    "a claim of pods for two hosts": (sharing(affinity=on_hosts("a", "b")), ["rollout-at-risk"]),
+    "a claim of pods that share only a zone": (
+        sharing(affinity=together(topologyKey="topology.kubernetes.io/zone")),
+        ["rollout-at-risk"],
+    ),
+    "a claim of pods that keep to their revision": (
+        sharing(affinity=together(matchLabelKeys=["pod-template-hash"])),
+        ["rollout-at-risk"],
+    ),
+    "a claim of pods that follow others": (
+        sharing(affinity=affinity("podAffinity", "b")) + web(2, "b"),
+        ["rollout-at-risk"],
+    ),
     "two pools": (web(nodeSelector={"pool": "a"}) + web(name="b", nodeSelector={"pool": "b"}), []),
     "a number in a label": (web(affinity=on_nodes("Gt", "4")), []),
     "a contradiction": (

@@ -32,6 +32,7 @@ from kschedx.changes.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.changes.scenarios.rollout.new_pods import extra_pods
 from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
 from kschedx.model.api.storage import (
@@ -43,6 +44,7 @@ from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import Rollable, Workload, runs_to_completion
 from kschedx.model.cluster.mutations.new_pod import admit_pod, next_pod_of
 from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.placement import HOSTNAME, ZONE
 from kschedx.model.cluster.pod_creation import CreationRefusal, refusals
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.start_obstacles import StartObstacle
@@ -76,6 +78,8 @@ _CREATED_IN_SIMULATION = frozenset({*WITH_PODS, PersistentVolumeClaim})
 """The kinds of objects that the simulation creates itself, so that controllers react."""
 _START_SECONDS = 120
 """More than a simulated pod takes to start, apart from the delays that it states."""
+_LABELS_OF_KUBELET = (ZONE, "kubernetes.io/os", "kubernetes.io/arch")
+"""The labels that a node has whatever its manifest says, beside its host name."""
 
 
 class ManifestApply(Scenario, kw_only=True):
@@ -345,4 +349,18 @@ def _stored(manifest: Object, plan: ApplyPlan, server: Release) -> Object:
     item = apply_defaults(manifest, server)
     if isinstance(item, PersistentVolume):  # its controller ends the phase Pending at once
         return replace(item, status=PersistentVolumeStatus(phase="Available"))
+    if isinstance(item, Node) and plan.before.assumed_nodes:
+        return _as_assumed_node(item, plan.before)
     return item
+
+
+def _as_assumed_node(manifest: Node, cluster: Snapshot) -> Node:
+    """Return a node with the labels and taints of its manifest, and the room of the assumed ones.
+
+    Only a kubelet gives a node room. So the manifest is taken to be for a node that exists.
+    """
+    assumed = next(iter(cluster.all(Node).values()))
+    labels = {key: assumed.labels[key] for key in _LABELS_OF_KUBELET if key in assumed.labels}
+    labels[HOSTNAME] = manifest.name
+    metadata = replace(manifest.metadata, labels=labels | manifest.labels)
+    return replace(manifest, metadata=metadata, status=assumed.status)
