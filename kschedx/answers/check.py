@@ -20,7 +20,7 @@ from kschedx.changes.deploy.target import CHANGED, NEW, Target
 from kschedx.changes.risks.risk import RiskTopic, Verdict
 from kschedx.changes.safety.assumptions import assumptions_of
 from kschedx.changes.safety.dry_runs import dry_run_notes, unasked_policies
-from kschedx.changes.safety.new_pods.additions import assumed_additions
+from kschedx.changes.safety.new_pods.additions import assumed_additions, notes_on_additions
 from kschedx.changes.safety.result import AssessmentOptions
 from kschedx.check.assumed_cluster import (
     assumption,
@@ -94,6 +94,7 @@ def check(  # noqa: PLR0913
         for item, difference in resource_change.without_workload()
     )
     failing = {finding.object for finding in reported if is_error(finding)}
+    additions = tuple(assumed_additions(applied, reported))
     limits = (
         *assumed,
         *snapshot.warnings,
@@ -103,7 +104,7 @@ def check(  # noqa: PLR0913
         *dry_run_notes(list(plan.sync.writes.values()), snapshot, deletes=bool(plan.pruned)),
         *(() if reported else unasked_policies(plan.writes, snapshot)),
         *(() if failing or not applied.targets else assumed_no_quota(snapshot)),
-        *assumed_additions(applied, reported),
+        *notes_on_additions(additions),
     )
     judged = {finding.object for finding in new if finding.rule != NOT_CHECKED}
     queued = (
@@ -131,6 +132,7 @@ def check(  # noqa: PLR0913
         deleted=tuple(sorted(map(ObjectName.of, plan.pruned))),
         rolled_out=tuple(t.shown for t in applied.targets if _rolls_out(t)),
         seem_unchanged=plan.seem_unchanged,
+        additions=additions,
         limits=limits,
         skipped=manifests.skipped,
         notes=(*manifests.skipped, *plan.notes(), *limits, *_batch_scheduler_notes(applied)),

@@ -11,6 +11,7 @@ from kschedx.answers.finding_places import FindingPlaces
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import OnProgress, join_all, join_names, no_progress
 from kschedx.changes.deploy.manifests.plan import ManifestChange
+from kschedx.changes.safety.new_pods.additions import notes_on_additions
 from kschedx.check.findings import CheckOutcome, Finding
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.release import Release
@@ -74,7 +75,11 @@ class RenderedRepository:
         self._variants = variants_of_named(repository, roots) if question.as_one else []
         self._roots = [each for each in roots if each.root not in self._variants]
         self.clusters = clusters_of(
-            repository, self._roots, as_one=question.as_one, destination=question.destination
+            repository,
+            self._roots,
+            question.namespace,
+            as_one=question.as_one,
+            destination=question.destination,
         )
         self._reader = ManifestReader(
             repository, question.namespace, skips_others=question.skips_others
@@ -159,6 +164,14 @@ def _merged(reports: Sequence[CheckReport], clusters: Sequence[Cluster]) -> Chec
 
     findings = _with_clusters(reports, clusters)
     assumed = max((report.limits[0] for report in reports), key=len)  # each has such a note first
+    # Several clusters often make the same assumption, each for other workloads.
+    additions = once(lambda report: report.additions)
+    on_additions = tuple(notes_on_additions(additions))
+
+    def other_notes(report: CheckReport, notes: Iterable[str]) -> Iterator[str]:
+        merged = {report.limits[0], *notes_on_additions(report.additions)}
+        return (note for note in notes if note not in merged)
+
     return replace(
         reports[0],
         node_count=max(report.node_count for report in reports),
@@ -173,9 +186,10 @@ def _merged(reports: Sequence[CheckReport], clusters: Sequence[Cluster]) -> Chec
         deleted=once(lambda report: report.deleted),
         rolled_out=once(lambda report: report.rolled_out),
         seem_unchanged=once(lambda report: report.seem_unchanged),
-        limits=(assumed, *once(lambda report: report.limits[1:])),
+        additions=additions,
+        limits=(assumed, *once(lambda report: other_notes(report, report.limits)), *on_additions),
         skipped=once(lambda report: report.skipped),
-        notes=(assumed, *once(lambda r: (note for note in r.notes if note != r.limits[0]))),
+        notes=(assumed, *once(lambda report: other_notes(report, report.notes)), *on_additions),
         cut_short=once(lambda report: report.cut_short),
     )
 

@@ -9,10 +9,16 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.base.words import format_count
-from kschedx.changes.deploy.manifests.plan import ManifestChange, plan_apply, plan_without_writes
+from kschedx.changes.deploy.manifests.plan import (
+    ManifestChange,
+    plan_apply,
+    plan_without_writes,
+    without_pods_of,
+)
 from kschedx.changes.deploy.manifests.simulated import ManifestApply
 from kschedx.changes.risks.risk import RiskTopic
 from kschedx.check.findings import Finding
+from kschedx.check.finished_jobs import is_soon_deleted
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import LabelSelector, Object, ObjectMeta, StringMap
 from kschedx.model.api.node import Node, NodeStatus
@@ -132,6 +138,10 @@ def with_base(cluster: Snapshot, base: Manifests, control_plane: ControlPlane) -
     after = replace(
         applied.after, unread=cluster.unread, sources={**applied.after.sources, **claims}
     )
+    finished_jobs = [target.item for target in plan.targets if is_soon_deleted(target.shown, base)]
+    after = without_pods_of(finished_jobs, after)
+    for job in finished_jobs:
+        after = after.without_object(type(job), key_of(job))
     if not any(b"# Source: " in text for text in base.texts.values()):  # as helm template writes
         return after
     stored = (after.get(type(target.item), key_of(target.item)) for target in plan.targets)

@@ -26,9 +26,11 @@ from kschedx.changes.safety.rollout_result import AssessedRollout
 from kschedx.changes.safety.suspects import STRATEGY
 from kschedx.check.fields import places_of, with_fields
 from kschedx.check.findings import Finding, FindingSearch, worse_than
+from kschedx.check.finished_jobs import seconds_until_deleted
 from kschedx.check.rules import NOT_CHECKED, by_origin, finding_of, is_error
 from kschedx.check.unchecked_input import unchecked_input
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.clock import format_duration
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.files.field_path import ManifestField
 from kschedx.model.snapshot.files.manifests import Manifests
@@ -59,6 +61,7 @@ def find(
         _unless_field_is_kept(replace(f, place=places.get(f.object)), manifests)
         for f in _findings(result, applied, with_fixes=with_fixes)
     ]
+    findings = [_unless_job_is_gone(finding, plan) for finding in findings]
     findings = _with_variables_doubted(findings, manifests, _is_about_value)
     findings = _with_variables_doubted(findings, plan.base, _is_refused_change)
     return [*findings, *unchecked_input(plan.unchecked, analysis.placed_by_kueue)], applied
@@ -120,14 +123,29 @@ def _is_refused_change(finding: Finding) -> bool:
 
 def _unless_field_is_kept(finding: Finding, manifests: Manifests) -> Finding:
     """Turn a refused change into a doubt, if the deploy tool may leave that field as it is."""
-    name = finding.object
-    deployer = manifests.deployer(name.parts)
+    deployer = manifests.deployer(finding.object.parts)
     tool, kept = deployer.tool, deployer.kept_fields if _is_refused_change(finding) else ()
     if not tool or not any(not path or f"{finding.about}.".startswith(f"{path}.") for path in kept):
         return finding
     unsure = f"whether {tool.name} applies that field: {tool.ignored_fields} may have it"
+    return _as_possible_refusal(finding, unsure)
+
+
+def _unless_job_is_gone(finding: Finding, plan: ApplyPlan) -> Finding:
+    """Turn the refused change of a Job into a doubt, if the Job may have deleted itself."""
+    if not (plan.before.assumed_nodes and _is_refused_change(finding)):
+        return finding
+    seconds = seconds_until_deleted(finding.object, plan.base)
+    if seconds is None:
+        return finding
+    kept = format_duration(seconds)
+    unsure = f"whether the Job of the base still exists: it is deleted {kept} after it finishes"
+    return _as_possible_refusal(finding, unsure)
+
+
+def _as_possible_refusal(finding: Finding, unsure: str) -> Finding:
     doubt = Row(Label.UNSURE, unsure)
-    headline = f"the API server may refuse {name}"
+    headline = f"the API server may refuse {finding.object}"
     return _as_doubt(finding, replace(finding, headline=headline, rows=(doubt,), facts=None))
 
 
@@ -317,7 +335,13 @@ def _on_top_of_base(
     refused changes count.
     """
     stuck = {finding.object for finding in findings if finding.topic.stops_pods}
-    created = {t.shown: t for t in with_base.targets if t.before is None and t.replaces is None}
+    created = {
+        target.shown: target
+        for target in with_base.targets
+        if target.before is None and target.replaces is None
+        # The cluster lacks such a Job because it has run, and not because the snapshot is old.
+        if seconds_until_deleted(target.shown, change.base) is None
+    }
     if not created:
         return []
     # The simulation leaves out a workload whose pods are refused.

@@ -74,9 +74,9 @@ RULES: Final = (
         "invalid-manifest",
         RiskTopic.INVALID_VALUE,
         Severity.ERROR,
-        "A manifest that the API server would refuse",
+        "A manifest with an invalid value or field",
         "an [invalid value](reference/manifests.md#invalid-values), such as `protocol: tcp`, a "
-        "probe without a handler or a mount without a volume",
+        "probe without a handler or a mount without a volume, or an unknown field that Flux drops",
         of_several="are invalid",
     ),
     Rule(
@@ -165,7 +165,8 @@ RULES: Final = (
         RiskTopic.NO_ENDPOINTS,
         Severity.WARNING,
         "A Service that loses its endpoints",
-        "a Service whose selector or named `targetPort` no longer matches its pods",
+        "a Service whose selector or named `targetPort` no longer matches its pods, or leads to "
+        "another container",
         of_several="would leave a Service without endpoints",
     ),
     Rule(
@@ -219,7 +220,8 @@ RULES: Final = (
         Severity.NOTE,
         "A field that the API server or the scheduler does not know",
         "an [unknown field](reference/manifests.md#invalid-values), unless the deploy tool is "
-        "known to refuse it; with `--scheduler legacy`, also a field that the scheduler ignores",
+        "known to refuse or drop it; with `--scheduler legacy`, also a field that the scheduler "
+        "ignores",
         of_several="have fields without effect",
     ),
     Rule(
@@ -242,7 +244,8 @@ RULES: Final = (
 """All rules, in the order in which SARIF and the docs list them."""
 RULE: Final = {rule.code: rule for rule in RULES}
 RULE_OF_TOPIC: Final = {rule.topic: rule for rule in RULES} | {
-    RiskTopic.UNFILLED_VALUE: RULE["never-starts"]
+    RiskTopic.UNFILLED_VALUE: RULE["never-starts"],
+    RiskTopic.DROPPED_FIELD: RULE["invalid-manifest"],
 }
 
 
@@ -284,7 +287,7 @@ def outcome_of(finding: Finding) -> CheckOutcome:
     """Return what the finding says about this change, as opposed to later rollouts and drains."""
     if finding.leaves_unchecked:
         return CheckOutcome.NOT_CHECKED
-    if finding.about == NEXT_ROLLOUT:
+    if finding.about == NEXT_ROLLOUT or finding.topic is RiskTopic.DROPPED_FIELD:
         return CheckOutcome.PASSES
     if finding.topic.is_conditional or finding.topic is RiskTopic.UNFILLED_VALUE:
         return CheckOutcome.AT_RISK

@@ -4,6 +4,7 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
 from kschedx.base.record import replace
+from kschedx.base.words import capitalized
 from kschedx.changes.deploy.manifests.plan import MUST_BE_RENDERED, UncheckedInput
 from kschedx.changes.risks.origin import RiskOrigin
 from kschedx.changes.risks.risk import Doubt, DoubtCode, RiskTopic
@@ -30,9 +31,9 @@ def unchecked_input(unchecked: UncheckedInput, judged: Collection[ObjectName]) -
         )
         finding = _finding(_not_rendered(origin), item.source, item.arguments)
         if item.why.endswith("does not exist"):
-            from kschedx.advice.pipeline import only_fix  # slow, and rarely needed
-
-            finding = replace(finding, fixes=(only_fix(_RESTORE, "the finding goes away"),))
+            finding = _with_fix(finding, _RESTORE, "the finding goes away")
+        elif item.hint:
+            finding = _with_fix(finding, capitalized(item.hint), "it is rendered with them")
         yield finding
     for item in unchecked.unrendered_base:
         name = ObjectName(item.tool, "", item.folder)
@@ -41,10 +42,8 @@ def unchecked_input(unchecked: UncheckedInput, judged: Collection[ObjectName]) -
             f"the change is not compared with {name}",
             "the base must be rendered first",
         )
-        from kschedx.advice.pipeline import only_fix  # slow, and rarely needed
-
-        fixes = (only_fix(item.advice_for_base, "the change is compared with it"),)
-        yield replace(_finding(_not_rendered(origin), item.source, ()), fixes=fixes)
+        finding = _finding(_not_rendered(origin), item.source, ())
+        yield _with_fix(finding, item.advice_for_base, "the change is compared with it")
     for skipped in unchecked.skipped:
         name = ObjectName(skipped.kind, skipped.namespace, skipped.name)
         doubt = Doubt.of(not_checked(name, skipped.why, "skipped"), DoubtCode.NOT_READ)
@@ -55,6 +54,12 @@ def unchecked_input(unchecked: UncheckedInput, judged: Collection[ObjectName]) -
             origin = not_checked(name, MUST_BE_RENDERED if custom.renderer else why, OF_RESOURCE)
             doubt = Doubt.of(origin, DoubtCode.CUSTOM_RESOURCE)
             yield _finding(doubt, custom.source, custom.renderer)
+
+
+def _with_fix(finding: Finding, action: str, result: str) -> Finding:
+    from kschedx.advice.pipeline import only_fix  # slow, and rarely needed
+
+    return replace(finding, fixes=(only_fix(action, result),))
 
 
 def _not_rendered(origin: RiskOrigin) -> Doubt:

@@ -29,7 +29,11 @@ from kschedx.model.cluster.printed_commands import check_output_of
 from kschedx.model.ecosystem.repository_tools import DEPENDENCY_FOLDERS
 from kschedx.model.snapshot.files.manifests import Manifests, manifest_documents, manifests_of
 from kschedx.model.snapshot.files.sources import STDIN_NAME, Document, documents
-from kschedx.model.snapshot.files.unrendered import marker_files, needs_rendering
+from kschedx.model.snapshot.files.unrendered import (
+    hidden_manifest_folders,
+    marker_files,
+    needs_rendering,
+)
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.check import CheckReport
 from kschedx.replay.apiserver.api_versions import not_served
@@ -74,8 +78,16 @@ class CheckRun(Record, dict=True):
 
     def answer(self, rendering: RenderingOptions) -> "tuple[CheckReport, RepositoryPatch | None]":
         """Return the report, and with --diff the patch."""
-        report, patch = self._answer(rendering)
-        if names := join_names(sorted(self._dependencies)):
+        try:
+            report, patch = self._answer(rendering)
+        except KschedxError as error:
+            if error.code in ("empty-folder", "nothing-to-check") and self._hidden_folders:
+                names = join_names(self._hidden_folders)
+                error.hint = printable(f"a hidden folder is read only if you name it: {names}")
+            raise
+        # With a base, each changed file of a hidden folder is a finding.
+        hidden = self._hidden_folders if rendering.base_ref is None else []
+        if names := join_names(sorted({*self._dependencies, *hidden})):
             note = printable(f"the files in {names} are checked only if named or included")
             report = replace(report, limits=(*report.limits, note), notes=(*report.notes, note))
         return replace(report, excluded=self.settings.exclusions.patterns), patch
@@ -89,6 +101,8 @@ class CheckRun(Record, dict=True):
             )
             found = list(read_all(self.paths, allow_empty=self.allow_empty))
             manifests = None if self._is_repository(found, rendering) else self._plain(found)
+            if manifests is not None and self._is_for_several_clusters(manifests):
+                manifests = None
             if manifests is not None:
                 manifests = manifests.with_stdin_as(self.stdin_as) if self.stdin_as else manifests
                 self._require_manifests([manifests])
@@ -115,6 +129,17 @@ class CheckRun(Record, dict=True):
         """The folders of package managers that were passed over so far."""
         return set()
 
+    @cached_property
+    def _hidden_folders(self) -> list[str]:
+        """The hidden folders with workloads of which the user has named nothing."""
+        named = [Path(path).absolute() for path in self.paths]
+        return [
+            folder
+            for path in self.paths
+            for folder in hidden_manifest_folders(path, self._is_excluded)
+            if not any(each.is_relative_to(Path(folder).absolute()) for each in named)
+        ]
+
     def _is_skipped(self, path: Path) -> bool:
         is_excluded = self._is_excluded(path)
         if is_dependency := path.name in DEPENDENCY_FOLDERS and not is_excluded:
@@ -136,6 +161,10 @@ class CheckRun(Record, dict=True):
             return False
         marked = (path for folder in self.paths for path in marker_files(folder, lambda _: False))
         return any(map(needs_rendering, own)) or not all(map(self._is_excluded, marked))
+
+    def _is_for_several_clusters(self, manifests: Manifests) -> bool:
+        """Return whether plain folders are to be checked separately, as a repository's are."""
+        return manifests.has_rival_folders and bool(self.assumed_nodes) and not self.base
 
     def _plain(self, found: Sequence[Document]) -> Manifests:
         return manifests_of(
@@ -259,7 +288,7 @@ class CheckRun(Record, dict=True):
                 problem += f" ({len(others)} more failed too)" if others else ""
             elif others:
                 problem = f"{join_names([i.folder for i in unrendered])} must be rendered first"
-            hint = printable(hint) if first.arguments else ""
+            hint = printable(hint) if first.arguments else first.hint
             raise KschedxError("not-rendered", printable(problem), hint=hint or None)
         if not self.allow_empty:
             notes, hint = self._why_empty(inputs)

@@ -11,7 +11,7 @@ from kschedx.base.work import Units, charge_ahead
 from kschedx.changes.deploy.kind_roles import KindRole, role_of
 from kschedx.changes.deploy.treatments import Treatment
 from kschedx.changes.risks.assessment import Assessment
-from kschedx.changes.risks.risk import Doubt, DoubtCode, Issue, Risk, RiskCode
+from kschedx.changes.risks.risk import Doubt, DoubtCode, Issue, Risk, RiskCode, is_about_request
 from kschedx.changes.safety.result import ChangeResult
 from kschedx.model.api.field_paths import leaves_in
 from kschedx.model.api.node import Node
@@ -91,8 +91,8 @@ class Blame(Record, dict=True):
 
     def _can_reach(self, part: ChangePart) -> bool:
         issue, write = self.issue, part.write
-        if issue.code is RiskCode.REFUSED:
-            return bool(write.refusals) and self.at_fault.has_object(part.name)
+        if is_about_request(issue):
+            return bool(write.mistakes) and self.at_fault.has_object(part.name)
         if issue.code is RiskCode.NO_ENDPOINTS:
             is_of_match = not {"labels", "ports", "selector"}.isdisjoint(part.path)
             return is_of_match and self.at_fault.has_object(part.name)

@@ -129,7 +129,7 @@ class ChangePart(Record):
 
     def refused_fields(self) -> Iterator[tuple[Self, str]]:
         """Yield its fields that the server refuses, each with a similar allowed word."""
-        refusals = [(path_of(each.path), each.why) for each in self.write.refusals]
+        refusals = [(path_of(each.path), each.why) for each in self.write.mistakes]
         own = [(path, why) for path, why in refusals if path and _is_within(path, self.path)]
         charge_ahead(Units.FIELD_PASSED * len(refusals) * (len(own) + 1))
         for path, why in own:
@@ -193,7 +193,7 @@ def _against_schema(write: Write) -> list[InvalidField]:
     """Return the refused fields that the server cannot read, and that so are in no comparison."""
     return [
         each
-        for each in write.refusals
+        for each in write.mistakes
         if each.meant or each.is_superfluous or each.fault is Fault.UNKNOWN_FIELD
     ]
 

@@ -17,7 +17,15 @@ from kschedx.base.record import Record, field, replace
 from kschedx.base.work import Allowance, SearchKind, Units, charge_ahead
 from kschedx.changes.deploy.treatments import Treatment
 from kschedx.changes.risks.blamed_part import BlamedPart
-from kschedx.changes.risks.risk import Doubt, DoubtCode, Issue, Risk, RiskCode, RiskTopic
+from kschedx.changes.risks.risk import (
+    Doubt,
+    DoubtCode,
+    Issue,
+    Risk,
+    RiskCode,
+    RiskTopic,
+    is_about_request,
+)
 from kschedx.changes.safety.facts import ServiceLeftBehind
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.field_paths import Path, field_at, is_item
@@ -64,7 +72,8 @@ class Corrected(Record):
 
 def may_be_corrected(issue: Issue) -> bool:
     """Return whether a mistake in the change can cause this kind of risk or doubt."""
-    return issue.code in (_ABOUT_NAMES if isinstance(issue, Doubt) else LASTING)
+    codes = _ABOUT_NAMES if isinstance(issue, Doubt) else LASTING
+    return issue.code in codes or is_about_request(issue)
 
 
 def corrections_for(
@@ -153,7 +162,8 @@ class _Search(Record):
         if issue.topic is RiskTopic.IMMUTABLE_FIELD:  # `check` has ways to make such a change
             return part.is_typo or (not part.is_addition and bool(change.wrong_names(part)))
         if (
-            issue.code in (RiskCode.REFUSED, RiskCode.NO_ENDPOINTS)
+            is_about_request(issue)
+            or issue.code is RiskCode.NO_ENDPOINTS
             or part.name.kind in CONFIG_KINDS
         ):
             return True
@@ -186,7 +196,7 @@ class _Search(Record):
             for leaf, word in (each for each in part.refused_fields() if each[1]):
                 fixed = Correction(part.name, part.line, leaf.path, word)
                 by_names.setdefault((leaf.new, word), []).append(Replacement(leaf, (fixed,)))
-            if part.write.refusals:
+            if part.write.mistakes:
                 continue
             for wrong in self.blame.change.wrong_names(part):
                 if wrong.value not in deleted and (meant := wrong.correction()):
@@ -217,7 +227,7 @@ class _Search(Record):
 
     def _raised_limits(self) -> Iterator[Replacement]:
         """Yield the limits that follow the requests which the change has raised above them."""
-        for part in (each for each in self.blame.suspects if each.write.refusals):
+        for part in (each for each in self.blame.suspects if each.write.mistakes):
             if part.path[-3:-1] == ("resources", "requests"):
                 path, name = (*part.path[:-2], "limits", part.path[-1]), part.path[-1]
                 limit = ChangePart(part.write, part.line, path)
@@ -231,7 +241,7 @@ class _Search(Record):
         places = {name.namespace for name in self.blame.issue.objects}
         for part in change.parts:
             is_claim = part.name.kind == "PersistentVolumeClaim" and part.name.namespace in places
-            if part.write.refusals or (part.write.new and (part.name in harmed or is_claim)):
+            if part.write.mistakes or (part.write.new and (part.name in harmed or is_claim)):
                 yield part
 
     def _with_alike(self, parts: Sequence[ChangePart]) -> list[ChangePart]:
@@ -265,7 +275,7 @@ class _Search(Record):
 def _as_meant(part: ChangePart) -> Iterator[Replacement]:
     """Yield a refused field of a manifest with its right name, place and quotes, or left out."""
     wrong = Correction(part.name, part.line, part.path)
-    for refusal in (each for each in part.write.refusals if path_of(each.path) == part.path):
+    for refusal in (each for each in part.write.mistakes if path_of(each.path) == part.path):
         if refusal.is_superfluous:
             yield Replacement(part, (wrong,))
         elif refusal.meant and part.new is not None:

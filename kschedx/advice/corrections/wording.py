@@ -16,7 +16,7 @@ from kschedx.base.similar import meant_name
 from kschedx.base.words import agree, capitalized, few_names, format_count, noun_and_names
 from kschedx.changes.risks.assessment import Assessment
 from kschedx.changes.risks.blamed_part import BlamedPart
-from kschedx.changes.risks.risk import Doubt, Issue, Risk, RiskCode, Verdict
+from kschedx.changes.risks.risk import Doubt, Issue, Risk, RiskCode, RiskTopic, Verdict
 from kschedx.changes.safety.result import ChangeResult
 from kschedx.changes.scenarios.rollout.description import workload_outcome
 from kschedx.diagnosis.rows.row import Label, Row, simulated
@@ -163,6 +163,8 @@ def with_result(fix: Fix, issue: Issue, before: ChangeResult, after: ChangeResul
         risk.code is issue.code and risk.objects == issue.objects for risk in after.assessment.risks
     ):
         result = "that refusal is gone"
+    elif issue.topic is RiskTopic.DROPPED_FIELD:
+        result = "the field is no longer dropped"
     elif issue.code in _RESULTS:
         result = _RESULTS[issue.code].format(name=name)
     else:

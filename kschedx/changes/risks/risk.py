@@ -121,6 +121,8 @@ class RiskTopic(Enum):
     NOT_RENDERED = auto()
     INVALID_VALUE = auto()
     UNKNOWN_FIELD = auto()
+    DROPPED_FIELD = auto()
+    """Its deploy tool is known to drop an unknown field, so that a setting is lost."""
     IMMUTABLE_FIELD = auto()
     NOT_SERVED = auto()
     CONFLICT = auto()
@@ -331,6 +333,11 @@ class Doubt(Record):
 Issue = Risk | Doubt
 Obstacle = tuple[RiskTopic, RiskOrigin]
 """What an analysis has found in the way of a written object."""
+
+
+def is_about_request(issue: Issue) -> bool:
+    """Return whether a write is refused, or loses a field on its way to the API server."""
+    return issue.code is RiskCode.REFUSED or issue.topic is RiskTopic.DROPPED_FIELD
 
 
 def located(issue: Issue, name: ObjectName, facts: RiskFacts | None = None) -> Issue:

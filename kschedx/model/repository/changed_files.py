@@ -1,10 +1,12 @@
 """Finds the files that a change since --base-ref touches, and that no rendered part reads."""
 
 from collections.abc import Iterator, Sequence
+from posixpath import relpath
 from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
+from kschedx.base.words import printable
 from kschedx.model.repository.builds import Build, Name, PlainFiles, Unreachable
 from kschedx.model.repository.charts import VALUES_FILE
 from kschedx.model.repository.clusters import shown_name
@@ -12,10 +14,10 @@ from kschedx.model.repository.helm import HelmBuild
 from kschedx.model.repository.problems import ExcludedError
 from kschedx.model.repository.rendering import Output, Renderer, Rendering
 from kschedx.model.repository.repository import Rendered, Repository
-from kschedx.model.repository.tree import is_below, parent_of, within
+from kschedx.model.repository.tree import content_of, is_below, parent_of, within
 from kschedx.model.snapshot.files.manifests import Unread, is_manifest
 from kschedx.model.snapshot.files.sources import MANIFEST_SUFFIXES
-from kschedx.model.snapshot.files.unrendered import CHART_FILE, declares_builds
+from kschedx.model.snapshot.files.unrendered import CHART_FILE, declares_builds, hidden_folder_in
 from kschedx.model.snapshot.snapshot import Source
 
 _MAY_BE_DEPLOYED: Final = (
@@ -67,7 +69,21 @@ def unaccounted_files(
     for path in sorted(changed):
         shown = repository.shown(path)
         if shown not in reported:
-            yield Unread("file", "", shown, Source(shown, 1, 1), why)
+            reason = _why_hidden(repository, path) or why
+            yield Unread("file", "", shown, Source(shown, 1, 1), reason)
+
+
+def _why_hidden(repository: Repository, path: str) -> str:
+    """Return how to have a changed file checked, if a hidden folder keeps it from being read."""
+    around = [named for named in repository.named if is_below(path, named)]
+    if not around or not is_manifest(content_of(repository.tree, path)):
+        return ""
+    nearest = max(around, key=len)
+    hidden = hidden_folder_in(parent_of(relpath(path, nearest)))
+    if not hidden:
+        return ""
+    folder = repository.shown(within(nearest, hidden))
+    return printable(f"it has changed, but the hidden folder {folder} is read only if you name it")
 
 
 def _hiding_builds(rendering: Rendering) -> Iterator[Name]:

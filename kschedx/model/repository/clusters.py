@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from itertools import combinations
-from typing import Final
+from typing import Any, Final
 
 from kschedx.base.errors import UsageError
 from kschedx.base.record import Record
 from kschedx.base.words import join_names, printable
+from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.repository.builds import Build, Name, Unreachable
+from kschedx.model.repository.environments import environments
 from kschedx.model.repository.flux import prunes_when_removed
 from kschedx.model.repository.kustomize import KustomizeBuild
 from kschedx.model.repository.rendering import Output, Rendering
@@ -84,9 +86,16 @@ def _has_own_objects(rendering: Rendering, name: Name) -> bool:
 
 
 def clusters_of(
-    repository: Repository, roots: Sequence[Rendered], *, as_one: bool, destination: str | None
+    repository: Repository,
+    roots: Sequence[Rendered],
+    namespace: str,
+    *,
+    as_one: bool,
+    destination: str | None,
 ) -> list[Cluster]:
-    """Return a cluster for each root and destination, or `as_one` a single one.
+    """Return a cluster for each root, destination and environment, or `as_one` a single one.
+
+    `namespace` is that of the objects which state none.
 
     Raises UsageError if that would mix the manifests of several clusters.
     """
@@ -101,11 +110,39 @@ def clusters_of(
     if as_one:
         _require_one_cluster(repository, roots)
         return [Cluster("", tuple(part for parts in groups.values() for part in parts))]
-    names = ((repository.shown(folder), to) for folder, to in groups)
-    return [
-        Cluster(f"{folder} ({to})" if to else folder, tuple(parts), to)
-        for (folder, to), parts in zip(names, groups.values(), strict=True)
-    ] or [Cluster("", ())]
+    clusters = []
+    for (root_folder, to), parts in groups.items():
+        for folder, own_parts in _without_rivals(root_folder, parts, namespace):
+            shown = repository.shown(folder)
+            clusters.append(Cluster(f"{shown} ({to})" if to else shown, own_parts, to))
+    return clusters or [Cluster("", ())]
+
+
+def _without_rivals(
+    root_folder: str, parts: Sequence[Part], namespace: str
+) -> Iterator[tuple[str, tuple[Part, ...]]]:
+    """Yield the parts of a root, with a folder as their name: once, or for each environment."""
+    is_plain = all(part.name.kind == FOLDER for part in parts)
+    has_several = is_plain and len(parts) > 1
+    objects = {part.name.name: _objects_of(part, namespace) for part in parts if has_several}
+    found = environments(objects)
+    if not found:
+        yield root_folder, tuple(parts)
+    for environment in found:
+        own_parts = (part for part in parts if part.name.name in environment.folders)
+        yield environment.name, tuple(own_parts)
+
+
+def _objects_of(part: Part, namespace: str) -> dict[Hashable, Any]:
+    """Return the objects of a plain folder, now and in the base, by what identifies them."""
+    objects: dict[Hashable, Any] = {}
+    for version, rendering in enumerate((part.rendered.new, part.rendered.old)):
+        output = rendering.outputs.get(part.name, Output()) if rendering else Output()
+        for item in output.items:
+            if name := text_at(item.value, "metadata.name"):
+                key = version, item.group, item.name.kind, item.name.namespace or namespace, name
+                objects[key] = item.value
+    return objects
 
 
 def _is_for_any(build: Build) -> bool:

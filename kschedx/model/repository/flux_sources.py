@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import base64
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import Any, Final
 
@@ -18,9 +18,10 @@ from kschedx.base.words import printable
 from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.repository.builds import Item, Name, mapping, texts
 from kschedx.model.repository.context import Context
+from kschedx.model.repository.git import repository_name
 from kschedx.model.repository.plain_values import written
 from kschedx.model.repository.problems import OutOfReachError, RenderError
-from kschedx.model.repository.source_fields import require_read
+from kschedx.model.repository.source_fields import FIELDS, require_read
 from kschedx.model.repository.tree import ROOT, CopiedTree, IgnoringTree, Tree, within
 from kschedx.model.snapshot.custom_resources import mappings
 
@@ -69,6 +70,37 @@ def find_source(name: Name, context: Context) -> Item:
         raise OutOfReachError(f"the {name.kind or 'source'} is not in the repository")
     require_read(name.kind, found.spec, f"its {name.kind}")
     return found
+
+
+def common_definition(items: Sequence[Item]) -> Item | None:
+    """Return a source that several files may define; None if no file does.
+
+    A patch agrees with the definition if it sets nothing else that decides what is read. Raises
+    OutOfReachError if the files disagree, since it is not known which of them the cluster has.
+    """
+    if not items:
+        return None
+    # Flux requires an interval of most sources, so an object without one is likely a patch.
+    whole = [item for item in items if "interval" in item.spec] or items
+    fields = _deciding_fields(whole[0])
+    for item in items:
+        own = _deciding_fields(item)
+        agrees = own == fields if item in whole else own.items() <= fields.items()
+        if not agrees and item.name.name == OWN_NAME:
+            return None  # it is taken for this repository, however the clusters define it
+        if not agrees:
+            raise OutOfReachError(f"the repository defines the {item.name.kind} in several ways")
+    return whole[0]
+
+
+def _deciding_fields(source: Item) -> dict[str, Any]:
+    """Return the fields of a source's spec that decide which files it has."""
+    kind = source.name.kind
+    without_effect = FIELDS[kind].without_effect.split() if kind in FIELDS else []
+    fields = {key: value for key, value in source.spec.items() if key not in without_effect}
+    if kind == "GitRepository" and "url" in fields:
+        fields["url"] = repository_name(text_at(fields, "url"))
+    return fields
 
 
 def source_tree(item: Item, reference: Mapping[str, Any], path: str, context: Context) -> Tree:

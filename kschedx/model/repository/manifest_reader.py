@@ -7,8 +7,8 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
-from kschedx.base.words import join_names
-from kschedx.model.ecosystem.custom_resources import makes_pods
+from kschedx.base.words import join_names, printable
+from kschedx.model.ecosystem.custom_resources import makes_pods, text_at
 from kschedx.model.ecosystem.deploy_tools import ARGO_CD, ARGO_CD_DELETION, FLUX, FLUX_RELEASE
 from kschedx.model.ecosystem.tool_options import ARGO_CD_SERVER_SIDE
 from kschedx.model.repository.builds import Build, Item, Name, PlainFiles, as_json, mapping
@@ -26,8 +26,13 @@ from kschedx.model.repository.rendering import DECLARATIONS, Output, Rendering
 from kschedx.model.repository.repository import Rendered, Repository
 from kschedx.model.repository.roots import FILE, FOLDER
 from kschedx.model.repository.tree import ROOT
-from kschedx.model.repository.unknown_values import errors_in_values, has_only_defaults
-from kschedx.model.snapshot.files.manifest import ManifestKey
+from kschedx.model.repository.unknown_values import (
+    errors_in_values,
+    has_only_defaults,
+    may_lack_values,
+    values_files_near,
+)
+from kschedx.model.snapshot.files.manifest import Manifest, ManifestKey
 from kschedx.model.snapshot.files.manifests import (
     Deployer,
     Manifests,
@@ -144,7 +149,10 @@ class ManifestReader:
             else:
                 problems += self._problems(build, output)
                 known = (item for item in output.items if item.name not in without)
-                items |= {_key(item, len(items)): (build, item) for item in known}
+                own = {_key(item, len(items)): (build, item) for item in known}
+                for key in (key for key in own if key in items):
+                    problems += self._replaced(items[key], own[key])
+                items |= own
         # What is wrong with an unchanged object is no problem of the change.
         rendered = [*self._documents(around, []), *self._documents(items.values(), problems)]
         manifests = manifests_of(plain, self._namespace, rendered, skip_others=self._skips_strays)
@@ -170,8 +178,24 @@ class ManifestReader:
             ),
         )
 
+    def _replaced(self, earlier: tuple[Build, Item], later: tuple[Build, Item]) -> Iterator[Unread]:
+        """Yield the build whose workload another one defines differently, from another file."""
+        (build, item), (later_build, later_item) = earlier, later
+        is_rival = item.source != later_item.source and item.spec != later_item.spec
+        # Argo CD lets one source of an Application override another on purpose.
+        is_override = _deployer_name(build.name) == _deployer_name(later_build.name)
+        if is_rival and "template" in item.spec and not is_override:
+            name, other = (shown_name(self._repository, each.name) for each in (build, later_build))
+            why = printable(f"{other} defines {item.name} too, and only that version is checked")
+            source = self.shown(item.source or build.source)
+            yield Unread(f"part of {name.kind}", name.namespace, name.name, source, why)
+
     def _key_of(self, item: Item) -> Name:
-        return item.name._replace(namespace=item.name.namespace or self._namespace)
+        """Return the name under which `Manifests.deployer` looks an object up."""
+        version = text_at(item.value, "apiVersion")
+        manifest = Manifest.of(version, item.name.kind, item.value, Source(""), self._namespace)
+        _, namespace, _ = manifest.key  # it is empty for a kind without namespaces
+        return item.name._replace(namespace=namespace)
 
     def _plain_documents(
         self, build: PlainFiles, problems: list[Unread | Unrendered]
@@ -207,7 +231,15 @@ class ManifestReader:
         else:
             key = f"{name.namespace}/{name.name}" if name.namespace else name.name
             lacks_program = isinstance(output.error, SetupError)
-            yield Unrendered(name.kind, key, source, str(output.error), lacks_program)
+            hint = self._hint_on_values(build) if may_lack_values(build, output.error) else ""
+            yield Unrendered(name.kind, key, source, str(output.error), lacks_program, hint)
+
+    def _hint_on_values(self, chart: Build) -> str:
+        """Return how to check a chart with values, and name the files that may have them."""
+        repository, folder = self._repository, chart.name.name
+        hint = f"if the chart needs values, check {repository.shown(folder)} with --values FILE"
+        files = [repository.shown(path) for path in values_files_near(folder, repository.tree)]
+        return printable(f"{hint}, such as {join_names(files, 'or')}" if files else hint)
 
     def _documents(
         self, items: Iterable[tuple[Build, Item]], problems: list[Unread | Unrendered]

@@ -17,6 +17,7 @@ from kschedx.model.repository.absent_files import AbsentFiles
 from kschedx.model.repository.builds import Build, Item, Name, PlainFiles, Unreachable
 from kschedx.model.repository.context import Tools
 from kschedx.model.repository.downloads import Downloads
+from kschedx.model.repository.flux_sources import common_definition
 from kschedx.model.repository.git import Commit, base_commit, own_branches, remotes_of
 from kschedx.model.repository.kustomize import KustomizeBuild
 from kschedx.model.repository.problems import NotRenderedError, SetupError
@@ -205,9 +206,7 @@ class Repository:
         remotes, index = cache(lambda: remotes_of(self.folder)), cache(sources_in)
 
         def source(tree: Tree, name: Name) -> Item | None:
-            """Return a source that the whole repository defines in only one way."""
-            items = index(tree).get(name._replace(namespace=""), [])
-            return items[0] if items and all(i.spec == items[0].spec for i in items) else None
+            return common_definition(index(tree).get(name._replace(namespace=""), []))
 
         downloads = Downloads(allowed=self.options.download)
         branches = cache(lambda: own_branches(self.folder, self.options.base_ref))

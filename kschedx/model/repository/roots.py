@@ -39,6 +39,7 @@ from kschedx.model.snapshot.files.unrendered import (
     KUSTOMIZATION,
     KUSTOMIZATION_FILES,
     declares_builds,
+    hidden_folder_in,
     split,
     tool_for,
 )
@@ -174,7 +175,7 @@ def find_roots(tree: Tree, paths: Sequence[str]) -> tuple[list[Root], list[str]]
 def left_out(tree: Tree, path: str, tool: str) -> Root:
     """Return the root that says why nothing renders a marker file, or one with declarations."""
     folder = parent_of(path)
-    if any(name.startswith(".") for name in folder.split("/") if name != ROOT):
+    if hidden_folder_in(folder):
         why = "it is in a hidden folder, and nothing includes it"
     elif any(charts_around(tree, folder if tool == CHART else path)):
         why = "it is in the folder of a chart, which does not include it"

@@ -12,12 +12,14 @@ from kschedx.model.repository.charts import VALUES_FILE
 from kschedx.model.repository.downloads import Downloads
 from kschedx.model.repository.helm import HelmBuild
 from kschedx.model.repository.problems import ParseError, RenderError
-from kschedx.model.repository.tree import File
+from kschedx.model.repository.programs import ProgramError
+from kschedx.model.repository.tree import File, Tree, parent_of, within
 from kschedx.model.snapshot.files.sources import is_encrypted
 from kschedx.model.snapshot.files.unrendered import CHART
 from kschedx.model.snapshot.snapshot import Source
 
 _VALUES_FILE: Final = lazy_compile(r"values[^/]*\.ya?ml")
+_NAMED_AS_VALUES: Final = lazy_compile(r"(values[^/]*|\bvalues/[^/]+)\.ya?ml$")
 _PLACEHOLDER: Final = lazy_compile(rb"\{[{%]|\$\{")
 _MAX_BLANKS: Final = 20
 
@@ -53,6 +55,25 @@ def has_only_defaults(build: Build | None) -> bool:
         and build.name.kind == CHART
         and not (build.values or build.options)
     )
+
+
+def may_lack_values(build: Build, error: Exception) -> bool:
+    """Return whether Helm may fail for a chart only because nobody has given it values."""
+    return (
+        has_only_defaults(build)
+        and isinstance(error.__cause__, ProgramError)
+        and type(error) is RenderError
+    )
+
+
+def values_files_near(chart_folder: str, tree: Tree) -> list[str]:
+    """Return the files of values in a chart's folder and beside it, apart from its defaults."""
+    folders = chart_folder, within(chart_folder, "values"), parent_of(chart_folder)
+    paths = (within(folder, name) for folder in folders for name in tree.names(folder))
+    defaults = within(chart_folder, VALUES_FILE)
+    return [
+        path for path in dict.fromkeys(paths) if _NAMED_AS_VALUES.search(path) and path != defaults
+    ]
 
 
 def with_one_blank_filled(build: Build) -> Iterator[HelmBuild]:

@@ -7,11 +7,12 @@ from typing import Final, Self
 from kschedx.advice.fix import Fix, RejectedFix
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
-from kschedx.base.words import agree, format_count, join_all, join_names
+from kschedx.base.words import agree, capitalized, format_count, join_all, join_names
 from kschedx.changes.deploy.manifests.plan import deletions
 from kschedx.changes.risks.assessment import Assessment
 from kschedx.changes.risks.assumption import Assumption
 from kschedx.changes.risks.risk import Doubt, RiskCode, Verdict
+from kschedx.changes.safety.new_pods.additions import AssumedAddition
 from kschedx.check.accept import not_accepted
 from kschedx.check.fail_on import FailOn, Strictness
 from kschedx.check.findings import (
@@ -225,6 +226,8 @@ class CheckReport(Report, kw_only=True):
     rolled_out: Hidden[tuple[ObjectName, ...]] = ()
     """The workloads whose pods the change replaces."""
     seem_unchanged: Hidden[tuple[ObjectName, ...]] = ()
+    additions: Hidden[tuple[AssumedAddition, ...]] = ()
+    """What admission is assumed to add to new pods. `limits` and `notes` have it in words."""
     limits: Hidden[tuple[str, ...]] = ()
     """The notes on what a verdict does not cover. They are shown even without a finding."""
     skipped: Hidden[tuple[str, ...]] = ()
@@ -308,8 +311,19 @@ class CheckReport(Report, kw_only=True):
         """The verdict, such as "Stuck: 2 errors in 5 workloads, checked against 9 nodes."."""
         excluded = f"Excluded: {join_names(self.excluded)}." if self.excluded else ""
         coverage = self.coverage.sentence if self.coverage else ""
-        parts = self._uncertainty, self._result, coverage, excluded
-        return f"{self.assessment.verdict.word}: {' '.join(filter(None, parts))}"
+        if self._passes_despite_verdict:
+            start = "Passed with"
+            parts = self._result, capitalized(self._uncertainty), coverage, excluded
+        else:
+            start = f"{self.assessment.verdict.word}:"
+            parts = self._uncertainty, self._result, coverage, excluded
+        return " ".join(filter(None, (start, *parts)))
+
+    @property
+    def _passes_despite_verdict(self) -> bool:
+        """Whether only warnings or notes give a verdict that would read as a failed check."""
+        sounds_failed = self.assessment.verdict in (Verdict.REFUSED, Verdict.STUCK)
+        return sounds_failed and not (self.failed or self.counts[Severity.ERROR])
 
     @property
     def _uncertainty(self) -> str:

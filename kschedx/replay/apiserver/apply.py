@@ -83,6 +83,8 @@ class Method(Record, kw_only=True):
     """Whether the manifest takes the place of the object, instead of being merged into it."""
     is_strict: bool = False
     """Whether an unknown field is refused. Otherwise the server drops it."""
+    drops_unknown_fields: bool = False
+    """Whether the tool leaves the unknown fields out of its request, unless a type is wrong."""
     forces_conflicts: bool = False
     removes_if_owner_unknown: bool = False
     """Whether a field that the manifest omits is removed if it is not known who has set it."""

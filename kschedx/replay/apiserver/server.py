@@ -231,6 +231,8 @@ class Server:
         if check.repeated and method.is_server_side_apply(self._owners(named)):
             problems += map(as_invalid, check.repeated)
         problems += self._failed_preconditions(named, method)
+        if method.drops_unknown_fields and not check.wrong:
+            write, unknown = replace(write, dropped=unknown), ()
         if method.is_strict:
             problems, unknown = [*problems, *unknown], ()
         write = replace(write, problems=tuple(problems), ignored=unknown)
@@ -281,6 +283,8 @@ class Server:
         owners = self._owners(named)
         if known is not None and last is None:
             last = self.known.last_manifest(name, known, method.tool, owners)
+        if last is not None:  # the server has not stored its unknown fields either
+            last = SchemaCheck(last, schema_in(last)).pruned
         proposal, apply = _proposed(named, method, (old, known, owners), last)
         if apply is not None:
             problems = *write.problems, *apply.conflicts()

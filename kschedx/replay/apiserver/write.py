@@ -55,6 +55,8 @@ class Write(Record):
     """Why the server refuses it, or may do so."""
     ignored: tuple[InvalidField, ...] = ()
     """The unknown fields that the server drops."""
+    dropped: tuple[InvalidField, ...] = ()
+    """The unknown fields that the deploy tool is known to leave out of its request."""
     overwrites: tuple[str, ...] = ()
     """The fields that another manager has set, and that the manifest changes."""
     is_malformed: bool = False
@@ -91,6 +93,11 @@ class Write(Record):
         return [
             each for each in self.problems if each.is_certain and each.fault is not Fault.OF_PODS
         ]
+
+    @property
+    def mistakes(self) -> list[InvalidField]:
+        """The fields that are not wanted as they are, because they are refused or dropped."""
+        return [*self.refusals, *self.dropped]
 
     @property
     def doubts(self) -> list[InvalidField]:

@@ -153,8 +153,12 @@ def with_claim(tag):
 def test_the_summary_says_that_a_risk_is_uncertain_and_whether_it_is_new(age):
     commit({"a.yaml": deployment() if age == "new" else with_claim(1)})
     write({"a.yaml": with_claim(2)})
+    message = report(*CHANGE)["message"]
+    assert message.startswith(f"Passed with 1 {age} warning in")
+    assert "The change may not complete." in message
+
     start = f"Stuck: the change may not complete. 1 {age} warning in"
-    assert report(*CHANGE)["message"].startswith(start)
+    assert report(*CHANGE, "--fail-on=warning")["message"].startswith(start)
 
 
 def test_a_file_outside_a_sparse_checkout_counts_only_if_it_has_changed():

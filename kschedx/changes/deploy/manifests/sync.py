@@ -11,6 +11,7 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
+from kschedx.model.api.served_kinds import served_kinds
 from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass
 from kschedx.model.api.validation import Fault
 from kschedx.model.cluster.references import ObjectName
@@ -34,6 +35,8 @@ from kschedx.replay.apiserver.write import Write
 
 _POLICIES: Final = tuple(kind.kind_name for kind in (LimitRange, ResourceQuota, StorageClass))
 """The kinds that admission reads for others. Every tool writes them early."""
+_SENT_AS_WRITTEN_BY_FLUX: Final = ("APIService", "ClusterRole", "CustomResourceDefinition", "Role")
+"""The built-in kinds that client-go has no type for, or that Flux exempts from its conversion."""
 
 
 class Senders(Record, dict=True):
@@ -184,8 +187,12 @@ class Sync(Record, dict=True):
         if (old or last) and options.has(*tool.ignore, tool.create_only):
             return None
         method = self._method_for(manifest, old, tool)
-        is_strict = method.server_side or self.manifests.deployer(manifest.key).is_server_side
-        method = replace(method, is_strict=is_strict)
+        is_flux = self.manifests.deployer(manifest.key).is_server_side
+        method = replace(
+            method,
+            is_strict=method.server_side or is_flux,
+            drops_unknown_fields=is_flux and _is_converted_by_flux(manifest),
+        )
         if self.stored.dry_runs is not None:
             method = replace(method, sent_as=self._senders.method_for(manifest, old, method))
         if not self.manifests.hook_rules.deletes_first(item):
@@ -211,6 +218,15 @@ def recreated_claims(writes: Iterable[Write], stored: Snapshot) -> list[Persiste
     created = (write.new for write in writes if write.old is None)
     keys = (key_of(item) for item in created if isinstance(item, PersistentVolumeClaim))
     return [claim for key in keys if (claim := stored.get(PersistentVolumeClaim, key))]
+
+
+def _is_converted_by_flux(manifest: Manifest) -> bool:
+    """Return whether Flux converts an object to its Go type and back, which loses unknown fields.
+
+    Upstream: fluxcd/pkg ssa/normalize UnstructuredList.
+    """
+    is_built_in = (manifest.api_version, manifest.kind) in served_kinds()
+    return is_built_in and manifest.kind not in _SENT_AS_WRITTEN_BY_FLUX
 
 
 def _is_refused(write: Write | None) -> bool:

@@ -46,7 +46,8 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
             why, is_certain = end.request.interruption, not end.request.may_interrupt
             yield Risk(RiskCode.REFUSED, None, clause, why, is_certain, line=line)
     for topic, origin in change.refusals:
-        risk = Risk.of(RiskCode.REFUSED, topic, origin)
+        code = RiskCode.SIDE_EFFECT if topic is RiskTopic.DROPPED_FIELD else RiskCode.REFUSED
+        risk = Risk.of(code, topic, origin)
         refused = ((origin.object, origin.about),)
         yield replace(risk, is_certain=topic is not RiskTopic.UNKNOWN_FIELD, refused=refused)
 

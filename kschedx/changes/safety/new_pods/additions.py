@@ -1,7 +1,7 @@
 """What is assumed, or not known, about the changes that admission makes to new pods."""
 
 from collections.abc import Iterable, Iterator
-from typing import Final
+from typing import Final, NamedTuple
 
 from kschedx.base.words import few_names, format_count
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
@@ -17,17 +17,32 @@ from kschedx.model.snapshot.admission.admit import Admission
 _MAX_ASSUMPTIONS: Final = 3
 
 
-def assumed_additions(applied: SimulatedApply, origins: Iterable[RiskOrigin]) -> Iterator[str]:
-    """Yield a note for each addition that no pod of the workload itself shows.
+class AssumedAddition(NamedTuple):
+    """Something that admission is assumed to add to the pods of a workload, such as a sidecar."""
+
+    clause: str
+    workload: ObjectName
+
+
+def assumed_additions(
+    applied: SimulatedApply, origins: Iterable[RiskOrigin]
+) -> Iterator[AssumedAddition]:
+    """Yield each addition that no pod of the workload itself shows.
 
     The workloads whose `origins` state the assumptions are left out.
     """
     stated = {origin.object for origin in origins if origin.has_assumptions}
     admission = Admission(applied.with_non_workloads, applied.control_plane.server)
-    workloads: dict[str, list[str]] = {}
     for target in (t for t in applied.targets if t.change != SAME and t.shown not in stated):
         for clause in assumptions_on([next_pod_of(target.item, admission)], assumed=True):
-            workloads.setdefault(clause, []).append(str(target.shown))
+            yield AssumedAddition(clause, target.shown)
+
+
+def notes_on_additions(additions: Iterable[AssumedAddition]) -> Iterator[str]:
+    """Yield one note for each assumed addition, with all workloads that get it."""
+    workloads: dict[str, list[str]] = {}
+    for clause, workload in dict.fromkeys(additions):
+        workloads.setdefault(clause, []).append(str(workload))
     for clause, names in list(workloads.items())[:_MAX_ASSUMPTIONS]:
         yield f"for {few_names(names)}, the check assumes that {clause}"
     if (more := len(workloads) - _MAX_ASSUMPTIONS) > 0:

@@ -24,7 +24,7 @@ _TOOLS: Final = "kubectl and a server-side apply refuse it, and other tools drop
 
 
 def refusals_in(plan: ApplyPlan) -> Iterator[Obstacle]:
-    """Yield each refusal of a write, and each unknown field that some tools refuse."""
+    """Yield each refusal of a write, and each unknown field that a tool may refuse or drop."""
     for name, invalid in invalid_fields(plan):
         yield RiskTopic.INVALID_VALUE, _origin(name, invalid)
     for name, refused in refused_fields(plan):
@@ -34,6 +34,9 @@ def refusals_in(plan: ApplyPlan) -> Iterator[Obstacle]:
         for unknown in write.ignored:
             origin = replace(_origin(name, unknown, "may"), rows=(Row(Label.WHY, _TOOLS),))
             yield RiskTopic.UNKNOWN_FIELD, origin
+        for dropped in write.dropped:
+            headline = f"Flux would silently drop a field of {name}"
+            yield RiskTopic.DROPPED_FIELD, replace(_origin(name, dropped), headline=headline)
     for name, refused in unserved(plan):
         if not _may_be_served(name, plan):
             yield RiskTopic.NOT_SERVED, _not_served(name, refused, plan)

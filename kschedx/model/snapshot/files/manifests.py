@@ -40,6 +40,7 @@ from kschedx.model.snapshot.custom_resources import CustomResource
 from kschedx.model.snapshot.files.builder import SnapshotBuilder
 from kschedx.model.snapshot.files.convert import WrongTypeError, convert
 from kschedx.model.snapshot.files.decode import read_document
+from kschedx.model.snapshot.files.duplicates import Duplicate, describe_replaced
 from kschedx.model.snapshot.files.hooks import Hook, HookRules
 from kschedx.model.snapshot.files.limits import DEFAULT_MAX_BYTES
 from kschedx.model.snapshot.files.manifest import Manifest, ManifestKey
@@ -101,6 +102,7 @@ class ManifestBuilder(SnapshotBuilder):
         self.accounts: list[ServiceAccount] = []
         self.custom: dict[tuple[str, ...], OtherResource] = {}
         self.documents: dict[ManifestKey, Manifest] = {}
+        self.duplicates: list[Duplicate] = []
         self.keeps_malformed = False
         """Whether an object with a value of a wrong type is kept for the API server to refuse."""
         self.has_malformed = False
@@ -117,8 +119,13 @@ class ManifestBuilder(SnapshotBuilder):
         if name:  # it may be generated
             metadata = replace(manifest.item.metadata, name=name)
             manifest = replace(manifest, item=replace(manifest.item, metadata=metadata))
-        if manifest.item.name:
-            self.documents[manifest.key] = manifest
+        if not manifest.item.name:
+            return
+        earlier = self.documents.get(manifest.key)
+        is_other = earlier is not None and earlier.source != source and not self.is_rendered
+        if earlier and is_other and earlier.value != manifest.value:
+            self.duplicates.append(Duplicate(earlier, manifest))
+        self.documents[manifest.key] = manifest
 
     def add_value(
         self, kind: Kind, value: Any, source: Source, version: str = "", *, as_written: bool = False
@@ -283,6 +290,8 @@ class Manifests(Record, dict=True):
     """Whether one of those could not be read into its type, and so is not in `written`."""
     deployers: Mapping[ManifestKey, Deployer] = field(default_factory=dict)
     """For the objects that kschedx has rendered, what deploys them."""
+    has_rival_folders: bool = False
+    """Whether plain files of two folders define one object differently, as two environments do."""
 
     def with_values(self, values: Mapping[ManifestKey, dict[str, Any]]) -> Manifests:
         """Return the manifests with other contents for some objects, whose metadata stays."""
@@ -444,8 +453,8 @@ def manifests_of(
 ) -> Manifests:
     """Read the manifests in documents. `namespace` is the default for objects without one.
 
-    If an object occurs twice, the later one is used. Each of `rendered` is one object as JSON,
-    under the name of the file that it was rendered from.
+    If an object occurs twice, the later one is used, and a different earlier one is `unread`. Each
+    of `rendered` is one object as JSON, under the name of the file that it was rendered from.
 
     Raises KschedxError, with the location, for unreadable input, unrendered templates and patches.
     With `skip_others`, patches and files that are not plain manifests are skipped instead. With
@@ -572,15 +581,20 @@ def _read(
         read_document(document, builder)
         by_file.setdefault(document.name, []).append(document.content.lstrip())
     written = builder.snapshot()
+    replaced = describe_replaced(builder.duplicates)
     return Manifests(
         written,
         custom=tuple(builder.custom.values()),
         notes=tuple(note for note in written.notes if note not in written.warnings),
         unrendered=tuple(unrendered),
-        unread=tuple(builder.patches),
+        unread=(
+            *builder.patches,
+            *(Unread("part of file", "", at.file, at, why) for at, why in replaced),
+        ),
         texts={document.name: document.content for document in plain},
         rendered={name: b"\n".join(parts) for name, parts in by_file.items()},
         service_accounts=tuple(builder.accounts),
         documents=builder.documents,
         has_malformed=builder.has_malformed,
+        has_rival_folders=any(duplicate.spans_folders for duplicate in builder.duplicates),
     )

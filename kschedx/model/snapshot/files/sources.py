@@ -31,6 +31,8 @@ All other files in a folder are read only if they have a JSON or YAML suffix.
 _EXAMPLES: Final = Path(__file__).parents[3] / "examples"
 MANIFEST_SUFFIXES: Final = (".json", ".yaml", ".yml")
 ENCRYPTED: Final = "an encrypted file is not read"
+_BINARY_ENCRYPTIONS: Final = {b"\0GITCRYPT\0": "git-crypt", b"age-encryption.org/": "age"}
+"""The programs whose encrypted files are no text, by the first bytes of such a file."""
 _SNAPSHOT: Final = lazy_compile(
     rb'\{"apiVersion":"v1","kind":"List","metadata":\{"annotations":\{"kschedx\.io/'
 )
@@ -182,7 +184,7 @@ def path_in_repository(name: str) -> str:
 
 def is_encrypted(content: bytes) -> bool:
     """Return whether git-crypt, Ansible Vault or age has encrypted a whole file."""
-    return content.startswith((b"\0GITCRYPT\0", b"$ANSIBLE_VAULT;", b"age-encryption.org/"))
+    return content.startswith((*_BINARY_ENCRYPTIONS, b"$ANSIBLE_VAULT;"))
 
 
 def example_names() -> list[str]:
@@ -270,7 +272,11 @@ def _text(content: bytes, name: str, limit: Limit) -> bytes:
 
 
 def in_utf_8(content: bytes, name: str) -> bytes:
-    """Convert text to UTF-8 without a byte order mark. Raises KschedxError for broken UTF-16."""
+    """Convert text to UTF-8 without a byte order mark. Raises KschedxError if it is no text."""
+    for start, program in _BINARY_ENCRYPTIONS.items():
+        if content.startswith(start):
+            problem = f"{name}: this file is encrypted with {program}"
+            raise KschedxError("not-utf-8", problem, hint="decrypt it first")
     encoding = _utf_16(content[:4])
     if encoding is None:
         return content.removeprefix(codecs.BOM_UTF8)

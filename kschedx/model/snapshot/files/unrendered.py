@@ -17,7 +17,7 @@ from kschedx.base.record import Record
 from kschedx.model.ecosystem.repository_tools import DEPENDENCY_FOLDERS
 from kschedx.model.snapshot.files.kustomization_paths import included_files, included_folders
 from kschedx.model.snapshot.files.sources import KUSTOMIZATION as KUSTOMIZATION_FILE
-from kschedx.model.snapshot.files.sources import Document, IsExcluded
+from kschedx.model.snapshot.files.sources import MANIFEST_SUFFIXES, Document, IsExcluded
 from kschedx.model.snapshot.snapshot import Source
 
 KUSTOMIZATION: Final = "kustomization"
@@ -36,6 +36,10 @@ CHART_FILE: Final = "Chart.yaml"
 KUSTOMIZATION_FILES: Final = ("kustomization.yaml", "kustomization.yml", KUSTOMIZATION_FILE)
 _HELMFILE_NAME: Final = lazy_compile(r"(.*/)?helmfile(\.d/[^/]+)?\.ya?ml(\.gotmpl)?")
 _MAX_SEARCHED_BYTES: Final = 1 << 20
+_WORKLOAD: Final = lazy_compile(
+    rb"""(?m)(^|"|- )kind"?: *["']?(CronJob|DaemonSet|Deployment|Job|Pod|Rollout|StatefulSet)\b"""
+)
+"""Pattern of a workload's kind in a manifest, but not in the text of a script."""
 _RELEASES: Final = lazy_compile(rb"(?m)^releases:")
 _CHART_OF_RELEASE: Final = lazy_compile(rb"(?m)^[ -]+chart: *\S")
 
@@ -51,6 +55,8 @@ class Unrendered(Record):
     why: str = ""
     """Why its rendering has failed; empty if none was tried."""
     lacks_program: bool = False
+    hint: str = ""
+    """What the user can do about the failure; often empty."""
 
     def fails_like(self, other: Self) -> bool:
         """Return whether both have the same fault, which may have moved to another line."""
@@ -117,6 +123,30 @@ def marker_files(folder: str, is_excluded: IsExcluded) -> Iterator[str]:
             content = _start_of(Path(path)) if is_unread else b""
             if tool_for(path, content) or declared_kinds(content):
                 yield path
+
+
+def hidden_manifest_folders(folder: str, is_excluded: IsExcluded) -> list[str]:
+    """Return the outermost hidden folders below a folder that hold manifests of workloads."""
+    found: dict[str, None] = {}
+    for directory, folders, names in os.walk(folder):
+        searched = set(folders) - {".git"} - DEPENDENCY_FOLDERS
+        folders[:] = sorted(name for name in searched if not is_excluded(Path(directory, name)))
+        hidden = hidden_folder_in(Path(directory).relative_to(folder).as_posix())
+        if not hidden or hidden in found:
+            continue
+        files = (Path(directory, name) for name in names if name.endswith(MANIFEST_SUFFIXES))
+        if any(_WORKLOAD.search(_start_of(file)) for file in files if not is_excluded(file)):
+            found[hidden] = None
+    return [Path(folder, hidden).as_posix() for hidden in found]
+
+
+def hidden_folder_in(folder: str) -> str:
+    """Return a path up to its first hidden folder; empty if it has none."""
+    steps = folder.split("/")
+    for length, step in enumerate(steps, 1):
+        if step.startswith(".") and step not in (".", ".."):
+            return "/".join(steps[:length])
+    return ""
 
 
 def _start_of(path: Path) -> bytes:
