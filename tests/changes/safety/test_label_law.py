@@ -9,7 +9,7 @@ from tests.case_files import FIXTURES
 from tests.changes.safety.recordings import merged, report_of
 from tests.grid.cells import CELLS, cell_named
 from tests.questions import check_without_fixes, read_once
-from tests.replay.apiserver.test_unchanged_law import FILES, deployed_in
+from tests.replay.apiserver.deployed import FILES, deployed_in
 from tests.sample import PARTS, part_of
 
 

@@ -17,32 +17,17 @@ from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Schema
 from kschedx.model.api.workloads.workload import CHANGED_FIELDS
 from kschedx.model.snapshot.admission.unread_fields import OF_WRITTEN_TEMPLATES
-from kschedx.model.snapshot.files.builder import SnapshotBuilder
-from kschedx.model.snapshot.files.decode import read_document
 from kschedx.model.snapshot.files.load import apply_server_defaults
-from kschedx.model.snapshot.files.sources import Document
-from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.apply import Method
 from kschedx.replay.apiserver.merge import merge_manifest
 from kschedx.replay.apiserver.named import Named
 from kschedx.replay.apiserver.server import Server
+from tests.replay.apiserver.single_objects import only, snapshot_of
 
 FILES: Final = sorted((Path(__file__).parents[2] / "fixtures" / "apply").glob("*.jsonl.gz"))
 CASES: Final = [
     json.loads(line) for file in FILES for line in gzip.decompress(file.read_bytes()).splitlines()
 ]
-
-
-def snapshot_of(value: Any) -> Snapshot:
-    builder = SnapshotBuilder()
-    content = json.dumps({"kind": "List", "items": [value]}).encode()
-    read_document(Document("object.json", content), builder)
-    return builder.snapshot()
-
-
-def only(snapshot: Snapshot) -> Any:
-    (item,) = (item for items in snapshot.objects.values() for item in items.values())
-    return item
 
 
 def spec_of(item: Any) -> Any:

@@ -8,7 +8,7 @@ from kschedx.model.ecosystem.deploy_tools import ARGO_CD, HELM, KUBECTL
 from kschedx.replay.apiserver.apply import Method
 from kschedx.replay.apiserver.named import Named
 from kschedx.replay.apiserver.server import Server
-from tests.replay.apiserver.test_apply import only, snapshot_of
+from tests.replay.apiserver.single_objects import only, snapshot_of
 
 BOUND = {"pv.kubernetes.io/bind-completed": "yes"}
 SPEC = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
