@@ -19,10 +19,11 @@ from kschedx.model.cluster.ownership import (
 )
 from kschedx.model.cluster.pod_starts import PodStart
 from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.required_objects import with_whole_objects
 from kschedx.model.cluster.start_obstacles import OS_LABEL, StartObstacle
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.redact.pseudonyms import split_image
-from kschedx.model.snapshot.snapshot import Source, key_of
+from kschedx.model.snapshot.snapshot import Snapshot, Source, key_of
 from kschedx.replay.simulate.live_pod import LivePod
 
 if TYPE_CHECKING:
@@ -77,6 +78,8 @@ class Target(Record):
     """What an autoscaler does with the replicas. `item` has the number that it ends at."""
     reload: ObjectName | None = None
     """The ConfigMap or Secret for whose change Reloader restarts it."""
+    stored_cron_job: Object | None = None
+    """For the next run of a CronJob, that CronJob before the change; None if it is created."""
 
     @classmethod
     def of(cls, item: Object, before: Object | None) -> Self:
@@ -231,7 +234,23 @@ def start_obstacles(
             PodStart(item, t.spec, target.before, world.snapshot, known) for t in templates_of(item)
         )
         obstacles = dict.fromkeys(each for start in starts for each in start.obstacles())
+        for obstacle in list(obstacles):
+            if _is_doubt_of_earlier_runs(obstacle, target, world.snapshot):
+                del obstacles[obstacle]
         gets_pods = target.change != SAME and replicas_of(item) and before_pods_start
         if own := [e for e in obstacles if gets_pods or (e.is_certain and not e.need)]:
             found[target.shown] = own
     return found
+
+
+def _is_doubt_of_earlier_runs(obstacle: StartObstacle, target: Target, cluster: Snapshot) -> bool:
+    """Return whether a CronJob needs an unread object that it needed before the change too.
+
+    Each run is a new Job, but as for any workload, what it has always needed is assumed to exist.
+    """
+    stored, wanted = target.stored_cron_job, obstacle.requirement
+    if stored is None or wanted is None or not obstacle.is_unread:
+        return False
+    if cluster.contents_of(wanted.kind, stored.namespace, wanted.name) is not None:
+        return False  # the change writes that object
+    return wanted in with_whole_objects(stored, cluster.as_read or cluster)

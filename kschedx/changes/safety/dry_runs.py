@@ -8,6 +8,7 @@ from kschedx.base.words import agree, few_names, spellings
 from kschedx.changes.deploy.accounting import short_name
 from kschedx.model.api.webhooks import ValidatingAdmissionPolicy, ValidatingWebhookConfiguration
 from kschedx.model.api.workloads.workload import PodOwner
+from kschedx.model.cluster.ownership import templates_of
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.webhooks import namespace_named
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -91,5 +92,6 @@ def _requests(
         else ["CREATE", "UPDATE"]
     )
     yield from (((each, *resource), name.namespace, labels) for each in operations)
-    if isinstance(write.new, PodOwner) and (write.old is None or write.starts_rollout):
-        yield ("CREATE", "", ["pods"]), name.namespace, write.new.template.metadata.labels
+    old, new = write.old, write.new
+    if isinstance(new, PodOwner) and (old is None or templates_of(old) != templates_of(new)):
+        yield ("CREATE", "", ["pods"]), name.namespace, new.template.metadata.labels

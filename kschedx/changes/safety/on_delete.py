@@ -13,7 +13,9 @@ from kschedx.changes.scenarios.missing_pods import why_missing, why_undecided
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.model.api.workloads.workload import Rollable
 from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.revisions import with_restart_annotation
+from kschedx.model.cluster.start_obstacles import StartObstacle
 from kschedx.replay.simulate.change import Apply, Settle, Step, waits_for_deletion
 from kschedx.replay.simulate.rollout import Rollout, SimulatedRollout
 from kschedx.replay.simulate.run import Result
@@ -63,6 +65,14 @@ class OnDeleteReplacements(Record, dict=True):
             for owner in stuck
             if not why_undecided(self.result.world, owner) and not self._was_stuck(owner)
         ]
+
+    @property
+    def doubted_starts(self) -> list[tuple[ObjectName, StartObstacle]]:
+        """The workloads whose new pods start in the simulation, and may not in the cluster."""
+        if not self.owners:
+            return []
+        doubts = self.result.world.starts.doubts
+        return [(ObjectName(*owner), doubts[owner]) for owner in self.owners if owner in doubts]
 
     def replaced_pods(self, owner: Owner) -> int:
         """Return how many pods of a workload are replaced and Ready in the end."""

@@ -144,7 +144,7 @@ class RequiredObjects(Record, dict=True):
 
     @cached_property
     def _own_before(self) -> set[Requirement]:
-        return _with_objects(self.stored, self.cluster.as_read or self.cluster)
+        return with_whole_objects(self.stored, self.cluster.as_read or self.cluster)
 
     @cached_property
     def _of_ready_pods(self) -> set[Requirement]:
@@ -166,10 +166,10 @@ def required_by_ready_pods(cluster: Snapshot, namespace: str) -> set[Requirement
     """Return the objects and keys that must have existed when the running pods started."""
     items = (each for kind in APPLIED for each in cluster.in_namespace(kind, namespace).values())
     running = (item for item in items if has_only_ready_pods(item, cluster))
-    return {each for item in running for each in _with_objects(item, cluster)}
+    return {each for item in running for each in with_whole_objects(item, cluster)}
 
 
-def _with_objects(item: Object | None, cluster: Snapshot) -> set[Requirement]:
+def with_whole_objects(item: Object | None, cluster: Snapshot) -> set[Requirement]:
     """Return an object's requirements, and for each key the object that has it."""
     found = (item and requirements_of(item, cluster)) or ()
     return {part for each in found if not each.is_for_images for part in (each, each.whole)}

@@ -17,7 +17,14 @@ from kschedx.model.api.reply import Reply
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.model.api.schema import Value
 from kschedx.model.api.validation import Fault, InvalidField
-from kschedx.model.api.workloads.workload import CHANGED_FIELDS, INVALID_POD, Rollable, Workload
+from kschedx.model.api.workloads.job import CronJob
+from kschedx.model.api.workloads.workload import (
+    CHANGED_FIELDS,
+    INVALID_POD,
+    PodOwner,
+    Rollable,
+    Workload,
+)
 from kschedx.model.cluster.ownership import templates_of
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import HELM, KUBECTL
@@ -32,6 +39,7 @@ from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation, key_of
 from kschedx.replay.apiserver.api_versions import not_served
 from kschedx.replay.apiserver.apply import Apply, Method
 from kschedx.replay.apiserver.controller_state import with_state_of_stored
+from kschedx.replay.apiserver.cron_jobs import with_marked_template
 from kschedx.replay.apiserver.differences import WRITABLE
 from kschedx.replay.apiserver.documents import (
     as_stated,
@@ -382,13 +390,15 @@ class Server:
             new = self.revisions.add(old, new, (proposal.before, proposal.after), with_start)
         elif isinstance(new, Workload) and old is None:
             new = with_start(new)
+        elif isinstance(new, CronJob):
+            new = with_marked_template(new, proposal, self.first)
         is_rolled_out = isinstance(new, Workload) and (
             old is None or templates_of(old) != new.templates
         )
         if isinstance(new, Workload) and is_rolled_out and write.dry_run.is_accepted:
             new = with_real_pod(new, write.dry_run)
         of_pods = (each for each in write.problems if each.fault is Fault.OF_PODS and each.path)
-        if isinstance(new, Workload) and (invalid := next(of_pods, None)):
+        if isinstance(new, PodOwner) and (invalid := next(of_pods, None)):
             new = new.with_template_annotation(INVALID_POD, invalid.message)
         self.known.store(write.name, Known(proposal.after, proposal.is_whole))
         if new is not None:

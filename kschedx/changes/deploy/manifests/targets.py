@@ -18,8 +18,8 @@ from kschedx.changes.deploy.target import (
 )
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.release import Release
 from kschedx.model.api.validation import Fault
+from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import (
     Scalable,
     Workload,
@@ -33,7 +33,7 @@ from kschedx.model.cluster.ownership import (
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.revisions import with_restart_annotation
 from kschedx.model.snapshot.admission.defaults import apply_defaults, with_referenced_template
-from kschedx.model.snapshot.files.manifests import Manifests
+from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_of
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
@@ -52,7 +52,7 @@ def targets(sync: Sync, others: Iterable[Target] = ()) -> tuple[Target, ...]:
         for target in _autoscaled(workloads, Scalers(sync))
     ]
     workloads = _with_reloaded(workloads, sync)
-    workloads += (*_next_jobs(manifests, sync.release), *others)
+    workloads += (*_next_jobs(sync), *others)
     places = {(kind.kind_name, key): n for n, (kind, key) in enumerate(manifests.written.sources)}
 
     def order(target: Target) -> tuple[int, int]:
@@ -157,11 +157,17 @@ def _scaled(target: Target, scalers: Scalers) -> Target:
     return replace(target, item=sized, change=difference_of(before, sized), scaling=scaling)
 
 
-def _next_jobs(manifests: Manifests, server: Release) -> Iterator[Target]:
+def _next_jobs(sync: Sync) -> Iterator[Target]:
     """Yield the next Job of each CronJob that is not suspended."""
-    for cron in manifests.cron_jobs:
-        if cron.spec.suspend:
+    for manifest in sync.manifests.cron_jobs:
+        if manifest.spec.suspend:
             continue
-        job = apply_defaults(cron.next_run(), server)
-        shown = ObjectName("CronJob", cron.namespace, cron.name)
-        yield Target(job, None, shown, manifests.source(cron), NEW)
+        write = sync.write_of(manifest)
+        cron_job = manifest
+        if write and not write.refusals and isinstance(write.new, CronJob):
+            cron_job = write.new  # it also has the fields that only the cluster's version states
+        job = apply_defaults(cron_job.next_run(), sync.release)
+        job = with_unread_fields_of(job, cron_job, sync.stored.as_read or sync.stored)
+        place = sync.manifests.source(manifest)
+        stored = sync.stored.get(CronJob, key_of(manifest))
+        yield Target(job, None, ObjectName.of(manifest), place, NEW, stored_cron_job=stored)

@@ -4,7 +4,7 @@ Upstream: api/batch/v1 (v1.35.4).
 Differences: a CronJob's schedule is not read.
 """
 
-from typing import ClassVar, Final
+from typing import ClassVar, Final, Self
 
 from kschedx.base.record import replace
 from kschedx.model.api.meta import LabelSelector, ObjectMeta, Struct
@@ -133,6 +133,11 @@ class CronJob(PodOwner, frozen=True, kw_only=True):
     @property
     def template(self) -> PodTemplate:
         return self.spec.job_template.spec.template
+
+    def with_template(self, template: PodTemplate) -> Self:
+        job = self.spec.job_template
+        job = replace(job, spec=replace(job.spec, template=template))
+        return replace(self, spec=replace(self.spec, job_template=job))
 
     def next_run(self) -> Job:
         """Return a Job that stands for the next run. No cluster has a Job of that name."""

@@ -72,6 +72,14 @@ class PodOwner(Object, frozen=True, kw_only=True):
     def template(self) -> PodTemplate:
         raise NotImplementedError
 
+    def with_template(self, template: PodTemplate) -> Self:
+        raise NotImplementedError
+
+    def with_template_annotation(self, key: str, value: str) -> Self:
+        metadata = self.template.metadata
+        metadata = replace(metadata, annotations={**metadata.annotations, key: value})
+        return self.with_template(replace(self.template, metadata=metadata))
+
 
 class Workload(PodOwner, frozen=True, kw_only=True):
     """An object whose controller creates pods from a template."""
@@ -134,11 +142,6 @@ class Workload(PodOwner, frozen=True, kw_only=True):
 
     def with_template(self, template: PodTemplate) -> Self:
         return self._with_spec(template=template)
-
-    def with_template_annotation(self, key: str, value: str) -> Self:
-        metadata = self.template.metadata
-        metadata = replace(metadata, annotations={**metadata.annotations, key: value})
-        return self.with_template(replace(self.template, metadata=metadata))
 
     @property
     def main_container(self) -> str:

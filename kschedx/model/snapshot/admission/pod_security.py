@@ -250,6 +250,12 @@ def traits_of(item: Object, snapshot: Snapshot) -> Traits | None:
     return frozenset(pair for pair in pairs if any(rule.code == pair[0] for rule in RULES))
 
 
+def stated_traits(traits: Traits) -> Traits:
+    """Return the traits that a stated value causes, which a part of a template can prove."""
+    of_missing_values = {rule.code for rule in RULES if rule.is_required}
+    return frozenset(trait for trait in traits if trait[0] not in of_missing_values)
+
+
 def with_traits(item: T, traits: Iterable[tuple[str, str]] | None) -> T:
     """Return the object with its traits in an annotation, if they are known."""
     if traits is None:

@@ -12,9 +12,11 @@ from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import rows_of
 from kschedx.model.api.workloads.revision import Revision
-from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.snapshot.admission.pod_security import (
+    TRAITS,
     SecurityLevel,
+    stated_traits,
     template_in,
     traits_in,
     traits_of,
@@ -37,7 +39,7 @@ from kschedx.model.snapshot.kinds import WITH_ORIGINAL
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation, with_annotation
 
 T = TypeVar("T", bound=Object)
-W = TypeVar("W", bound=Workload)
+W = TypeVar("W", bound=PodOwner)
 IS_DRAFT: Final = "kschedx.io/draft"
 """The annotation of a template whose image and references a pipeline may still fill in."""
 ACCOUNT: Final = "kschedx.io/service-account"
@@ -78,9 +80,23 @@ def with_unread_fields(item: T, whole: Any, mounted: list[str] | None = None) ->
     return item
 
 
+def with_unread_fields_of(item: T, source: Object, cluster: Snapshot) -> T:
+    """Return the object with those annotations for the template of `source`, which it shares."""
+    item = with_traits(item, traits_of(source, cluster))
+    known = {
+        ACCOUNT: account_of(source, cluster),
+        REQUIRES: requirements_of(source, cluster),
+        START: start_settings_of(source, cluster),
+    }
+    for key, value in known.items():
+        if value is not None:
+            item = with_annotation(item, key, value)
+    return item
+
+
 def with_start_in_template(item: W, cluster: Snapshot, *, is_draft: bool) -> W:
     """Copy what its pods need to start into a new template, so that each revision has its own."""
-    if len(item.templates) != 1 or item.members or item.named_pods:
+    if isinstance(item, Workload) and (len(item.templates) != 1 or item.members or item.named_pods):
         return item
     settings, required = start_settings_of(item, cluster), requirements_of(item, cluster)
     stated = {START: settings, REQUIRES: required, ACCOUNT: account_of(item, cluster)}
@@ -102,6 +118,15 @@ def added_to_saved(old: Object, new: Object, cluster: Snapshot) -> str:
     was, now = requirements_of(old, cluster), requirements_of(new, cluster)
     if was is not None and not {each for each in now or () if not each.may_be_replaced} <= set(was):
         return "references"
+    old_traits, new_traits = traits_of(old, cluster), traits_of(new, cluster)
+    if old_traits is not None and new_traits is not None:
+        # Only the codes are compared, since a webhook may have added a container before these.
+        old_codes = {code for code, _ in old_traits}
+        if any(code not in old_codes for code, _ in stated_traits(new_traits)):
+            return "security settings"
+    old_account, new_account = account_of(old, cluster), account_of(new, cluster)
+    if old_account is not None and new_account not in (None, "default", old_account):
+        return "serviceAccountName"
     before, after = start_settings_of(old, cluster), start_settings_of(new, cluster)
     return "start settings" if before and after and not after.stated <= before.stated else ""
 
@@ -110,6 +135,7 @@ def with_edited_references(item: T, before: Any, after: Any) -> T:
     """Follow an edit of the fields that a snapshot has only as annotations."""
     if (account := account_in(item, after)) and account != account_in(item, before):
         item = with_annotation(item, ACCOUNT, account)
+    item = _with_edited_traits(item, before, after)
     known = volumes_in(item, before)
     was, stated = (requirements_in(item, each, known) or () for each in (before, after))
     if stated != was:
@@ -120,6 +146,15 @@ def with_edited_references(item: T, before: Any, after: Any) -> T:
     if settings and settings != earlier:
         item = with_annotation(item, START, settings)
     return item
+
+
+def _with_edited_traits(item: T, before: Any, after: Any) -> T:
+    """Give a saved object the traits that an edit adds, and take away those that it removes."""
+    was, now = traits_in(item, before), traits_in(item, after)
+    if TRAITS not in item.metadata.annotations or was is None or now is None or was == now:
+        return item
+    saved = traits_of(item, Snapshot()) or frozenset()
+    return with_traits(item, (saved - (was - now)) | stated_traits(now - was))
 
 
 def with_saved_fields(saved: Snapshot, source: Snapshot) -> Snapshot:

@@ -1,0 +1,58 @@
+"""How a request changes the pod template of a CronJob.
+
+kschedx's types lack fields such as `hostPID` and `envFrom`. A CronJob that changes only in those
+must still differ from the stored one, or its next run would not be tested.
+"""
+
+from kschedx.base.record import replace
+from kschedx.base.words import join_names
+from kschedx.model.api.pod import PodTemplate
+from kschedx.model.api.workloads.job import CronJob
+from kschedx.model.api.workloads.workload import CHANGED_FIELDS, INVALID_POD
+from kschedx.model.snapshot.admission.pod_security import template_in, traits_of
+from kschedx.model.snapshot.admission.stored_template import changed_fields
+from kschedx.model.snapshot.admission.unread_fields import (
+    added_to_saved,
+    as_written,
+    with_start_in_template,
+)
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.proposal import Proposal
+
+
+def with_marked_template(new: CronJob, proposal: Proposal, cluster: Snapshot) -> CronJob:
+    """Return a written CronJob, whose template equals the stored one only if no field changes."""
+    old = proposal.old
+    if not isinstance(old, CronJob):
+        return with_start_in_template(new, cluster, is_draft=proposal.may_fill_in)
+    fields = _changed_fields(old, new, proposal, cluster)
+    if not fields and _without_marks(new.template) == _without_marks(old.template):
+        return new.with_template(old.template)
+    new = with_start_in_template(new, cluster, is_draft=proposal.may_fill_in)
+    # The earlier mark stays a part of the new one, so that a second change of a field shows too.
+    earlier = old.template.metadata.annotations.get(CHANGED_FIELDS)
+    names = [earlier, *fields] if earlier else fields
+    return new.with_template_annotation(CHANGED_FIELDS, join_names(names)) if fields else new
+
+
+def _changed_fields(old: CronJob, new: CronJob, proposal: Proposal, cluster: Snapshot) -> list[str]:
+    """Return the names of the fields in which the two pod templates are known to differ."""
+    if proposal.is_whole or proposal.manifest is None:
+        before = template_in(old, proposal.before) or {}
+        after = template_in(new, proposal.after) or {}
+        return changed_fields(before, after)
+    # A snapshot file has only the annotations that stand for those fields.
+    if added := added_to_saved(old, new, cluster):
+        return [added]
+    # The manifest may also remove a setting that admission requires.
+    if traits_of(old, cluster) != traits_of(new, cluster):
+        return ["security settings"]
+    return []
+
+
+def _without_marks(template: PodTemplate) -> PodTemplate:
+    """Return a template without the annotations that an earlier write has added."""
+    metadata = as_written(template).metadata
+    marks = CHANGED_FIELDS, INVALID_POD
+    kept = {key: value for key, value in metadata.annotations.items() if key not in marks}
+    return replace(template, metadata=replace(metadata, annotations=kept))
