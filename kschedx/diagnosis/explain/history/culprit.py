@@ -157,7 +157,7 @@ def _search(trial: PastTrial, period: Period, displacement: Suspect | None) -> C
     if growth and _lacks_only_added_pods(growth, trial):
         # Room for one pod does not explain why the others wait.
         falls_short = found and isinstance(trial, FitTrial) and not trial.places_all(found)
-        if not found or falls_short:
+        if not found or falls_short or _came_long_before(found, growth):
             own = replace(growth, is_own=True).with_change(suffices=True)
             return Culprit((own,), "it has all its pods")
     result = _FITS if isinstance(trial, FitTrial) else "the pod is admitted"
@@ -167,21 +167,26 @@ def _search(trial: PastTrial, period: Period, displacement: Suspect | None) -> C
 def _own_change_long_after(
     found: Sequence[Suspect], suspects: Sequence[Suspect], trial: PastTrial
 ) -> Suspect | None:
-    """Return the workload's own change if it made the pod larger days after the `found` changes.
-
-    Those changes of other workloads had done no harm until then. To blame them would send the user
-    to the wrong team, even if the pod would fit without them.
-    """
+    """Return the workload's own change if it made the pod larger days after the `found` changes."""
     own = next((suspect for suspect in suspects if suspect.is_own), None)
     others = [suspect for suspect in found if not suspect.is_own]
     if own is None or not others or not trial.has_raised_request(own):
         return None
+    return own if _came_long_before(others, own) else None
+
+
+def _came_long_before(others: Sequence[Suspect], own: Suspect) -> bool:
+    """Return whether all `others` are changes of other workloads, days before the workload's `own`.
+
+    They had done no harm until then. To blame them would send the user to the wrong team, even if
+    the pod would fit without them.
+    """
     for other in others:
-        is_of_workload = bool(other.pods) and not other.is_of_nodes
+        is_of_workload = bool(other.pods) and not (other.is_of_nodes or other.is_own)
         gap = seconds_between(other.change.time, own.change.time)  # NaN if a time is not known
         if not (is_of_workload and gap > _HARMLESS_FOR_SECONDS):
-            return None
-    return own
+            return False
+    return True
 
 
 def _grown_daemons(suspects: Sequence[Suspect], cluster: ClusterView) -> Iterator[Suspect]:

@@ -1,10 +1,12 @@
 """A write is no change: only the pods, or an unbroken series of events, show one."""
 
+import gzip
 import json
 from datetime import datetime, timedelta
 
 import pytest
 
+from tests.case_files import FIXTURES
 from tests.diagnosis.explain.history.stories import FOLDER, STORIES, changes_in, objects, why
 from tests.questions import ask, ask_about
 
@@ -111,3 +113,18 @@ def test_harmless_writes_change_no_culprit(name, harmless, tmp_path):
 
     assert after.keys() == before.keys()
     assert all(time in (None, before[message]) for message, time in after.items())
+
+
+@pytest.mark.parametrize(
+    ("neighbour_grew", "culprit"), [("2026-12-30T04", "own"), ("2027-01-04T01", "nb")]
+)
+def test_a_scale_up_comes_before_a_neighbours_only_if_that_is_days_old(
+    neighbour_grew, culprit, tmp_path
+):
+    """The workload itself was scaled up at 2027-01-04T04."""
+    file = FIXTURES / "advice" / "own-scale-up-after-a-neighbours.json.gz"
+    text = gzip.decompress(file.read_bytes()).decode().replace("2026-12-30T04", neighbour_grew)
+
+    answer = ask_about(tmp_path, json.loads(text)["items"], "why", "deploy/own", "-nbl", *OPTIONS)
+
+    assert [change["object"]["name"] for change in changes_in(json.loads(answer.out))] == [culprit]
