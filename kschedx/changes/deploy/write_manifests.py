@@ -1,6 +1,6 @@
 """WriteManifests: the command, or the part of one, that creates or updates objects."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Final
 
 from kschedx.base.record import field, replace
@@ -39,10 +39,19 @@ class WriteManifests(ChangingCommand, kw_only=True):
     """Which of the three it is."""
     last: Mapping[ObjectName, Named] = field(default_factory=dict)
     """The manifests that were applied last, if the tool keeps them."""
+    absent: Collection[ObjectName] = ()
+    """The objects that cannot exist yet, because the tool would otherwise have refused to begin."""
 
     @property
     def defers(self) -> bool:
         return True
+
+    def send(self, server: ScriptServer) -> Request:
+        request = super().send(server)
+        for name in filter(server.leaves_out, self.absent):
+            # Otherwise it would seem to help to leave out a Secret that lacks a key.
+            request.rewritten[name.parts] = Contents(exists=False, is_new=True)
+        return request
 
     def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
         return
@@ -93,6 +102,8 @@ class WriteManifests(ChangingCommand, kw_only=True):
         if role is KindRole.REFERRED_TO:
             address = self._address(write.named, server)
             before = contents_before(address, server.snapshot)
+            if before is None and write.name in self.absent:
+                before = Contents(exists=False, is_new=True)
             replaces = self.mode != "apply"
             request.rewritten[address] = contents_after(write, before, replaces=replaces)
 

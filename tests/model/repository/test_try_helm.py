@@ -111,3 +111,60 @@ def test_a_server_side_apply_refuses_a_repeated_variable(flag, is_refused, is_ho
     answer = report(f"{INSTALL} {flag}", f"{job}spec: {{template: {{spec: {pod}}}}}\n")
 
     assert (answer["assessment"]["verdict"] == "refused") == is_refused
+
+
+NEEDS_KEY = """\
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: login}
+spec:
+  selector: {matchLabels: {app: login}}
+  template:
+    metadata: {labels: {app: login}}
+    spec:
+      containers:
+        - name: main
+          image: login:1
+          env: [{name: P, valueFrom: {secretKeyRef: {name: auth, key: password}}}]
+"""
+NIGHTLY = """\
+apiVersion: batch/v1
+kind: CronJob
+metadata: {name: nightly}
+spec:
+  schedule: 0 3 * * *
+  jobTemplate: {spec: {template: {spec: {restartPolicy: Never, containers: [{name: a, image: a}]}}}}
+"""
+
+
+def secret(key, annotations="{}"):
+    metadata = f"{{name: auth, annotations: {annotations}}}"
+    return f"apiVersion: v1\nkind: Secret\nmetadata: {metadata}\nstringData: {{{key}: a}}\n"
+
+
+@pytest.mark.parametrize(
+    ("flag", "written", "finding"),
+    [
+        ("", secret("passwd"), "stuck"),
+        ("", secret("password"), None),
+        ("--take-ownership", secret("passwd"), "reference"),
+        ("", secret("passwd", "{helm.sh/resource-policy: keep}"), "reference"),
+        ("", secret("passwd", "{secret-generator.v1.mittwald.de/autogenerate: a}"), "reference"),
+    ],
+    ids=["lacks the key", "has the key", "adopted", "may be left over", "filled in later"],
+)
+def test_a_secret_that_an_install_creates_has_only_its_own_keys(flag, written, finding):
+    found = report(f"helm install web app {flag}", written, NEEDS_KEY, NIGHTLY)["assessment"]
+
+    issues = [*found["risks"], *found["doubts"]]
+    about_key = [issue for issue in issues if "the key password" in issue["message"]]
+    assert [issue["code"] for issue in about_key] == ([finding] if finding else [])
+    assert not any("may remove" in issue["message"] for issue in issues)
+
+
+def test_an_upgrade_also_creates_the_secret_that_it_adds():
+    added = f"{{{{ if .Values.login }}}}\n{secret('passwd')}---\n{NEEDS_KEY}{{{{ end }}}}\n"
+
+    answer = report(f"{INSTALL}\nhelm upgrade web app --set login=true", added)
+
+    assert risks_of(answer) == {"stuck prod/login"}

@@ -56,6 +56,7 @@ from kschedx.model.ecosystem.tool_options import HELM_KEEP, HELM_KEEP_AT_UNINSTA
 from kschedx.model.repository.problems import NotRenderedError, OutOfReachError
 from kschedx.model.snapshot.admission.field_owners import fields_by_manager
 from kschedx.model.snapshot.admission.object_options import ObjectOptions
+from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.files.hooks import BEFORE_CREATION
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.replay.apiserver.apply import Method
@@ -339,7 +340,34 @@ class _Action(Record, dict=True):
             # so it sends the resulting object. The simulation finds the conflicts with others.
             method = replace(method, sent_as=replace(method, server_side=False))
         last = base.content.objects if base and base.content else {}
-        return WriteManifests(**self._part(*content.objects.values()), method=method, last=last)
+        part = self._part(*content.objects.values())
+        absent = () if event == "rollback" else self._absent_objects(content, base)
+        return WriteManifests(**part, method=method, last=last, absent=absent)
+
+    def _absent_objects(self, content: Content, base: Revision | None) -> list[ObjectName]:
+        """Return the ConfigMaps and Secrets that Helm creates, if it does not refuse the command.
+
+        Helm refuses to write over an object that is no part of the release. But it adopts one
+        that has the marks of the release, which an earlier revision may have left behind.
+        """
+        history = self._history
+        if self.command.call.is_set("take-ownership"):
+            return []
+        if base is None and history.revisions:  # an earlier install has failed, or was removed
+            return []
+        if base is not None and (base.content is None or history.status != DEPLOYED):
+            return []
+        installed = base.content.objects if base and base.content else {}
+        server = self.progress.server()
+        absent = []
+        for name, named in content.objects.items():
+            if name.kind not in CONFIG_KINDS or name in installed:
+                continue
+            may_be_left = HELM_KEEP.key in metadata_of(named.manifest).metadata.annotations
+            was_read = server.snapshot.read_keys.get(name.parts) is not None
+            if not (may_be_left or was_read or server.is_known_to_exist(*name.parts)):
+                absent.append(name)
+        return absent
 
     def _delete(
         self, revision: Revision, keep: Collection[ObjectName] | None, *, waits: bool
