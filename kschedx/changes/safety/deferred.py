@@ -21,6 +21,7 @@ from kschedx.changes.safety.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.safety.result import ChangeResult
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import PodOwner
+from kschedx.model.cluster.workload import jobs_of
 from kschedx.model.snapshot.kinds import BY_TYPE, KUEUE
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.write import Write
@@ -36,14 +37,18 @@ def with_deferred(result: ChangeResult, script: SimulatedScript) -> ChangeResult
         # A Job that the script starts by hand ends before the next scheduled one.
         first = script.scenario.snapshot.all(Job)
         started = [job for key, job in cluster.all(Job).items() if job is not first.get(key)]
-        cluster = without_pods_of(started, cluster)
+        # So does a run that is under way.
+        cron_jobs = (write.item for write in writes.values() if isinstance(write.item, PodOwner))
+        runs = [job for item in cron_jobs for job in jobs_of(item, cluster) if not job.has_ended]
+        cluster = without_pods_of([*started, *runs], cluster)
     plan = plan_writes(writes, cluster, plane.server)
     options = replace(result.options, before=result.before)
     analysis = NewPodAnalysis(ManifestApply.of(plan, plane).simulate(), options)
     issues = with_workloads(analysis).issues
     failing = {origin_of(each).object for each in issues if each.topic.stops_pods}
     notes = plan.limits(failing)
-    if waiting := analysis.without_room_anyway:
+    refused = result.next_runs.refused_anyway if result.next_runs else ()
+    if waiting := list(dict.fromkeys((*analysis.without_room_anyway, *refused))):
         names = few_names(list(map(str, waiting)))
         notes = (f"a run of {names} has no room now, with or without this change", *notes)
     return replace(result, of_parts=issues, notes=notes, without_room_anyway=waiting)

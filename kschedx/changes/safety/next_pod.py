@@ -16,15 +16,18 @@ from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
-from kschedx.model.cluster.claims import named_claims
+from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.cluster.claims import ephemeral_claims, named_claims
 from kschedx.model.cluster.pod_creation import CreationRefusal, refusals
 from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.quotas import quota_refusals
+from kschedx.model.cluster.quotas import QuotaRefusal, ephemeral_claim_refusals, quota_refusals
 from kschedx.model.cluster.start_obstacles import StartObstacle
 from kschedx.model.cluster.views import ClusterView
+from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.replay.simulate.autoscaler import model_now, scale_up
 from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.replay.simulate.controllers.persistent_volumes import bind_immediate_claims
 from kschedx.replay.simulate.other_pods import may_get
 from kschedx.replay.simulate.placing import ample_node
 from kschedx.replay.simulate.world import World
@@ -91,10 +94,25 @@ class NextPod(Record, dict=True):
         """The worst obstacle to its start, such as a deleted Secret; None if there is none."""
         raise NotImplementedError
 
+    @property
+    def deleted(self) -> Collection[str]:
+        """The keys of the pods that no longer exist by then. Other pods that have ended do."""
+        return self.gone
+
     @cached_property
     def cluster(self) -> ClusterView:
         """The cluster in which the pod is scheduled."""
-        return self.world.cluster.without_pods(self.gone)
+        return self.with_ephemeral_claims(self.world.cluster.without_pods(self.gone))
+
+    def with_ephemeral_claims(self, cluster: ClusterView) -> ClusterView:
+        """Return the cluster with new claims for the pod's ephemeral volumes."""
+        world = self.world
+        claims = ephemeral_claims(self.pod.pod)
+        admitted = [world.admission.admit_claim(claim, world.timestamp()) for claim in claims]
+        if not admitted:
+            return cluster
+        bound = bind_immediate_claims(admitted, cluster.snapshot, world.server)
+        return cluster.with_snapshot(cluster.snapshot.with_objects(bound))
 
     @cached_property
     def refusal(self) -> CreationRefusal | None:
@@ -104,9 +122,23 @@ class NextPod(Record, dict=True):
         found = list(refusals(pod.pod, world.admission.rules, self.source))
         if quotas := world.snapshot.in_namespace(ResourceQuota, pod.namespace):
             pods = world.store.pods.in_namespace(pod.namespace)
-            others = (live.view for live in pods if live.active and live.key not in self.gone)
-            found += quota_refusals(pod, quotas.values(), others)
+            left = [live for live in pods if not (live.terminating or live.key in self.deleted)]
+            ended = {live.key for live in left if live.terminal or live.key in self.gone}
+            found += quota_refusals(pod, quotas.values(), (live.view for live in left), idle=ended)
         return next(iter(found), None) or world.webhooks.lasting_refusal(pod.pod, world.snapshot)
+
+    @cached_property
+    def claim_refusal(self) -> QuotaRefusal | None:
+        """Why a quota would not allow the claim of an ephemeral volume; None if all are allowed."""
+        pod = self.pod.pod
+        if not any(volume.ephemeral for volume in pod.spec.volumes):
+            return None
+        snapshot = self.world.snapshot
+        deleted_pods = self.world.store.pods.with_keys(self.deleted)
+        freed = {key_of(claim) for live in deleted_pods for claim in ephemeral_claims(live.pod)}
+        freed &= snapshot.all(PersistentVolumeClaim).keys()
+        snapshot = snapshot.without_object(PersistentVolumeClaim, *freed) if freed else snapshot
+        return next(ephemeral_claim_refusals(pod, snapshot), None)
 
     @cached_property
     def gets_node(self) -> bool | None:
@@ -137,7 +169,8 @@ class NextPod(Record, dict=True):
     def fails(self) -> bool:
         """Whether it is certain that the pod would not run."""
         cannot_start = self.lack is not None and self.lack.is_certain
-        return self.refusal is not None or cannot_start or self.gets_node is False
+        is_refused = self.refusal is not None or self.claim_refusal is not None
+        return is_refused or cannot_start or self.gets_node is False
 
     def evidence(self) -> Evidence:
         """Return the scheduler's replay for the pod, which gets no node."""
@@ -153,6 +186,12 @@ class NextPod(Record, dict=True):
         if self.refusal is not None:
             rows = tuple(refusal_rows(self.refusal))
             return Summary(refusal_reason(self.refusal), rows, symptom="a new pod would be refused")
+        if self.claim_refusal is not None:
+            reason, rows = (
+                refusal_reason(self.claim_refusal),
+                tuple(refusal_rows(self.claim_refusal)),
+            )
+            return Summary(reason, rows, symptom="a new pod would stay Pending")
         if self.lack and self.lack.is_certain:
             return Summary(self.lack.clause)
         return replace(pending_summary(self.evidence(), ""), symptom="a new pod would stay Pending")

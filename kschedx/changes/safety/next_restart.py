@@ -95,7 +95,7 @@ class Restart(NextPod):
                         bind_immediate_claims([new], snapshot, world.server)
                     )
                 cluster = cluster.with_snapshot(snapshot)
-        return cluster
+        return self.with_ephemeral_claims(cluster)
 
     @cached_property
     def lack(self) -> StartObstacle | None:
@@ -256,8 +256,10 @@ class NextRestarts(Record, dict=True):
     def _taken_kinds(self) -> Mapping[str, set[str]]:
         """For each namespace, the kinds of the objects or keys that the change may take away."""
         taken: dict[str, set[str]] = {}
-        for (kind, namespace, _), contents in self.world.snapshot.rewritten.items():
-            if contents.may_lack_any:
+        for address, contents in self.world.snapshot.rewritten.items():
+            kind, namespace, _ = address
+            # The pods that come after a script are a change of their own, and take nothing away.
+            if contents.may_lack_any and contents != self.before.rewritten.get(address):
                 taken.setdefault(namespace, set()).add(kind)
         for key in (*self._changed(ServiceAccount), *self.world.starts.created_accounts):
             if self.world.snapshot.get(ServiceAccount, key) is None:

@@ -208,7 +208,9 @@ class ChangeResult(Record, dict=True):
         """The test of the next runs of CronJobs."""
         if not self.looks_ahead:
             return None
-        return NextRuns(self.world, self.plane, self.before, self.targets, self.rolled_out)
+        return NextRuns(
+            self.world, self.plane, self.before, self.targets, self.writes, self.rolled_out
+        )
 
     @cached_property
     def lacking_pods(self) -> Collection[ObjectName]:

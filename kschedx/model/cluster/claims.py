@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Final
 
 from kschedx.base.record import Record, replace
-from kschedx.model.api.meta import Object
+from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.model.api.pod import Pod, PodSpec, Volume
 from kschedx.model.api.quantity import STORAGE, Quantity, nano, whole
 from kschedx.model.api.selectors import IN, NodeSelectorTerm, NodeTerm, SelectorError, parse
@@ -53,6 +53,20 @@ def claim_name(pod: Pod, volume: Volume) -> str | None:
     if volume.ephemeral is not None:
         return f"{pod.name}-{volume.name}"
     return None
+
+
+def ephemeral_claims(pod: Pod) -> Iterator[PersistentVolumeClaim]:
+    """Yield a PersistentVolumeClaim for each generic ephemeral volume of the pod.
+
+    These claims are deleted with the pod.
+    """
+    owner = OwnerReference("Pod", pod.name, pod.metadata.uid, "v1", controller=True)
+    for volume in pod.spec.volumes:
+        template = volume.ephemeral.volume_claim_template if volume.ephemeral is not None else None
+        if template is not None:
+            name = claim_name(pod, volume) or ""
+            metadata = ObjectMeta(name=name, namespace=pod.namespace, owner_references=(owner,))
+            yield PersistentVolumeClaim(metadata=metadata, spec=template.spec)
 
 
 def volume_of(claim: str, snapshot: Snapshot) -> PersistentVolume | None:

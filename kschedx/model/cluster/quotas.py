@@ -1,4 +1,4 @@
-"""ResourceQuotas: whether they allow one more pod, claim or ReplicaSet.
+"""ResourceQuotas: whether they allow one more pod, claim, Job or ReplicaSet.
 
 Upstream: apiserver admission/plugin/resourcequota, pkg/quota/v1/evaluator/core (v1.35.4).
 Differences: `activeDeadlineSeconds` is ignored, so the quota scope Terminating covers no pod. If a
@@ -11,6 +11,7 @@ from typing import Final
 from kschedx.base.published import Hidden
 from kschedx.base.record import replace
 from kschedx.base.words import join_names
+from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod, PodAffinityTerm
 from kschedx.model.api.policy import (
     OF_STORAGE_CLASS,
@@ -32,7 +33,7 @@ from kschedx.model.cluster.accounting import (
     Accounting,
     supported_at_pod_level,
 )
-from kschedx.model.cluster.claims import class_of, storage_bytes
+from kschedx.model.cluster.claims import class_of, ephemeral_claims, storage_bytes
 from kschedx.model.cluster.clock import age_of, grace_period, latest_time
 from kschedx.model.cluster.mutations.addition import (
     additions_of,
@@ -48,6 +49,7 @@ from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 POD_OBJECTS: Final = "count/pods"
+JOBS: Final = "count/jobs.batch"
 REPLICA_SETS: Final = "count/replicasets.apps"
 """Name of the quota resource that limits the number of ReplicaSets."""
 
@@ -77,14 +79,14 @@ def quota_refusals(
     quotas: Iterable[ResourceQuota],
     others: Iterable[PodView],
     *,
-    overdue: Collection[str] = (),
+    idle: Collection[str] = (),
     by_status: bool = False,
 ) -> Iterator[QuotaRefusal]:
     """Yield the reasons why ResourceQuotas reject a new pod, ordered by quota name.
 
     A quota's usage is summed over the existing pods in `others`. If `by_status` is set and the
-    quota has a status, `status.used` is taken instead. The `overdue` pods have been terminating for
-    too long, and count only as objects. Upstream: QuotaV1Pod.
+    quota has a status, `status.used` is taken instead. The pods in `idle` count only as objects,
+    because they have finished or have been terminating for too long. Upstream: QuotaV1Pod.
     """
     in_namespace = [quota for quota in quotas if quota.namespace == pod.namespace]
     counted = not by_status or any(not quota.status.hard for quota in in_namespace)
@@ -96,7 +98,7 @@ def quota_refusals(
         covered = [] if reported else existing
         if quota.spec.scopes or quota.spec.scope_selector is not None:
             covered = [other for other in covered if _covers(quota, other.pod)]
-        charged = [other for other in covered if other.key not in overdue] if overdue else covered
+        charged = [other for other in covered if other.key not in idle] if idle else covered
         required = [name for name in sorted(quota.spec.hard) if _lacking(name, pod)]
         if required:
             names = join_names([f"requests.{r}" if r in (CPU, MEMORY) else r for r in required])
@@ -139,7 +141,7 @@ def next_quota_refusals(
     others = (PodView.of(other, accounting) for other in existing_pods)
     overdue = _overdue([other for other in existing_pods if other.terminating], snapshot)
     pod, quotas = PodView.of(next_pod_of(item, admission), accounting), snapshot.all(ResourceQuota)
-    for refusal in quota_refusals(pod, quotas.values(), others, overdue=overdue, by_status=True):
+    for refusal in quota_refusals(pod, quotas.values(), others, idle=overdue, by_status=True):
         charged = (
             PodView.of(each, accounting) for each in existing_pods if each.key not in overdue
         )
@@ -213,29 +215,53 @@ def quota_exceeded(
 
 def claim_refusals(item: Workload, pod_name: str, snapshot: Snapshot) -> Iterator[QuotaRefusal]:
     """Yield the reasons why quotas reject the claims that a StatefulSet creates for a pod."""
-    quotas = [
-        quota
-        for _, quota in sorted(snapshot.all(ResourceQuota).items())
-        if quota.namespace == item.namespace
-    ]
-    if not (quotas and item.claim_templates and snapshot.read(PersistentVolumeClaim)):
-        return
-    claims = {
-        c.name: c
-        for c in snapshot.all(PersistentVolumeClaim).values()
-        if c.namespace == item.namespace
-    }
+    claims = []
     for template in item.claim_templates:
-        name = f"{template.metadata.name}-{pod_name}"
-        if name not in claims:
-            new = Admission(snapshot, Release()).claim(PersistentVolumeClaim(spec=template.spec))
-            for quota in quotas:
-                for resource in sorted(quota.spec.hard):
-                    used = sum(claim_use(claim, resource) for claim in claims.values())
-                    need = claim_use(new, resource)
-                    found = quota_exceeded(quota, resource, used, need, f"claim {name}")
-                    yield from (replace(refusal, claim=name) for refusal in found)
-            claims[name] = new
+        metadata = ObjectMeta(name=f"{template.metadata.name}-{pod_name}", namespace=item.namespace)
+        claims.append(PersistentVolumeClaim(metadata=metadata, spec=template.spec))
+    return new_claim_refusals(claims, snapshot)
+
+
+def ephemeral_claim_refusals(pod: Pod, snapshot: Snapshot) -> Iterator[QuotaRefusal]:
+    """Yield the reasons why quotas reject the missing claims of a pod's ephemeral volumes."""
+    return new_claim_refusals(list(ephemeral_claims(pod)), snapshot)
+
+
+def new_claim_refusals(
+    claims: Sequence[PersistentVolumeClaim], snapshot: Snapshot
+) -> Iterator[QuotaRefusal]:
+    """Yield the reasons why quotas reject claims of one namespace, which are created in turn.
+
+    A claim that exists already is skipped.
+    """
+    if not claims:
+        return
+    namespace = claims[0].namespace
+    quotas = sorted(snapshot.in_namespace(ResourceQuota, namespace).items())
+    if not (quotas and snapshot.read(PersistentVolumeClaim)):
+        return
+    existing = dict(snapshot.in_namespace(PersistentVolumeClaim, namespace))
+    for claim in claims:
+        if key_of(claim) in existing:
+            continue
+        new = Admission(snapshot, Release()).claim(claim)
+        for _, quota in quotas:
+            for resource in sorted(quota.spec.hard):
+                used = sum(claim_use(other, resource) for other in existing.values())
+                need = claim_use(new, resource)
+                found = quota_exceeded(quota, resource, used, need, f"claim {claim.name}")
+                yield from (replace(refusal, claim=claim.name) for refusal in found)
+        existing[key_of(claim)] = new
+
+
+def job_refusal(quotas: Iterable[ResourceQuota], existing: int) -> QuotaRefusal | None:
+    """Return the rejection from the first of a namespace's quotas that allows no further Job."""
+    for quota in sorted(quotas, key=lambda quota: quota.name):
+        has_scope = quota.spec.scopes or quota.spec.scope_selector  # no Job is in any scope
+        if JOBS in quota.spec.hard and not has_scope:
+            for refusal in quota_exceeded(quota, JOBS, existing, 1, "the next Job"):
+                return refusal
+    return None
 
 
 def claim_use(claim: PersistentVolumeClaim, resource: str) -> int:

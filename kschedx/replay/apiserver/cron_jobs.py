@@ -7,8 +7,7 @@ must still differ from the stored one, or its next run would not be tested.
 from kschedx.base.record import replace
 from kschedx.base.words import join_names
 from kschedx.model.api.pod import PodTemplate
-from kschedx.model.api.workloads.job import CronJob
-from kschedx.model.api.workloads.workload import CHANGED_FIELDS, INVALID_POD
+from kschedx.model.api.workloads.workload import CHANGED_FIELDS, INVALID_POD, PodOwner
 from kschedx.model.snapshot.admission.pod_security import template_in, traits_of
 from kschedx.model.snapshot.admission.stored_template import changed_fields
 from kschedx.model.snapshot.admission.unread_fields import (
@@ -20,10 +19,10 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.proposal import Proposal
 
 
-def with_marked_template(new: CronJob, proposal: Proposal, cluster: Snapshot) -> CronJob:
+def with_marked_template(new: PodOwner, proposal: Proposal, cluster: Snapshot) -> PodOwner:
     """Return a written CronJob, whose template equals the stored one only if no field changes."""
     old = proposal.old
-    if not isinstance(old, CronJob):
+    if not isinstance(old, PodOwner):
         return with_start_in_template(new, cluster, is_draft=proposal.may_fill_in)
     fields = _changed_fields(old, new, proposal, cluster)
     if not fields and _without_marks(new.template) == _without_marks(old.template):
@@ -35,7 +34,9 @@ def with_marked_template(new: CronJob, proposal: Proposal, cluster: Snapshot) ->
     return new.with_template_annotation(CHANGED_FIELDS, join_names(names)) if fields else new
 
 
-def _changed_fields(old: CronJob, new: CronJob, proposal: Proposal, cluster: Snapshot) -> list[str]:
+def _changed_fields(
+    old: PodOwner, new: PodOwner, proposal: Proposal, cluster: Snapshot
+) -> list[str]:
     """Return the names of the fields in which the two pod templates are known to differ."""
     if proposal.is_whole or proposal.manifest is None:
         before = template_in(old, proposal.before) or {}

@@ -17,7 +17,6 @@ from kschedx.model.api.reply import Reply
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.model.api.schema import Value
 from kschedx.model.api.validation import Fault, InvalidField
-from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import (
     CHANGED_FIELDS,
     INVALID_POD,
@@ -390,7 +389,7 @@ class Server:
             new = self.revisions.add(old, new, (proposal.before, proposal.after), with_start)
         elif isinstance(new, Workload) and old is None:
             new = with_start(new)
-        elif isinstance(new, CronJob):
+        elif isinstance(new, PodOwner) and new.runs_on_schedule:
             new = with_marked_template(new, proposal, self.first)
         is_rolled_out = isinstance(new, Workload) and (
             old is None or templates_of(old) != new.templates

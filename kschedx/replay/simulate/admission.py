@@ -153,8 +153,8 @@ class SimulatedAdmission:
         """Return the first quota that forbids the pod, after `beside` more like it."""
         if not (quotas := self._snapshot.in_namespace(ResourceQuota, pod.namespace)):
             return None
-        pods = [live for live in self._store.pods.in_namespace(pod.namespace) if not live.terminal]
+        pods = list(self._store.pods.in_namespace(pod.namespace))
         # A pod that never stops is overdue sooner or later.
-        overdue = {live.key for live in pods if live.stuck and live.terminating}
+        idle = {live.key for live in pods if live.terminal or (live.stuck and live.terminating)}
         others = [live.view for live in pods] + [pod] * beside
-        return next(quota_refusals(pod, quotas.values(), others, overdue=overdue), None)
+        return next(quota_refusals(pod, quotas.values(), others, idle=idle), None)

@@ -25,6 +25,7 @@ from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.simulate import kubelet, scheduling
 from kschedx.replay.simulate.autoscaler import AutoscalerLoop
 from kschedx.replay.simulate.controllers.disruption import DisruptionController
+from kschedx.replay.simulate.controllers.ephemeral_volumes import EphemeralVolumeController
 from kschedx.replay.simulate.controllers.kinds import controller_of
 from kschedx.replay.simulate.events import (
     ARRIVES,
@@ -100,6 +101,7 @@ class Simulation:
     def __init__(self, world: World) -> None:
         self.world = world
         self.disruption = DisruptionController(world)
+        self._ephemeral_volumes = EphemeralVolumeController(world)
         self.autoscaler: AutoscalerLoop | None = None
         if world.autoscaling is not None:
             self.autoscaler = AutoscalerLoop(world, world.autoscaling)
@@ -222,6 +224,7 @@ class Simulation:
         """Run scheduler and controllers until both are idle, without advancing the clock."""
         for _ in range(MAX_EVENTS):
             charge(Units.SIMULATION_STEP)
+            self._ephemeral_volumes.sync()
             tried = scheduling.run(self.world)
             synced = reconcile(self.world)
             self.disruption.sync()

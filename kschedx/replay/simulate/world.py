@@ -35,9 +35,9 @@ from kschedx.replay.simulate.attachments import Attachments
 from kschedx.replay.simulate.backoff import BlockedControllers
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.persistent_volumes import (
+    allowed_ephemeral_claims,
     bind_immediate_claims,
     delete_claims,
-    ephemeral_claims,
 )
 from kschedx.replay.simulate.events import (
     ATTACHED,
@@ -378,7 +378,7 @@ class World:
             if owner is not None:
                 self.unsimulated_pods[owner] = 0  # the refusal says how many there can be
             return False
-        self.create_claims(ephemeral_claims(pod))
+        self.create_claims(allowed_ephemeral_claims(pod, self.snapshot))
         if device_claims:
             self.set_objects(device_claims)
         self.store.pods.put(live)
@@ -447,7 +447,7 @@ class World:
         on_node = bool(live.node) and not live.terminal
         if not live.terminal:
             self._remove_from_cluster(live)
-            self._retry_blocked_controllers(live)
+        self._retry_blocked_controllers(live)  # count/pods includes finished pods
         self.notify_pod_changed(live)
         if on_node or live.pod.status.nominated_node_name:
             self.wake(live)

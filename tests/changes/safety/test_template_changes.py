@@ -176,3 +176,12 @@ def test_a_new_schedule_is_not_blamed_for_a_template_that_was_refused_before(tmp
     script = """kubectl patch cronjob new -n prod -p '{"spec":{"schedule":"5 * * * *"}}'"""
 
     assert verdict_of(cluster, script) == "ok"
+
+
+@pytest.mark.parametrize("kind", ["CronJob", "Deployment"])
+def test_check_accepts_an_image_that_ko_replaces(kind, tmp_path):
+    file = saved(tmp_path, workload(kind, {"image": "ko://example.com/app"}))
+
+    report = report_of("check", file, "--no-config", *cluster_with(tmp_path, workload(kind)))
+
+    assert report["assessment"]["verdict"] == "ok"

@@ -1,6 +1,7 @@
 """Makes a `Target` of each workload in the manifests."""
 
 from collections.abc import Iterable, Iterator
+from typing import cast
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.scaling import Scalers
@@ -164,8 +165,9 @@ def _next_jobs(sync: Sync) -> Iterator[Target]:
             continue
         write = sync.write_of(manifest)
         cron_job = manifest
-        if write and not write.refusals and isinstance(write.new, CronJob):
-            cron_job = write.new  # it also has the fields that only the cluster's version states
+        if write and write.new and not write.refusals:
+            # The merged version also has the fields that only the cluster states.
+            cron_job = cast("CronJob", write.new)
         job = apply_defaults(cron_job.next_run(), sync.release)
         job = with_unread_fields_of(job, cron_job, sync.stored.as_read or sync.stored)
         place = sync.manifests.source(manifest)

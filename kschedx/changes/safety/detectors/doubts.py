@@ -47,6 +47,7 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
     yield from _of_effects(change)
     yield from _of_missing_pods(change)
     yield from change.restarts.doubts() if change.restarts else ()
+    yield from change.next_runs.doubts() if change.next_runs else ()
     yield from _of_starts(change.start_obstacles, is_about_outcome=False)
     yield from _of_starts(change.replacements.doubted_starts, is_about_outcome=False)
     for write in (each for each in change.writes if each.dry_run.doubt):

@@ -68,7 +68,7 @@ def _failing_runs(change: ChangeResult) -> Iterator[Risk]:
     """Yield the CronJobs whose next run would not start because of the change."""
     failing = change.next_runs.failing if change.next_runs else {}
     for place, (name, run) in enumerate(failing.items()):
-        is_affordable = run.refusal or run.lack or place < _MAX_EXPLAINED
+        is_affordable = run.job_refusal or run.refusal or run.lack or place < _MAX_EXPLAINED
         why = run.why() if change.options.explains and is_affordable else Summary()
         clause = f"the next Job of {name} could not start"
         yield Risk(RiskCode.NO_RESTART, name, clause, why.reason, rows=why.rows, weight=(0, 0))

@@ -30,7 +30,7 @@ from kschedx.model.cluster.mutations.addition import additions_of
 from kschedx.model.cluster.mutations.new_pod import next_pod_of, replacement_of
 from kschedx.model.cluster.ownership import ONE_PER_NODE, Owner
 from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.quotas import REPLICA_SETS, QuotaRefusal
+from kschedx.model.cluster.quotas import REPLICA_SETS, QuotaRefusal, ephemeral_claim_refusals
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.revisions import with_restart_annotation
 from kschedx.model.snapshot.admission.admit import Admission
@@ -177,7 +177,7 @@ def _stopped_by_quota(change: ChangeResult, target: Target) -> Iterator[Risk]:
     restarted = with_restart_annotation(item, "next")  # the change may have restarted it too
     rollout = Rollout(change.plane, start.snapshot, [restarted])
     run = rollout.simulate()
-    refusal = run.world.refusal_of(target.owner)
+    refusal = run.world.refusal_of(target.owner) or _refused_claim(run.world, target)
     if run.succeeds or not isinstance(refusal, QuotaRefusal):
         return
     if not Rollout(change.plane, change.before, [with_restart_annotation(old)]).simulate().succeeds:
@@ -199,12 +199,23 @@ def _stopped_by_quota(change: ChangeResult, target: Target) -> Iterator[Risk]:
     yield Risk.of(RiskCode.NO_ROLLOUT, RiskTopic.MAY_STOP, origin)
 
 
+def _refused_claim(world: World, target: Target) -> QuotaRefusal | None:
+    """Return the quota that keeps a pod of the workload from its ephemeral volume, if one does."""
+    waiting = (live.pod for live in target.pods_in(world) if not live.node)
+    found = (
+        refusal for pod in waiting for refusal in ephemeral_claim_refusals(pod, world.snapshot)
+    )
+    return next(found, None)
+
+
 def _may_exceed_quota(world: World, target: Target, item: Rollable) -> bool:
     """Return False if no simulation is needed to tell that the quotas allow a rollout."""
     quotas = world.snapshot.in_namespace(ResourceQuota, item.namespace).values()
     if any(REPLICA_SETS in quota.spec.hard for quota in quotas):
         return True
     new = world.cluster.view(world.admission.next_pod_of(item))
+    if any(volume.ephemeral for volume in new.pod.spec.volumes):
+        return True
     pods = [live.view for live in target.pods_in(world)]
     is_resized = any((pod.requests, pod.limits) != (new.requests, new.limits) for pod in pods)
     if is_resized or BY_TYPE[type(item)].custom:  # room for the first new pod may not be enough

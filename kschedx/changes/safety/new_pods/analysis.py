@@ -36,11 +36,11 @@ class NewPodAnalysis(Record, dict=True):
         if self.options.as_it_stands:
             return ()
         before = self.options.before or self.applied.before
-        return [
-            pending.target.shown
-            for pending in self.new_pods.pending
-            if lacked_room_before(pending.target, before, self.applied.control_plane)
-        ]
+        applied = self.new_pods.applied
+        over_quota = (t for t in applied.new_or_scaled if applied.world.refusal_of(t.owner))
+        waiting = *(pending.target for pending in self.new_pods.pending), *over_quota
+        lacking = (t.shown for t in waiting if lacked_room_before(t, before, applied.control_plane))
+        return list(dict.fromkeys(lacking))
 
     @cached_property
     def rollouts(self) -> Sequence[WrittenRollout]:

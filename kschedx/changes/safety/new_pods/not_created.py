@@ -23,7 +23,9 @@ from kschedx.model.ecosystem.deploy_tools import ARGO_CD
 def refused_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
     """Yield the workloads whose pods are refused. Only the first refusal of each has facts."""
     applied = analysis.applied
-    refused = (*_invalid_pods(applied), *_pods_over_quota(analysis.new_pods.applied))
+    over_quota = _pods_over_quota(analysis.new_pods.applied)
+    by_change = (each for each in over_quota if each.object not in analysis.without_room_anyway)
+    refused = (*_invalid_pods(applied), *by_change)
     workloads = {t.shown: t for t in applied.targets if t.workload}
     for origin in sorted(refused, key=lambda each: (str(each.object), each.about)):
         target = workloads.pop(origin.object, None)

@@ -9,9 +9,10 @@ binding, it is usable on every node.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
+from itertools import takewhile
 from typing import Final
 
-from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference
+from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
 from kschedx.model.api.selectors import (
@@ -38,12 +39,14 @@ from kschedx.model.cluster.claims import (
     bound_to_each_other,
     claim_name,
     class_of,
+    ephemeral_claims,
     made_for,
 )
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.quotas import new_claim_refusals
 from kschedx.model.ecosystem.storage_drivers import MIGRATED
-from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate.store import ObjectStore
 
 _PROVISIONED: Final = "provisioned-"
@@ -181,18 +184,13 @@ def provisioners_of(pod: Pod, snapshot: Snapshot) -> Iterator[str]:
             yield storage_class.provisioner
 
 
-def ephemeral_claims(pod: Pod) -> Iterator[PersistentVolumeClaim]:
-    """Yield a PersistentVolumeClaim for each generic ephemeral volume of the pod.
-
-    These claims are deleted with the pod.
-    """
-    owner = OwnerReference("Pod", pod.name, pod.metadata.uid, "v1", controller=True)
-    for volume in pod.spec.volumes:
-        template = volume.ephemeral.volume_claim_template if volume.ephemeral is not None else None
-        if template is not None:
-            name = claim_name(pod, volume) or ""
-            metadata = ObjectMeta(name=name, namespace=pod.namespace, owner_references=(owner,))
-            yield PersistentVolumeClaim(metadata=metadata, spec=template.spec)
+def allowed_ephemeral_claims(pod: Pod, snapshot: Snapshot) -> list[PersistentVolumeClaim]:
+    """Return the missing claims of a pod's ephemeral volumes, up to one that a quota refuses."""
+    existing = snapshot.all(PersistentVolumeClaim)
+    missing = [claim for claim in ephemeral_claims(pod) if key_of(claim) not in existing]
+    if refusal := next(new_claim_refusals(missing, snapshot), None):
+        return list(takewhile(lambda claim: claim.name != refusal.claim, missing))
+    return missing
 
 
 def delete_claims(pod: Pod, snapshot: Snapshot, store: ObjectStore) -> Snapshot:

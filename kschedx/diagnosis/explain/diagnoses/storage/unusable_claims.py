@@ -39,7 +39,7 @@ from kschedx.model.cluster.claims import class_of, volume_of
 from kschedx.model.cluster.clock import format_roughly
 from kschedx.model.cluster.needs import Need
 from kschedx.model.cluster.ownership import template_owner
-from kschedx.model.cluster.quotas import claim_refusals
+from kschedx.model.cluster.quotas import claim_refusals, ephemeral_claim_refusals
 from kschedx.model.cluster.storage_classes import usable_classes
 from kschedx.model.cluster.workload_progress import CONTROLLER_MANAGER, waits_for_first_pod
 from kschedx.model.snapshot.snapshot import key_of
@@ -168,6 +168,8 @@ def _full_quotas(claim: str, evidence: Evidence) -> Iterator[tuple[str, str]]:
         yield from (
             (refusal.name, refusal.clause) for refusal in claim_refusals(owner, pod.name, snapshot)
         )
+    for refusal in ephemeral_claim_refusals(pod, snapshot):
+        yield refusal.name, refusal.clause
     for _, quota in sorted(snapshot.all(ResourceQuota).items()):
         for resource in _OF_ALL_CLAIMS if quota.namespace == pod.namespace else ():
             used, hard = quota.status.used.get(resource), quota.spec.hard.get(resource)
