@@ -153,7 +153,9 @@ class SimulatedAdmission:
         """Return the first quota that forbids the pod, after `beside` more like it."""
         if not (quotas := self._snapshot.in_namespace(ResourceQuota, pod.namespace)):
             return None
-        pods = list(self._store.pods.in_namespace(pod.namespace))
+        # A deleted pod that has stopped is removed before its controller tries again.
+        stored = self._store.pods.in_namespace(pod.namespace)
+        pods = [live for live in stored if not (live.terminal and live.terminating)]
         # A pod that never stops is overdue sooner or later.
         idle = {live.key for live in pods if live.terminal or (live.stuck and live.terminating)}
         others = [live.view for live in pods] + [pod] * beside

@@ -447,7 +447,9 @@ class World:
         on_node = bool(live.node) and not live.terminal
         if not live.terminal:
             self._remove_from_cluster(live)
-        self._retry_blocked_controllers(live)  # count/pods includes finished pods
+        # count/pods includes a finished pod until it is deleted.
+        if not (live.terminal and live.terminating):
+            self._retry_blocked_controllers(live)
         self.notify_pod_changed(live)
         if on_node or live.pod.status.nominated_node_name:
             self.wake(live)
