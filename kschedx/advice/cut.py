@@ -3,20 +3,17 @@
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import islice
-from typing import Final
 
 from kschedx.advice.candidate import Candidate
-from kschedx.advice.culprit import taken_back
 from kschedx.advice.order import in_order
-from kschedx.advice.problem import ProblemFacts
-from kschedx.advice.remedy_kinds import RemedyKind, Side
-from kschedx.advice.review import Review
-from kschedx.advice.rules import LESSER_RISK, NO_BETTER, NO_PLACE, OTHER_ORDER
+from kschedx.advice.remedy_kinds import Side
+from kschedx.advice.trials.culprit import taken_back
+from kschedx.advice.trials.facts import ProblemFacts
+from kschedx.advice.trials.fix_rule import LESSER_RISK, NO_BETTER, NO_PLACE, OTHER_ORDER
+from kschedx.advice.trials.places import MAX_PER_SIDE, MAX_SHOWN
+from kschedx.advice.trials.review import Review
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.history.change import Suspect
-
-MAX_SHOWN: Final = 3
-_MAX_PER_SIDE: Final = 2
 
 
 def order_and_cut(
@@ -63,7 +60,7 @@ def _card(
     """Fill the places in order. The way back, and the way to a tested answer, always get one."""
     called_for = _called_for(ordered)
     owed = [
-        *islice(_ways_back(called_for, problem), _MAX_PER_SIDE),
+        *islice(_ways_back(called_for, problem), MAX_PER_SIDE),
         *islice((e for e in called_for if e.saves_input), 1),
     ]
     card, sides = list[Candidate](), Counter[Side]()
@@ -71,7 +68,7 @@ def _card(
         side = candidate.remedy_kind.side
         if candidate in owed:
             owed.remove(candidate)
-        elif len(card) + len(owed) >= MAX_SHOWN or sides[side] >= _MAX_PER_SIDE:
+        elif len(card) + len(owed) >= MAX_SHOWN or sides[side] >= MAX_PER_SIDE:
             continue
         if not any(_does_the_same(candidate, other) for other in card):
             sides[side] += 1
@@ -99,19 +96,9 @@ def _called_for(ordered: Sequence[Candidate]) -> list[Candidate]:
 
 def _does_the_same(one: Candidate, other: Candidate) -> bool:
     """Return whether two fixes have the same steps, or one edit each with the same command."""
+    if one.helm_arguments != other.helm_arguments:
+        return False
     if (one.edits, one.steps, one.notes) == (other.edits, other.steps, other.notes):
         return True
     is_simple = all(each.replayed and len(each.edits) == 1 for each in (one, other))
     return is_simple and bool(one.commands) and one.commands == other.commands
-
-
-def would_be_shown(kind: RemedyKind, known: Sequence[Candidate]) -> bool:
-    """Return whether a fix of this kind could get a place beside the `known` ones of a card.
-
-    The first on the cluster's side is always worth finding: scripts read how many nodes it takes.
-    """
-    harmless = (each for each in known if each.complete and not any(each.losses()))
-    sides = Counter(each.remedy_kind.side for each in harmless if each.remedy_kind <= kind)
-    taken = sum(min(count, _MAX_PER_SIDE) for count in sides.values())
-    is_first_of_cluster = kind.side is Side.CLUSTER and not sides[Side.CLUSTER]
-    return is_first_of_cluster or (taken < MAX_SHOWN and sides[kind.side] < _MAX_PER_SIDE)

@@ -5,13 +5,14 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, Self
 
 from kschedx.advice.candidate import Candidate
-from kschedx.advice.commands.checks import Check
-from kschedx.advice.commands.diffs import Diff
+from kschedx.advice.commands.run_rows import command_rows, is_one_line, script
 from kschedx.advice.edits.added_nodes import AddedNodes
 from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.fix_facts import FixFacts
+from kschedx.advice.kubectl.checks import Check
+from kschedx.advice.kubectl.diffs import Diff
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.wording.lasts_row import lasts_rows
-from kschedx.advice.wording.run_rows import command_rows, is_one_line, script
+from kschedx.advice.repetition import lasts_rows
 from kschedx.base.errors import KschedxError
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
@@ -26,7 +27,7 @@ _COMMANDS: Final = (Label.RUN, Label.WAIT, Label.CHECK)
 _MAX_ACTION_WORDS: Final = 25
 
 
-class Fix(Candidate):
+class Fix(FixFacts):
     """A set of edits that together solve a problem, with the result of simulating them."""
 
     title: Hidden[str] = ""
@@ -41,11 +42,8 @@ class Fix(Candidate):
     @classmethod
     def of(cls, candidate: Candidate) -> Self:
         """Return a candidate with only the words that its edits have."""
-        if isinstance(candidate, cls):
-            return candidate
         step = candidate.manual_step
-        facts = {name: getattr(candidate, name) for name in Candidate.__struct_fields__}
-        facts["context"] = None  # a report must not keep the simulated cluster alive
+        facts = {name: getattr(candidate, name) for name in FixFacts.__struct_fields__}
         return cls(**facts, diffs=(step.diff,) if step and step.diff else ())
 
     def described(self, action: str, rows: Iterable[Row] = ()) -> Self:
@@ -100,7 +98,9 @@ class Fix(Candidate):
         if self.remedy_kind is RemedyKind.NEW_POOL and self.replayed and not is_one_line(commands):
             # Most pools are in Terraform, and these commands need values that must be looked up.
             hints, commands = ([row.as_detail() for row in each] for each in (hints, commands))
-        return *in_label_order((*rows, *lasts_rows(self), *hints)), *commands
+        return *in_label_order(
+            (*rows, *lasts_rows(self.repetition, self.outcome), *hints)
+        ), *commands
 
     @published
     def result(self) -> str:

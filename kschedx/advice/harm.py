@@ -13,7 +13,7 @@ from kschedx.advice.edits.claims import MovePodsWithoutClaims, RecreateClaim
 from kschedx.advice.edits.deletions import DeleteBarePod, DeletePods, EndDeletion
 from kschedx.advice.edits.edit import Edit, PodEdit
 from kschedx.advice.edits.host_network import DropHostPort, LeaveHostNetwork
-from kschedx.advice.edits.nodes import LabelNode, RemoveTaint
+from kschedx.advice.edits.nodes import LabelNode, RemoveTaint, can_set_label
 from kschedx.advice.edits.optional import (
     DELETE_DEVICE_CLAIM,
     REQUEST_FEWER_DEVICES,
@@ -35,7 +35,6 @@ from kschedx.advice.edits.resources import (
     LowerRequest,
 )
 from kschedx.advice.edits.workloads import ReduceReplicas, ScaleDown
-from kschedx.advice.nodes.new_nodes import can_set_label
 from kschedx.base.deferred import ByClass, entry_for
 from kschedx.base.record import replace
 from kschedx.base.words import agree, few_names, join_names

@@ -4,15 +4,22 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.advice.candidate import Candidate
-from kschedx.advice.culprit import blamed_pods, losses_of, outbids, pods_in_its_place, takes_back
+from kschedx.advice.edits.edit import Edit
 from kschedx.advice.edits.nodes import LabelNodes, NodeEdit
 from kschedx.advice.edits.other_request import LowerOtherRequest
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.rollback import CorrectChange
 from kschedx.advice.edits.workloads import RaiseQuota
-from kschedx.advice.problem import ProblemFacts
 from kschedx.advice.remedy_kinds import RemedyKind, Side
+from kschedx.advice.trials.culprit import (
+    blamed_pods,
+    losses_of,
+    outbids,
+    pods_in_its_place,
+    takes_back,
+)
+from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.replay.simulate.effect import BARE_POD
 
 _NEVER_PASSED: Final = (
@@ -33,11 +40,17 @@ _TAKES_FROM_WORKLOAD: Final = (
 def _own_correction(one: Candidate, other: Candidate, problem: ProblemFacts) -> bool:
     """If the pod's new template is to blame, undoing it comes before changing nodes or others."""
     single = problem.culprit.single if problem.culprit else None
-    if not (single and single.is_own and single.revision and takes_back(one, problem)):
+    is_of_revision = single and single.is_own and single.revision and takes_back(one, problem)
+    is_of_change = problem.before_change is not None and all(map(_puts_back, one.edits))
+    if not (is_of_revision or is_of_change):
         return False
     changes_nodes = any(isinstance(edit, NodeEdit | LabelNodes) for edit in other.edits)
     disturbs = other.remedy_kind.side is Side.NEIGHBOURS or bool(other.evicts)
     return disturbs or changes_nodes or other.remedy_kind in _BUYS_MACHINES
+
+
+def _puts_back(edit: Edit) -> bool:
+    return edit.puts_back or (isinstance(edit, LowerRequest) and bool(edit.as_in))
 
 
 def _priority(one: Candidate, _: Candidate, problem: ProblemFacts) -> bool:
@@ -102,7 +115,8 @@ def sort_key(candidate: Candidate, problem: ProblemFacts) -> tuple[float, ...]:
         return (-rank,)
     progress = -1 if candidate.saves_input else candidate.placed_count or 0
     goal = (0, 0) if candidate.reaches_goal else (1, -progress)
-    size = len(candidate.edits), len(candidate.evicts), sum(e.size for e in candidate.edits)
+    edit_count = len(candidate.edits) + len(candidate.parts)
+    size = edit_count, len(candidate.evicts), sum(e.size for e in candidate.edits)
     return *goal, *losses_of(candidate, problem), candidate.remedy_kind, *size
 
 

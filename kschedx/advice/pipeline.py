@@ -6,12 +6,13 @@ from kschedx.advice.candidate import Candidate
 from kschedx.advice.cut import order_and_cut
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.fix import LONGER_SEARCH, Fix, Fixes
+from kschedx.advice.lasting_fix import with_repetitions
 from kschedx.advice.order import in_order
-from kschedx.advice.problem import ProblemFacts
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.repetition.card import with_repetitions
-from kschedx.advice.repetition.result import Repetition
-from kschedx.advice.review import Review
+from kschedx.advice.repetition import Repetition
+from kschedx.advice.rules import FIX_RULES
+from kschedx.advice.trials.facts import ProblemFacts
+from kschedx.advice.trials.review import Review
 from kschedx.base.record import Record, cached_property, replace
 
 
@@ -53,7 +54,7 @@ class Problem(Record, dict=True):
 
 def advise(problem: Problem) -> Fixes:
     """Return the fixes of a problem: those for the card in their order, and then the details."""
-    review = Review(problem.facts)
+    review = Review(FIX_RULES, problem.facts)
     proposed = list(problem.propose(review))
     called_for = [each for each in proposed if not each.harm and review.is_worth_simulating(each)]
     simulated = map(problem.simulate, called_for)

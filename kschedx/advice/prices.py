@@ -2,9 +2,13 @@
 
 from collections.abc import Sequence
 
+from kschedx.advice.candidate import Candidate, steps
+from kschedx.advice.commands.node_commands import kind_of_growth
+from kschedx.advice.edits.cloud_pools import kind_in
 from kschedx.advice.edits.edit import Edit, Wording, apply_to_workload
 from kschedx.advice.edits.manual import ManualStep
-from kschedx.base.record import Record
+from kschedx.advice.harm import may_stop_serving, prices_of
+from kschedx.base.record import Record, replace
 from kschedx.diagnosis.rows.outcomes import Dip
 from kschedx.model.cluster.ownership import ordinal, pods_of, rollable_owner
 
@@ -33,3 +37,36 @@ def restart_of(edits: Sequence[Edit], words: Wording) -> Restart:
     name = words.name(f"{before.namespace}/{before.name}")
     dip = Dip(name, ready, lowest, has_more=before.desired_pods > ready, in_rollout=True)
     return Restart(starts and bool(placed), dip if lowest < ready else None)
+
+
+def with_price(candidate: Candidate, words: Wording) -> Candidate:
+    """Add the steps of a candidate, its kind, and what it costs beyond its outcome."""
+    pod, cluster, step = words.pod, words.cluster, candidate.manual_step
+    if step and not step.in_template:
+        return candidate
+    if step and not step.edits:
+        return replace(candidate, dips=tuple(filter(None, [restart_of((step,), words).dip])))
+    if step:
+        candidate = replace(candidate, edits=step.edits, steps=(), advice=step)
+    edits, dip = candidate.edits, None
+    if candidate.outcome:
+        dip = Dip.of(candidate.outcome, words, words.baseline)
+    elif not words.new or any(edit.changes_strategy for edit in edits):  # else it dips anyway
+        dip = restart_of(edits, words).dip
+    if words.baseline:
+        candidate = candidate.beside_harm(words.baseline.effects)
+    given_up = (text for edit in edits for text in edit.drawbacks(pod))
+    return replace(
+        candidate,
+        steps=candidate.steps or steps(edits, pod, cluster),
+        stated_kind=kind_of_growth(candidate.stated_kind or kind_in(edits, cluster), edits, words),
+        dips=candidate.dips or tuple(filter(None, [dip])),
+        drawbacks=(*candidate.drawbacks, *prices_of(edits, pod, cluster), *given_up),
+        may_stop_serving=may_stop_serving(edits, pod, cluster),
+        leaves_data=any(any(edit.lost_data(pod)) for edit in edits),
+    )
+
+
+def in_context(candidate: Candidate, words: Wording) -> Candidate:
+    """Price a candidate that is made for a pod of its own, and keep that pod for its words."""
+    return replace(candidate if candidate.harm else with_price(candidate, words), context=words)

@@ -1,16 +1,10 @@
 """The one list of rules for the fixes of every command: when one is called for, and the laws."""
 
-from collections.abc import Callable
 from functools import partial
 from typing import Final
 
 from kschedx.advice import called_for
 from kschedx.advice.candidate import Candidate
-from kschedx.advice.culprit import (
-    losses_of,
-    removes_safeguard,
-    takes_back,
-)
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.drains import AddReplicaForDrain
 from kschedx.advice.edits.edit import Edit
@@ -20,29 +14,47 @@ from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.fix import LONGER_SEARCH
 from kschedx.advice.order import corrects_mistake
-from kschedx.advice.pods import conditions
-from kschedx.advice.pods.unknown_fields import is_certain
-from kschedx.advice.problem import ProblemFacts
+from kschedx.advice.remedies.diagnosis_steps import conditions
+from kschedx.advice.remedies.diagnosis_steps.unknown_fields import is_certain
+from kschedx.advice.remedies.fewer_replicas import drops_member
+from kschedx.advice.remedies.label_node import spreads_label
+from kschedx.advice.remedies.lower_request import cuts_into_use, cuts_request
+from kschedx.advice.remedies.moves.remedy import moves_in_chain
+from kschedx.advice.remedies.new_nodes.remedy import buys_machine_for_surge
+from kschedx.advice.remedies.put_back import has_plainer_twin
+from kschedx.advice.remedies.raise_priority import (
+    has_no_claim_to_priority,
+    moves_outage,
+    overturns_ranking,
+)
+from kschedx.advice.remedies.relax_limit_range import raises_standing_maximum
+from kschedx.advice.remedies.relax_node_rules import drops_met_rule, goes_around_pool
+from kschedx.advice.remedies.roll_back import rolls_back_in_vain, rolls_back_innocent
+from kschedx.advice.remedies.scale_down_neighbour import stops_other
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.base.record import Record
+from kschedx.advice.trials.culprit import (
+    losses_of,
+    removes_safeguard,
+    takes_back,
+)
+from kschedx.advice.trials.facts import ProblemFacts
+from kschedx.advice.trials.fix_rule import (
+    DEEP_CUT,
+    DESTROYS,
+    DOES_NOT_HELP,
+    LEFT_TO_MOVES,
+    LESSER_RISK,
+    NO_BETTER,
+    NO_PLACE,
+    OTHER_ORDER,
+    TOO_COSTLY,
+    FixRule,
+)
 from kschedx.model.cluster.claims import exclusive_claims
 from kschedx.model.cluster.mutations.example import stored_workload
 
 _MANY_WORKLOADS: Final = 8
 """A fix that leaves this many with the same risk is only an example, and one will do."""
-
-
-class FixRule(Record):
-    """One reason for which a candidate loses."""
-
-    name: str
-    """Its name in JSON. Names never change."""
-    reason: str
-    """A sentence for users, which --details and docs/fixes.md print."""
-    is_broken: Callable[[Candidate, ProblemFacts], bool] = lambda *_: False
-    needs_simulation: bool = True
-    keeps_detail: bool = False
-    """Whether the loser is still a fix for --details, and for a card that has nothing better."""
 
 
 def _helps_only_some(candidate: Candidate, problem: ProblemFacts) -> bool:
@@ -57,10 +69,8 @@ def _helps_only_some(candidate: Candidate, problem: ProblemFacts) -> bool:
 
 
 def _may_be_defeated(candidate: Candidate, problem: ProblemFacts) -> bool:
-    if (
-        problem.proposals is None
-        or not (evidence := problem.proposals.found.evidence).snapshot.unknown
-    ):
+    evidence = problem.investigation.evidence if problem.investigation else None
+    if evidence is None or not evidence.snapshot.unknown:
         return False
     return not is_certain(candidate, evidence)
 
@@ -136,26 +146,6 @@ def _is_last_resort(candidate: Candidate, problem: ProblemFacts) -> bool:
     )
 
 
-# The search and the cut find out whether these are broken.
-DOES_NOT_HELP: Final = FixRule(
-    "does-not-help", "No simulation has shown that it solves the problem."
-)
-DEEP_CUT: Final = FixRule("deep-cut", "It leaves next to nothing of a request that can be met.")
-DESTROYS: Final = FixRule("destroys", "It destroys data, or what others rely on.")
-LEFT_TO_MOVES: Final = FixRule("left-to-moves", "A deleted pod may come back to the same node.")
-TOO_COSTLY: Final = FixRule("too-costly", "In a large cluster, only --all-fixes simulates it.")
-NO_BETTER: Final = FixRule("no-better", "Another fix does the same, or is of the same kind.")
-OTHER_ORDER: Final = FixRule("other-order", "It fails if the events come in another order.")
-NO_PLACE: Final = FixRule(
-    "no-place", "The card is full, or has two fixes that change the same part.", keeps_detail=True
-)
-LESSER_RISK: Final = FixRule(
-    "answers-the-verdict",
-    "It is for a lesser risk than the one in the verdict.",
-    lambda candidate, _: candidate.is_for_lesser_risk,
-    keeps_detail=True,
-)
-
 _before_simulation = partial(FixRule, needs_simulation=False)
 FIX_RULES: Final = (
     # Is it called for?
@@ -179,15 +169,13 @@ FIX_RULES: Final = (
         "safeguard", "It takes back a change that protects the cluster.", removes_safeguard
     ),
     _before_simulation(
-        "innocent-revision", "The last revision is not to blame.", called_for.rolls_back_innocent
+        "innocent-revision", "The last revision is not to blame.", rolls_back_innocent
     ),
-    FixRule(
-        "any-revision", "A rollout of any revision would get stuck.", called_for.rolls_back_in_vain
-    ),
+    FixRule("any-revision", "A rollout of any revision would get stuck.", rolls_back_in_vain),
     _before_simulation(
         "request-is-in-use",
         "It leaves too little for what the pods use, or an autoscaler acts on that request.",
-        called_for.cuts_into_use,
+        cuts_into_use,
     ),
     FixRule("set-by-kueue", "Kueue sets that nodeSelector.", conditions.changes_flavor),
     FixRule(
@@ -198,19 +186,19 @@ FIX_RULES: Final = (
     _before_simulation(
         "priority-not-called-for",
         "A priority is for a DaemonSet, or a pod that lost its place or that a volume ties down.",
-        called_for.has_no_claim_to_priority,
+        has_no_claim_to_priority,
         keeps_detail=True,
     ),
     FixRule(
         "priority-moves-outage",
         "It leaves a workload short that is not to blame, or stops the one to blame for good.",
-        called_for.moves_outage,
+        moves_outage,
         keeps_detail=True,
     ),
     _before_simulation(
         "priority-outbids",
         "It needs a new class only to outbid the class that its victims were given.",
-        called_for.overturns_ranking,
+        overturns_ranking,
         keeps_detail=True,
     ),
     _before_simulation(
@@ -222,19 +210,19 @@ FIX_RULES: Final = (
     FixRule(
         "request-can-be-met",
         "It takes over a quarter from a request that is not new, and that a node can hold.",
-        called_for.cuts_request,
+        cuts_request,
         keeps_detail=True,
     ),
     _before_simulation(
         "rule-can-be-met",
         "It drops a selector or an affinity that is not new, and that a node matches.",
-        called_for.drops_met_rule,
+        drops_met_rule,
         keeps_detail=True,
     ),
     _before_simulation(
         "stops-another-workload",
         "It stops another workload, or shrinks one that is critical or did not take the room.",
-        called_for.stops_other,
+        stops_other,
         keeps_detail=True,
     ),
     _before_simulation(
@@ -246,31 +234,43 @@ FIX_RULES: Final = (
     _before_simulation(
         "pool-can-grow",
         "It sends the pod to other nodes, although a higher limit lets its own pool grow.",
-        called_for.goes_around_pool,
+        goes_around_pool,
         keeps_detail=True,
     ),
     _before_simulation(
         "label-of-other-nodes",
         "It copies a label that sets other nodes apart, although the new selector is to blame.",
-        called_for.spreads_label,
+        spreads_label,
         keeps_detail=True,
     ),
     _before_simulation(
         "chain-of-moves",
         "It moves pods only to make room for other moved pods.",
-        called_for.moves_in_chain,
+        moves_in_chain,
         keeps_detail=True,
     ),
     _before_simulation(
         "blocks-itself",
         "It buys a machine for a rollout that its own host port or volume blocks.",
-        called_for.buys_machine_for_surge,
+        buys_machine_for_surge,
+        keeps_detail=True,
+    ),
+    _before_simulation(
+        "limit-came-first",
+        "It raises the maximum of a LimitRange for amounts that no pod of the workload has had.",
+        raises_standing_maximum,
         keeps_detail=True,
     ),
     _before_simulation(
         "members-have-data",
         "It takes replicas from a StatefulSet with claims, whose growth is not to blame.",
-        called_for.drops_member,
+        drops_member,
+        keeps_detail=True,
+    ),
+    FixRule(
+        "gives-up-the-workload",
+        "It parks the rollout, or takes the workload or its network away, although a fix works.",
+        called_for.gives_up_workload,
         keeps_detail=True,
     ),
     FixRule(
@@ -322,6 +322,7 @@ FIX_RULES: Final = (
         "It changes nodes or adds a toleration, although a value can be corrected.",
         _works_around_mistake,
     ),
+    FixRule("same-result", "Another fix gives the template the same values.", has_plainer_twin),
     FixRule("corrected-in-change", "The change itself can be corrected.", _repeats_correction),
     # Law 7: a refusal is an answer like the others.
     FixRule(

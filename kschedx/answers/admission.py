@@ -187,7 +187,7 @@ class Admissions:
             longer = first.diagnosis.with_rows(Row(Label.WHY, f"{more} for the same reason"))
             first = replace(first, diagnosis=longer)
         if with_fixes and not evidence.pending and not isinstance(diagnosis, Admitted):
-            from kschedx.advice.queues.kueue_problem import AdmissionProblem
+            from kschedx.advice.problems.admission import AdmissionProblem
 
             fixes = advise(AdmissionProblem(evidence, diagnosis, first.diagnosis.leads))
             fixes = replace(fixes, shows_all=all_fixes)

@@ -5,9 +5,9 @@ Events can happen in different orders, so several orders are simulated.
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from kschedx.advice.drains.manual import last_check
 from kschedx.advice.edits.drains import not_cordoned
-from kschedx.advice.risks.change_fixes import ChangeFixes
+from kschedx.advice.problems.change_fixes import ChangeFixes
+from kschedx.advice.remedies.drains.manual import last_check
 from kschedx.answers.change_fixes import fixes_of
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Final
 
-from kschedx.advice.pods.shared_problem import MAX_PODS_TO_SIMULATE, for_all_workloads
+from kschedx.advice.problems.shared_pods import MAX_PODS_TO_SIMULATE, for_all_workloads
 from kschedx.answers.overview_remedies import pods_of_row
 from kschedx.answers.replay import AllReplays
 from kschedx.base.errors import KschedxError

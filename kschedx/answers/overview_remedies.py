@@ -6,8 +6,8 @@ from typing import Final
 from kschedx.advice.edits.edit import Edits, Wording
 from kschedx.advice.fix import Fix
 from kschedx.advice.pipeline import ManualProblem, advise
-from kschedx.advice.pods.shared_problem import SharedProblem
-from kschedx.advice.proposers.proposals import Proposals
+from kschedx.advice.problems.shared_pods import SharedProblem
+from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.answers.replay import AllReplays
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.forecasts.outlook import outlook_of

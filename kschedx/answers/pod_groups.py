@@ -3,9 +3,9 @@
 from collections.abc import Iterator
 from typing import Self
 
-from kschedx.advice.commands import checks
+from kschedx.advice.kubectl import checks
 from kschedx.advice.pipeline import ManualProblem, advise
-from kschedx.advice.proposers.scheduler.volcano import gang_step
+from kschedx.advice.remedies.diagnosis_steps.scheduler.volcano import gang_step
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.replay import AllReplays
 from kschedx.answers.resource_pods import find_resource
@@ -124,10 +124,15 @@ def _why_group(
     if question.with_fixes and (step := gang_step(explanation)):
         fixes = advise(ManualProblem([step]))
     elif question.with_fixes and explanation.state.finding:
-        from kschedx.advice.queues.pod_groups import GroupSolver
+        from kschedx.advice.problems.edit_problem import SolvedProblem
+        from kschedx.advice.remedies.queues.pod_groups import GroupSolver
+        from kschedx.advice.wording.fixes import wording_for
 
         solver = GroupSolver(batch.groups[key], batch, cluster, scheduler, session.setup.server)
-        fixes = replace(advise(solver.problem), shows_all=question.all_fixes)
+        fixes = replace(
+            advise(SolvedProblem(solver.solve, wording_for(solver.member(), cluster))),
+            shows_all=question.all_fixes,
+        )
         fixes = fixes.or_check(
             checks.warnings(group.namespace, "what its pods and its job wait for")
         )

@@ -12,7 +12,7 @@ from kschedx.advice.edits.edit import Wording
 from kschedx.advice.edits.priority import RaisePriority, priority_edit
 from kschedx.advice.fix import Fixes
 from kschedx.advice.pipeline import advise
-from kschedx.advice.pods.problem import PodProblem
+from kschedx.advice.problems.pod import PodProblem
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.preempt_rows import with_rows
 from kschedx.answers.priority_trials import PriorityTrials

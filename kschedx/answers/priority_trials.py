@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.advice.edits.priority import RaisePriority, priority_edit
-from kschedx.advice.outcomes import Outcomes
+from kschedx.advice.trials.outcomes import Outcomes
 from kschedx.answers.replay import Replay
 from kschedx.answers.setup import Setup
 from kschedx.base.record import Record, cached_property

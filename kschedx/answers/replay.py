@@ -7,11 +7,11 @@ from collections.abc import Callable, Iterable, Sequence
 from itertools import islice
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from kschedx.advice.nodes.pools import pool_fixes, with_pool_fixes
-from kschedx.advice.outcomes import Outcomes, shared_outcomes
 from kschedx.advice.pipeline import advise
-from kschedx.advice.pods.problem import PodProblem
-from kschedx.advice.pods.search import deletion_among
+from kschedx.advice.problems.pod import PodProblem
+from kschedx.advice.remedies.autoscaler.pools import pool_fixes, with_pool_fixes
+from kschedx.advice.remedies.node_search.search import deletion_among
+from kschedx.advice.trials.outcomes import Outcomes, shared_outcomes
 from kschedx.answers.setup import Setup, control_plane
 from kschedx.answers.unknown_fields import within_known
 from kschedx.base.parallel import ParallelMap, split_into_parts

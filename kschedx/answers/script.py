@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from operator import attrgetter
 from typing import Final
 
-from kschedx.advice.risks.change_fixes import ChangeFixes
+from kschedx.advice.problems.change_fixes import ChangeFixes
 from kschedx.answers.drain import DrainPlan, drain_report, drain_with_fixes
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
@@ -98,7 +98,7 @@ def try_script(
     on_settled(report, Settled.VERDICT if assessment.issues else Settled.ROWS)
     found = ChangeFixes()
     if assessment.risks or any(doubt.objects for doubt in assessment.doubts):
-        from kschedx.advice.risks.of_script import script_fixes  # an OK needs no search
+        from kschedx.advice.problems.script import script_fixes  # an OK needs no search
 
         found = script_fixes(result, run, wants_all=options.all_fixes)
     more = *found.rows, *filter(None, [found.later_obstacle])

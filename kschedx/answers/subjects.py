@@ -7,7 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from kschedx.advice.pipeline import ManualProblem, advise
-from kschedx.advice.proposers.proposals import Proposals
+from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.answers.replay import AllReplays
 from kschedx.answers.resource_pods import ResourcePods
 from kschedx.answers.setup import control_plane_of
@@ -147,7 +147,7 @@ def with_tested_fixes(
     explained: ExplainedWorkload, found: Investigation, replays: AllReplays
 ) -> ExplainedWorkload:
     """Search for the fixes of a workload itself."""
-    from kschedx.advice.workload_problem import WorkloadProblem
+    from kschedx.advice.problems.workload import WorkloadProblem
 
     problem = WorkloadProblem(found, partial(control_plane_of, replays.setup, replays.snapshot))
     return replace(explained, fixes=advise(problem))

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from kschedx.advice.commands import checks
-from kschedx.advice.risks.change_fixes import ChangeFixes
+from kschedx.advice.kubectl import checks
+from kschedx.advice.problems.change_fixes import ChangeFixes
 from kschedx.answers.change_fixes import fixes_of
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of

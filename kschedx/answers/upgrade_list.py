@@ -6,7 +6,7 @@ import itertools
 from collections.abc import Iterable, Iterator, Sequence
 
 from kschedx.advice.edits.added_nodes import AddNode
-from kschedx.advice.nodes.new_nodes import new_nodes_by_size
+from kschedx.advice.remedies.new_nodes.models import new_nodes_by_size
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.upgrade import (
     NO_NEW_PODS,

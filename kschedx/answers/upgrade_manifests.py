@@ -2,9 +2,11 @@
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
+from kschedx.advice.candidate import Candidate
 from kschedx.advice.fix import Fix
-from kschedx.advice.risks.origin_steps import step_against_reset
-from kschedx.advice.risks.refused_fields import refusal_message, refusals_with_fixes
+from kschedx.advice.problems.refusal_message import refusal_message
+from kschedx.advice.remedies.corrections.refused_fields import refusals_with_fixes
+from kschedx.advice.remedies.manifest_steps import step_against_reset
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.answers.upgrade_list import not_simulated, simulate_together
@@ -257,7 +259,7 @@ def _scaling_rows(plan: ApplyPlan, simulated: Sequence[Rollable]) -> Iterator[Ro
             yield Row(Label.WHY, scaling.cause)
         if scaling.drops and scaling.reset:
             step = step_against_reset(scaling.reset)
-            yield Row(Label.FIX, Fix.of_manual_step(step).action_as_clause)
+            yield Row(Label.FIX, Fix.of(Candidate.of_manual_step(step)).action_as_clause)
             yield from (Row(Label.FIX, row.text) for row in step.notes)
         if sizes.get(target.owner) == scaling.final != scaling.applied:
             yield Row(Label.NOTE, scaling.tested_with(str(target.shown)), is_detail=scaling.drops)

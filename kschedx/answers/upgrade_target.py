@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 
-from kschedx.advice.risks.refused_fields import refusal_message
+from kschedx.advice.problems.refusal_message import refusal_message
 from kschedx.answers.resource_pods import find_resource
 from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_of_kind

@@ -4,8 +4,8 @@ from collections.abc import Callable, Sequence
 from itertools import chain, islice
 from typing import Any, Final
 
-from kschedx.advice.risks.change_fixes import ChangeFixes
-from kschedx.advice.risks.shared_search import OriginSearch
+from kschedx.advice.problems.change_fixes import ChangeFixes
+from kschedx.advice.problems.origin_search import OriginSearch
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import (
     ApplyPlan,
@@ -71,7 +71,7 @@ def _findings(result: ChangeResult, applied: SimulatedApply, *, with_fixes: bool
     issues = with_origins(result, applied)
     if not (with_fixes and any(each.objects for each in issues)):
         return [finding_of(*group) for group in by_origin(issues)]
-    from kschedx.advice.risks.of_manifests import with_corrected_origins  # rarely needed
+    from kschedx.advice.problems.manifests import with_corrected_origins  # rarely needed
 
     blamed, shared = with_corrected_origins(result, applied.plan, issues), OriginSearch(applied)
     searches = {id(issue): FindingSearch(shared, corrected) for issue, corrected in blamed}
@@ -92,7 +92,7 @@ def advised(finding: Finding, *, lacks_node: bool = False) -> Finding:
     # A quota or a level of Pod Security is not assumed, but comes from the manifests.
     is_assumed &= finding.topic is not RiskTopic.POD_REFUSED
     if finding.facts or corrected or lacks_node:
-        from kschedx.advice.risks.of_origin import corrected_values, fixes_for_origin  # slow
+        from kschedx.advice.problems.origin import corrected_values, fixes_for_origin  # slow
 
         fixes = fixes_for_origin(
             finding, search, corrected, is_cluster_assumed=is_assumed, lacks_node=lacks_node

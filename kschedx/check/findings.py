@@ -24,8 +24,8 @@ from kschedx.model.snapshot.snapshot import Source
 from kschedx.replay.simulate.effect import LastingLoss, lasting_losses
 
 if TYPE_CHECKING:
-    from kschedx.advice.corrections.search import Corrected
-    from kschedx.advice.risks.shared_search import OriginSearch
+    from kschedx.advice.problems.origin_search import OriginSearch
+    from kschedx.advice.remedies.corrections.corrected import Corrected
 
 
 class Severity(StrEnum):

@@ -144,8 +144,8 @@ def add_cluster_options(report: Report, sources: Sources) -> Report:
     options += [("--as-group", group) for group in kubectl.as_group or ()]
     if not options:
         return report
-    from kschedx.advice.commands.shell import with_options
     from kschedx.advice.edits.edit import Step
+    from kschedx.advice.kubectl.shell import with_options
     from kschedx.base.record import replace
     from kschedx.diagnosis.rows.row import Label, Row
     from kschedx.output.reports.printable import replace_parts

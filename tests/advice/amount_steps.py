@@ -5,22 +5,16 @@ from functools import singledispatch
 
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.autoscaler import RaiseNodePoolLimit
-from kschedx.advice.edits.creation import (
-    RaiseDefaultLimit,
-    SetResources,
-    ShrinkClaimTemplate,
-)
-from kschedx.advice.edits.drains import CountBudgetInPods
+from kschedx.advice.edits.creation import SetResources
 from kschedx.advice.edits.edit import Edit, Wording
 from kschedx.advice.edits.placement import LowerMinDomains
 from kschedx.advice.edits.priority import RaisePriority
-from kschedx.advice.edits.workloads import (
-    LowerPartition,
-    RaiseQuota,
-    ScaleDown,
-    SetStrategy,
-)
-from kschedx.advice.queues.kueue import QueueingChange
+from kschedx.advice.edits.workloads import RaiseQuota, ScaleDown, SetStrategy
+from kschedx.advice.remedies.drains.edits import CountBudgetInPods
+from kschedx.advice.remedies.queues.kueue import QueueingChange
+from kschedx.advice.remedies.recreate_pods import LowerPartition
+from kschedx.advice.remedies.relax_limit_range import RaiseDefaultLimit
+from kschedx.advice.remedies.shrink_claim_template import ShrinkClaimTemplate
 from kschedx.base.record import replace
 from kschedx.model.api.quantity import CPU, amount, exact, unit
 from kschedx.model.api.release import Release

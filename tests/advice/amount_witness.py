@@ -6,14 +6,14 @@ from typing import NamedTuple
 from unittest import mock
 
 from kschedx.advice.edits.added_nodes import AddNode
-from kschedx.advice.edits.drains import CountBudgetInPods
 from kschedx.advice.fix import Fix
-from kschedx.advice.outcomes import Outcomes
-from kschedx.advice.queues.kueue import AdmissionSolver, QueueingChange
-from kschedx.advice.queues.kueue_problem import AdmissionProblem
-from kschedx.advice.queues.pod_groups import GroupSolver
-from kschedx.advice.refusals.search import RefusalSolver
-from kschedx.advice.risks.goal import Goal
+from kschedx.advice.problems.admission import AdmissionProblem
+from kschedx.advice.remedies.drains.edits import CountBudgetInPods
+from kschedx.advice.remedies.queues.kueue import AdmissionSolver, QueueingChange
+from kschedx.advice.remedies.queues.pod_groups import GroupSolver
+from kschedx.advice.remedies.refusal_search import RefusalSolver
+from kschedx.advice.trials.goal import Goal
+from kschedx.advice.trials.outcomes import Outcomes
 from kschedx.advice.wording import fixes as advice
 from kschedx.base.record import replace
 from kschedx.model.api.pod import Pod

@@ -26,8 +26,6 @@ from kschedx.advice.edits.placement import (
     DropNodeSelector,
     DropPodAffinity,
     HonorTaints,
-    RaiseMaxSkew,
-    SpreadIfPossible,
     WidenNodeAffinity,
     WidenPodAffinity,
 )
@@ -35,8 +33,9 @@ from kschedx.advice.edits.resources import InitStepsFirst, LowerRequest
 from kschedx.advice.edits.workloads import ReduceReplicas
 from kschedx.advice.fix import Fix, Fixes
 from kschedx.advice.harm import harm, may_stop_serving, prices_of
-from kschedx.advice.pods.by_cause import missing_labels
-from kschedx.advice.pods.usable_nodes import UsableNodes
+from kschedx.advice.remedies.label_node import missing_labels
+from kschedx.advice.remedies.node_search.usable_nodes import UsableNodes
+from kschedx.advice.remedies.relax_spread import RaiseMaxSkew, SpreadIfPossible
 from kschedx.model.api.quantity import amount
 from kschedx.model.api.release import Release
 from kschedx.model.api.storage import StorageClass

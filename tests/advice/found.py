@@ -1,9 +1,9 @@
 """The fixes that `why` finds in a cluster of a few objects."""
 
-from kschedx.advice.edit_problem import SolvedProblem
 from kschedx.advice.fix import Fix, Fixes
 from kschedx.advice.pipeline import advise
-from kschedx.advice.pods.search import Hints, solve_pod, solve_pod_further
+from kschedx.advice.problems.edit_problem import SolvedProblem
+from kschedx.advice.remedies.node_search.search import Hints, solve_pod, solve_pod_further
 from kschedx.advice.wording.fixes import wording_for
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label

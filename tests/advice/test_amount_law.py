@@ -14,7 +14,7 @@ import pytest
 
 from kschedx.advice import edits
 from kschedx.advice.edits.edit import Edit
-from kschedx.advice.queues.kueue import AdmissionSolver
+from kschedx.advice.remedies.queues.kueue import AdmissionSolver
 from kschedx.base.work import charge
 from tests.advice.amount_cases import BUILT, JOB, KUEUE, Case, job, kinds_of
 from tests.advice.amount_witness import Witness

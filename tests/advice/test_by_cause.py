@@ -3,7 +3,7 @@
 import pytest
 
 from kschedx.advice.edits.nodes import LabelNodes
-from kschedx.advice.pods.by_cause import missing_labels
+from kschedx.advice.remedies.label_node import missing_labels
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.node import Node
 from tests.builders import cluster, node

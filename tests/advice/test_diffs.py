@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.advice.commands.diffs import diff_of
+from kschedx.advice.kubectl.diffs import diff_of
 from kschedx.model.api.json_patch import patched
 from kschedx.model.snapshot.files.yaml_values import read_value
 

@@ -6,13 +6,14 @@ from typing import ClassVar
 
 import pytest
 
-from kschedx.advice.edit_problem import with_price
+from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.deletions import DeletePods
 from kschedx.advice.edits.edit import Cost, KeyedEdit, Step
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.nodes import LabelNode, RemoveTaint, Uncordon
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.fix import Fix, Fixes
+from kschedx.advice.prices import with_price
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.wording.fixes import worded, wording_for
 from kschedx.base.record import replace
@@ -127,7 +128,7 @@ def test_manual_step_introduces_the_command_that_confirms_the_cause() -> None:
 def test_manual_way_round_a_fault_says_that_it_is_untested() -> None:
     step = ManualStep("Run one replica", remedy=RemedyKind.FEWER_REPLICAS)
 
-    assert Fix.of_manual_step(step).result == "not simulated"
+    assert Fix.of(Candidate.of_manual_step(step)).result == "not simulated"
 
 
 def test_long_command_is_shown_on_one_line() -> None:

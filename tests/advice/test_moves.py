@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from benchmarks.clusters import every_node
-from kschedx.advice.pods import moves
+from kschedx.advice.remedies.moves import search as moves
 from tests.case_files import OPTIMA
 from tests.form import form_faults
 from tests.harms import fixes_of

@@ -6,7 +6,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from kschedx.advice.nodes.new_nodes import node_like
+from kschedx.advice.remedies.new_nodes.models import node_like
 from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node

@@ -8,15 +8,14 @@ import re
 import pytest
 
 from kschedx.advice import edits
-from kschedx.advice.cut import would_be_shown
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Edit
 from kschedx.advice.fix import Fix
 from kschedx.advice.order import sort_key
 from kschedx.advice.pipeline import ManualProblem, advise
-from kschedx.advice.problem import ProblemFacts
-from kschedx.advice.remedy_kinds import KIND_BY_CODE
 from kschedx.advice.remedy_kinds import RemedyKind as Kind
+from kschedx.advice.trials.facts import ProblemFacts
+from kschedx.advice.trials.places import would_be_shown
 from kschedx.base.record import replace
 from kschedx.diagnosis.rows.outcomes import Dip
 from tests import builders
@@ -127,11 +126,13 @@ def test_every_edit_has_a_kind():
         importlib.import_module(module.name)
     classes = [c for c in kinds_of(Edit) if c.__module__.startswith("kschedx.")]
 
-    by_table = {getattr(c, "code", None) for c in classes if c.remedy is Edit.remedy}
-    by_table = {code for code in by_table if isinstance(code, str)}
+    with_code = [c for c in classes if isinstance(getattr(c, "code", None), str)]
+    without_kind = [
+        c for c in with_code if c.remedy is Edit.remedy and not hasattr(c, "usual_kind")
+    ]
 
-    assert "uncordon" in by_table
-    assert by_table - KIND_BY_CODE.keys() == set()
+    assert "uncordon" in {c.code for c in with_code}
+    assert without_kind == []
 
 
 @pytest.fixture

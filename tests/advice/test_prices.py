@@ -7,9 +7,9 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from kschedx.advice.commands.shell import in_sequence, pasted_lines
 from kschedx.advice.edits.edit import Wording
 from kschedx.advice.edits.placement import AddToleration
+from kschedx.advice.kubectl.shell import in_sequence, pasted_lines
 from kschedx.advice.prices import restart_of
 from kschedx.model.api.node import Taint
 from kschedx.model.api.workloads.daemonset import DaemonSet

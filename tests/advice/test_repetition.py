@@ -7,10 +7,10 @@ import pytest
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.moves import HoldPods
-from kschedx.advice.outcomes import Outcomes
-from kschedx.advice.problem import ProblemFacts
-from kschedx.advice.repetition.card import with_repetitions
-from kschedx.advice.repetition.result import Occasion, Repetition
+from kschedx.advice.lasting_fix import with_repetitions
+from kschedx.advice.repetition import Occasion, Repetition
+from kschedx.advice.trials.facts import ProblemFacts
+from kschedx.advice.trials.outcomes import Outcomes
 from kschedx.answers.setup import control_plane_of
 from kschedx.model.api.pod import Pod
 from tests.questions import ask

@@ -3,7 +3,7 @@
 import pytest
 
 from kschedx.advice.edits.resources import LowerRequest
-from kschedx.advice.pods.request_limits import limit_rows
+from kschedx.advice.trials.request_limits import limit_rows
 from kschedx.base.record import replace
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.views import ClusterView

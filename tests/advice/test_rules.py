@@ -7,6 +7,7 @@ import pytest
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.corrections import CorrectValue, RestoreValue
 from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.edits.move_price import Price
 from kschedx.advice.edits.moves import MovePod
 from kschedx.advice.edits.nodes import LabelNode
 from kschedx.advice.edits.priority import RaisePriority
@@ -14,11 +15,10 @@ from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.rollback import ScaleBack
 from kschedx.advice.edits.workloads import RaiseQuota, SetStrategy
 from kschedx.advice.order import in_order
-from kschedx.advice.pods.movable import Price
-from kschedx.advice.problem import ProblemFacts
 from kschedx.advice.remedy_kinds import RemedyKind as Kind
-from kschedx.advice.review import Review
 from kschedx.advice.rules import FIX_RULES, REASONS
+from kschedx.advice.trials.facts import ProblemFacts
+from kschedx.advice.trials.review import Review
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, Suspect
 from kschedx.diagnosis.explain.history.culprit import Culprit
@@ -99,7 +99,7 @@ def test_new_class_that_outbids_the_culprit_is_not_first():
 
 
 def rule_against(candidate, problem=PLAIN, beside=()):
-    review = Review(problem)
+    review = Review(FIX_RULES, problem)
     is_simulated = review.is_worth_simulating(candidate, beside)
     kept = review.apply_rules([candidate, *beside]) if is_simulated else []
     return [*review.rejected.values(), *kept][0].rule

@@ -5,9 +5,9 @@ import subprocess
 
 import pytest
 
-from kschedx.advice.commands.shell import pasted_lines, script_lines, with_cleanup, with_options
+from kschedx.advice.commands.run_rows import command_rows, script
 from kschedx.advice.edits.edit import Step
-from kschedx.advice.wording.run_rows import command_rows, script
+from kschedx.advice.kubectl.shell import pasted_lines, script_lines, with_cleanup, with_options
 from kschedx.diagnosis.rows.row import Label
 from tests.questions import ask
 from tests.replay.simulate.clusters import deployment, node, spec

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from kschedx.advice.edits.rollback import UndoRollout
-from kschedx.advice.outcomes import Outcomes
-from kschedx.advice.pods.stopped_rollout import rollback_fix
+from kschedx.advice.remedies.roll_back import rollback_fix
+from kschedx.advice.trials.outcomes import Outcomes
 from kschedx.answers.drain import DrainPlan, simulate_drain
 from kschedx.answers.setup import control_plane_of
 from kschedx.cli.main import run

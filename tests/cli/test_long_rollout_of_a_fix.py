@@ -8,8 +8,8 @@ import pytest
 
 from benchmarks.clusters import every_node
 from benchmarks.clusters.objects import apart, node, node_name, pod, pod_spec, running, write_list
-from kschedx.advice.pods.problem import PodProblem
-from kschedx.advice.review import Review
+from kschedx.advice.problems.pod import PodProblem
+from kschedx.advice.trials.review import Review
 from kschedx.base import work
 from kschedx.cli.main import run
 from tests.screens import Screen

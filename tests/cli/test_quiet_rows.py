@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
+from kschedx.advice.commands.run_rows import command_rows
 from kschedx.advice.edits.edit import Step
 from kschedx.advice.edits.manual import APPLY
-from kschedx.advice.wording.run_rows import command_rows
 from kschedx.changes.risks.assumption import Assumption, assumption_rows
 from kschedx.model.cluster.references import ObjectName
 from tests.questions import ask

@@ -3,8 +3,8 @@
 import json
 from typing import Any
 
-from kschedx.advice.edits.creation import CompleteSecurityContext
-from kschedx.advice.refusals.creation import edits_against
+from kschedx.advice.remedies.meet_pod_security import CompleteSecurityContext
+from kschedx.advice.remedies.refusal_search import edits_against
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod

@@ -6,13 +6,13 @@ Commands whose change would be reverted are removed from the fix.
 from collections.abc import Sequence
 from typing import Any, Final
 
-from kschedx.advice.commands.diffs import Diff, diff_of, source_row
 from kschedx.advice.commands.operator_jobs import RecreateJob
-from kschedx.advice.commands.stopping import scaler_edit
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.edit import KUBELET, Edit, PodEdit, Step, Wording
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.priority import RaisePriority
+from kschedx.advice.kubectl.diffs import Diff, diff_of, source_row
+from kschedx.advice.kubectl.scalers import scaler_edit
 from kschedx.base.record import Record, replace
 from kschedx.diagnosis.explain.resource_rules import stated_rules
 from kschedx.diagnosis.rows.row import Label, Row

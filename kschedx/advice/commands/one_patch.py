@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator, Sequence
 
-from kschedx.advice.commands.recreation import recreatable, recreate_command
 from kschedx.advice.edits.edit import PodEdit, Step
+from kschedx.advice.kubectl.recreation import recreatable, recreate_command
 from kschedx.base.record import replace
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.printed_commands import patch_command

@@ -3,10 +3,11 @@
 from collections.abc import Callable, Iterator, Mapping
 from typing import ClassVar, Final, Self
 
-from kschedx.advice.commands import checks
-from kschedx.advice.commands.recreation import still_waits
 from kschedx.advice.edits.edit import Cost, Edit, Step, Wording
 from kschedx.advice.edits.manual import LOSES_DATA
+from kschedx.advice.kubectl import checks
+from kschedx.advice.kubectl.recreation import still_waits
+from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.words import noun_and_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
@@ -27,6 +28,7 @@ class RecreateJob(Edit):
     """An edit that deletes an operator's Job, so that a new one gets the resource's settings."""
 
     code: ClassVar[str] = "recreate-job"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM
     cost: ClassVar[Cost] = Cost.REPAIRED
     job: str
     owner: Operated

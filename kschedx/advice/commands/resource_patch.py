@@ -6,9 +6,9 @@ import copy
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from kschedx.advice.commands.diffs import changed_keys
 from kschedx.advice.edits.edit import Edit, PodEdit
 from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.kubectl.diffs import changed_keys
 from kschedx.base.record import Record, replace
 from kschedx.model.api.json_patch import Operation, as_document, operations
 from kschedx.model.api.meta import ObjectMeta

@@ -1,14 +1,12 @@
 """The commands with which advice stops, scales, removes or evicts a workload."""
 
 from collections.abc import Sequence
-from typing import NamedTuple
 
-from kschedx.advice.commands.diffs import Diff, diff_of, field_diff, source_row
 from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff, source_row
 from kschedx.base.record import replace
 from kschedx.base.words import few_names
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
@@ -41,35 +39,6 @@ def with_replicas(step: ManualStep, item: object, count: int, snapshot: Snapshot
     command = kubectl("scale", name, "-n", item.namespace, f"--replicas={count}")
     diff = field_diff(object_name(item), "spec.replicas", item.replicas, count)
     return _lasting(step, item, command, diff, snapshot)
-
-
-class ScalerEdit(NamedTuple):
-    """A change of the limits of a workload's autoscaler."""
-
-    name: str
-    rows: tuple[Row, ...]
-    command: str
-    """Empty if a deploy tool would undo it."""
-
-
-def scaler_edit(
-    scaler: HorizontalPodAutoscaler, replicas: int, snapshot: Snapshot, *, grows: bool = False
-) -> ScalerEdit:
-    """Return the change of limits that holds a workload at `replicas`."""
-    known, own_name = scaler_behind(scaler)
-    name = f"{known.kind} {own_name}"
-    limits = {}
-    if grows or scaler.minimum > replicas:
-        limits[known.minimum.removeprefix("spec.")] = scaler.minimum
-    if not grows or scaler.maximum < replicas:
-        limits[known.maximum.removeprefix("spec.")] = scaler.maximum
-    new_limits = dict.fromkeys(limits, replicas)
-    diff = diff_of(name, limits, new_limits, "spec")
-    edit = replace(diff.row, text=f"change {name}, as it undoes any other scaling")
-    source = managed_by(scaler, snapshot)  # KEDA copies the marks of its object to the HPA
-    rows = (source_row(source), edit) if source and known is HPA else (edit,)
-    command = patch_command(known.kind, scaler.namespace, own_name, {"spec": new_limits})
-    return ScalerEdit(name, rows, "" if source and source.reverts else command)
 
 
 def with_stop(step: ManualStep, pods: Sequence[Pod], snapshot: Snapshot) -> ManualStep:

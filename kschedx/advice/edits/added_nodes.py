@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import ClassVar, Final, Self
 
 from kschedx.advice.edits.edit import NODE_OWNER, Cost, Edit, PodEdit, Wording
-from kschedx.advice.nodes.pool_growth import Growth
+from kschedx.advice.kubectl.pool_growth import Growth
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, replace
 from kschedx.base.words import agree, format_count, join_all, noun_and_names
@@ -17,7 +17,7 @@ from kschedx.model.api.pod import Affinity, NodeAffinity, Pod
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, exact, show
 from kschedx.model.api.selectors import IN, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
-from kschedx.model.cluster.claims import bound_volumes
+from kschedx.model.cluster.claims import affinity_of, bound_volumes, reaches
 from kschedx.model.cluster.daemon_pods import first_pods
 from kschedx.model.cluster.names import domain_word
 from kschedx.model.cluster.new_nodes import (
@@ -76,6 +76,7 @@ class AddNode(Edit):
     """
 
     code: ClassVar[str] = "add-node"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.GROW_POOL
     ask: ClassVar[str] = NODE_OWNER
     cost: ClassVar[Cost] = Cost.NODE_ADDED
     is_ask_obvious: ClassVar[bool] = True
@@ -371,6 +372,8 @@ class AddNode(Edit):
             yield Row(Label.NOTE, note)
         elif added.pool and is_plain and added.zone not in ("", *pool.zones):
             note = "the pool has no node there yet, so it may need another subnet or node group"
+            if had_node_in_zone_of_volume(self, words):
+                note = "the pool has no node there now, but the pod's volume was made on one"
             yield Row(Label.NOTE, note)
         if self.room and (wanted := dict(self.labels).get(INSTANCE_TYPE)):
             yield Row(Label.UNSURE, f"a node of type {wanted} may have less than that")
@@ -495,6 +498,7 @@ class AcceptNewPool(PodEdit):
     """An edit that lets the rules which name a pool accept a new one."""
 
     code: ClassVar[str] = "accept-new-pool"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     needs_diff: ClassVar[bool] = True
     key: str
     name: str
@@ -504,6 +508,9 @@ class AcceptNewPool(PodEdit):
     @property
     def message(self) -> str:
         return f"accept the nodes with {self.key}={self.name}"
+
+    def describe(self, words: Wording) -> str:
+        return f"let {words.workload} also select the nodes with {self.key}={self.name}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         selector, affinity = dict(pod.spec.node_selector), pod.spec.affinity
@@ -521,3 +528,17 @@ def _with_rule(affinity: Affinity, rule: NodeSelectorRequirement) -> Affinity:
     terms = nodes.required.node_selector_terms if nodes.required else (NodeSelectorTerm(),)
     terms = tuple(replace(t, match_expressions=(*t.match_expressions, rule)) for t in terms)
     return replace(affinity, node_affinity=replace(nodes, required=NodeSelector(terms)))
+
+
+def had_node_in_zone_of_volume(edit: AddNode, words: Wording) -> bool:
+    """Return whether the pod's volume shows that its pool has had a node in the edit's zone.
+
+    A pod that selects its pool by name got its volume where a node of that pool was.
+    """
+    like = words.cluster.nodes[edit.like].labels
+    selector = words.pod.spec.node_selector
+    selects_pool = any(key in like and selector.get(key) == like[key] for key in POOL_LABELS)
+    volumes = [volume for _, volume in bound_volumes(words.pod, words.cluster.snapshot)]
+    labels = edit.empty_node(words.cluster).labels
+    affinities = filter(None, map(affinity_of, volumes))
+    return selects_pool and any(reaches(affinity, labels) for affinity in affinities)

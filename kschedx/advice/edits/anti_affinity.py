@@ -4,6 +4,7 @@ from typing import ClassVar, Self
 
 from kschedx.advice.edits.edit import Wording
 from kschedx.advice.edits.placement import POD_ANTI_AFFINITY, AffinityEdit
+from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.model.api.meta import LabelSelectorRequirement
 from kschedx.model.api.pod import Affinity, PodAffinityTerm, PodTemplate, WeightedPodAffinityTerm
@@ -15,6 +16,7 @@ class PreferAntiAffinity(AffinityEdit):
     """An edit that turns a required anti-affinity into a preferred one."""
 
     code: ClassVar[str] = "prefer-anti-affinity"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RELAX_RULE
     needs_diff: ClassVar[bool] = True
     topology_key: str
 
@@ -56,6 +58,7 @@ class NarrowAntiAffinity(AffinityEdit):
     """An edit that takes another workload out of a required anti-affinity."""
 
     code: ClassVar[str] = "narrow-anti-affinity"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     needs_diff: ClassVar[bool] = True
     proviso: ClassVar[str] = "if they may run side by side"
 

@@ -4,8 +4,9 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import ClassVar, Final, Self
 
 from kschedx.advice.edits.added_nodes import AddNode
+from kschedx.advice.edits.cloud_pools import CloudPool
 from kschedx.advice.edits.edit import NODE_OWNER, Cost, Edit, Step, Wording
-from kschedx.advice.nodes.cloud_pools import CloudPool
+from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, join_all, join_names
 from kschedx.diagnosis.rows.row import Label, Row
@@ -71,6 +72,7 @@ class RaiseNodePoolLimit(NodePoolEdit):
     """An edit that raises a NodePool's limits."""
 
     code: ClassVar[str] = "raise-node-pool-limit"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RAISE_LIMIT
     limits: tuple[tuple[str, str], ...]
     """The new limits, as (resource, quantity)."""
     before: tuple[tuple[str, Quantity], ...] = ()
@@ -104,6 +106,7 @@ class AllowValues(NodePoolEdit):
     """An edit that lets one requirement of a NodePool allow more, such as a zone or a size."""
 
     code: ClassVar[str] = "widen-node-pool-requirement"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RAISE_LIMIT
     more: MoreValues
 
     @property
@@ -125,6 +128,7 @@ class AllowCapacityType(AllowValues):
     """An edit that lets a NodePool use another capacity type, such as on-demand."""
 
     code: ClassVar[str] = "allow-capacity-type"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RAISE_LIMIT
 
     @property
     def change(self) -> str:
@@ -151,6 +155,7 @@ class RaiseGroupMaximum(NodeGroupEdit):
     """An edit that raises a node group's maximum size."""
 
     code: ClassVar[str] = "raise-node-group-maximum"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RAISE_LIMIT
     parts: tuple[NodeGroupStatus, ...]
     """The groups that share the setting. On GKE, these are a pool's groups in all its zones."""
     like: str
@@ -212,6 +217,7 @@ class AddNodeGroup(NodeGroupEdit):
     """An edit that gives a pool a group in another zone, or of larger nodes."""
 
     code: ClassVar[str] = "add-node-group"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.NEW_POOL
     node: AddNode
 
     @property

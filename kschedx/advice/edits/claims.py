@@ -3,11 +3,6 @@
 from collections.abc import Iterator
 from typing import ClassVar, Final, Self
 
-from kschedx.advice.commands.recreation import (
-    copy_class_command,
-    recreate_claim_command,
-    renew_claim_command,
-)
 from kschedx.advice.edits.deletions import DeletePods
 from kschedx.advice.edits.edit import (
     CLAIM_TEMPLATES,
@@ -17,6 +12,11 @@ from kschedx.advice.edits.edit import (
     Step,
     W,
     Wording,
+)
+from kschedx.advice.kubectl.recreation import (
+    copy_class_command,
+    recreate_claim_command,
+    renew_claim_command,
 )
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, replace
@@ -30,7 +30,6 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import Quantity
 from kschedx.model.api.storage import (
     NO_PROVISIONER,
-    SELECTED_NODE,
     WAIT_FOR_FIRST_CONSUMER,
     ClaimResources,
     PersistentVolume,
@@ -71,6 +70,7 @@ class MovePodsWithoutClaims(DeletePods):
     """An edit that moves StatefulSet pods to other nodes, where they get new, empty volumes."""
 
     code: ClassVar[str] = "move-pods-without-claims"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.LOSE_DATA
     claims: tuple[str, ...] = ()
     """The claims that are deleted with the pods, as "namespace/name"."""
     lost: tuple[str, ...] = ()
@@ -142,6 +142,7 @@ class RecreateClaim(Edit):
     """An edit that recreates a claim whose volume is out of reach, with WaitForFirstConsumer."""
 
     code: ClassVar[str] = "recreate-claim"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM
     cost: ClassVar[Cost] = Cost.OTHER_POD
     claim: str
     """The claim, as "namespace/name"."""
@@ -230,6 +231,7 @@ class LabelVolume(Edit):
     """An edit that gives a free volume the labels that a claim selects, so that they are bound."""
 
     code: ClassVar[str] = "label-volume"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.REPAIRED
     drawback: ClassVar[str] = "the pod sees any data that is on the volume"
     claim: str
@@ -263,6 +265,7 @@ class CorrectSelector(LabelVolume):
     """An edit that recreates an unbound claim, with the volume's label for a misspelt one."""
 
     code: ClassVar[str] = "correct-selector"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     wrong_key: str
 
     @property
@@ -282,36 +285,11 @@ class CorrectSelector(LabelVolume):
         return Step(self.code, self.message, command=recreate_claim_command(self.claim, spec))
 
 
-class ForgetNode(KeyedEdit):
-    """An edit that removes a claim's selected-node annotation, which names a deleted node."""
-
-    code: ClassVar[str] = "forget-node"
-    cost: ClassVar[Cost] = Cost.REPAIRED
-    claim: str
-    """The claim, as "namespace/name"."""
-    node: str
-
-    def message_in(self, namespace: str) -> str:
-        claim = relative_name(self.claim, namespace)
-        return f"remove the annotation that ties claim {claim} to the deleted node {self.node}"
-
-    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        claim = cluster.snapshot.all(PersistentVolumeClaim)[self.claim]
-        annotations = {k: v for k, v in claim.metadata.annotations.items() if k != SELECTED_NODE}
-        metadata = replace(claim.metadata, annotations=annotations)
-        return cluster.with_objects([replace(claim, metadata=metadata)])
-
-    def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        namespace, _, name = self.claim.partition("/")
-        target = ObjectIdentity("PersistentVolumeClaim", namespace, name)
-        command = kubectl("annotate", "pvc", name, "-n", namespace, f"{SELECTED_NODE}-")
-        return Step(self.code, self.message, target, command=command)
-
-
 class ProvideClaim(KeyedEdit):
     """An edit that creates a missing claim, or gives an unbound claim a usable StorageClass."""
 
     code: ClassVar[str] = "provide-claim"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CREATE_MISSING
     cost: ClassVar[Cost] = Cost.REPAIRED
     claim: str
     """The claim, as "namespace/name"."""
@@ -391,6 +369,10 @@ class ProvideClaim(KeyedEdit):
         yield from super().rows(words)
         if self.former is None:
             yield Row(Label.NOTE, "replace SIZE with what the app needs, such as 10Gi")
+
+    def can_be_made_in(self, cluster: ClusterView) -> bool:
+        exists = self.claim in cluster.snapshot.all(PersistentVolumeClaim)
+        return exists == (self.former is not None)
 
     def _creation_command(self) -> str:
         namespace, _, name = self.claim.partition("/")

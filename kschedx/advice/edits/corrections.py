@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from typing import Any, ClassVar, Self
 
-from kschedx.advice.commands.diffs import Diff, field_diff
 from kschedx.advice.edits.edit import NODE_OWNER, Cost, Edit, PodEdit, Step, Wording
+from kschedx.advice.kubectl.diffs import Diff, field_diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import few_names
@@ -22,6 +22,7 @@ class CorrectNodeLabel(MeantLabel, PodEdit):
     """An edit that replaces a misspelt or deprecated node label in the pod's rules."""
 
     code: ClassVar[str] = "correct-node-label"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.REPAIRED
     needs_diff: ClassVar[bool] = True
     proviso: ClassVar[str] = "if those are the right nodes"
@@ -53,6 +54,7 @@ class CorrectValue(MeantValue, PodEdit):
     """An edit that replaces a misspelt name in the pod's spec, wherever a certain field has it."""
 
     code: ClassVar[str] = "correct-value"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.REPAIRED
 
     @classmethod
@@ -86,6 +88,7 @@ class UseDefaultScheduler(CorrectValue):
     """An edit that gives the pod to the default scheduler, in place of one that does not run."""
 
     code: ClassVar[str] = "use-default-scheduler"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     proviso: ClassVar[str] = "if that scheduler will do"
 
@@ -97,6 +100,7 @@ class LookInNamespace(PodEdit):
     """An edit that lets the first term of the required pod affinity look in another namespace."""
 
     code: ClassVar[str] = "look-in-namespace"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.REPAIRED
     proviso: ClassVar[str] = "if it means that pod"
     namespace: str
@@ -122,6 +126,7 @@ class CorrectStorageClass(Edit):
     """An edit that recreates a StorageClass with another provisioner or zone."""
 
     code: ClassVar[str] = CorrectValue.code
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.REPAIRED
     proviso: ClassVar[str] = "if that is meant"
     name: str
@@ -155,6 +160,7 @@ class CorrectTaint(MeantTaint, Edit):
     """An edit that replaces a misspelt taint on all nodes that have it."""
 
     code: ClassVar[str] = "correct-taint"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.REPAIRED
     ask: ClassVar[str] = NODE_OWNER
 
@@ -176,6 +182,7 @@ class CorrectVolumeNode(Edit):
     """An edit that replaces a misspelt node in the node affinity of a PersistentVolume."""
 
     code: ClassVar[str] = "correct-volume-node"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.REPAIRED
     corrects: ClassVar[bool] = True
     volume: str

@@ -18,6 +18,7 @@ class DeletePods(Edit):
     """
 
     code: ClassVar[str] = "delete-pods"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.MOVE_POD
     cost: ClassVar[Cost] = Cost.OTHER_POD
     node: str
     pods: tuple[str, ...]
@@ -58,17 +59,6 @@ class DeletePods(Edit):
         return cluster.without_objects(Pod, self.pods)
 
 
-class DeleteReplica(DeletePods):
-    """An edit that deletes a replica, so that another of the same workload gets its node."""
-
-    def describe(self, words: Wording) -> str:
-        return f"delete pod {words.names(self.pods)}, which has taken its node"
-
-    def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        command = delete_command(self.pods)
-        return Step(self.code, self.message, command=command, deleted_pods=self.pods)
-
-
 class DeleteBarePod(DeletePods):
     """An edit that deletes a pod without a controller, which is to blame for the problem."""
 
@@ -96,6 +86,7 @@ class EndDeletion(DeletePods):
     """An edit that removes terminating pods at once, by force or by clearing their finalizers."""
 
     code: ClassVar[str] = "end-deletion"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM
     finalizers: tuple[tuple[str, ...], ...] = ()
     """The finalizers of each pod, in the order of `pods`."""
 
@@ -119,6 +110,7 @@ class RecreatePods(Edit):
     """An edit that deletes stuck pods, so that they are recreated from the current template."""
 
     code: ClassVar[str] = "recreate-pods"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM
     cost: ClassVar[Cost] = Cost.REPAIRED
     is_auxiliary: ClassVar[bool] = True
     pods: tuple[str, ...]

@@ -15,6 +15,7 @@ from kschedx.advice.edits.edit import (
     Step,
     Wording,
 )
+from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.model.api.devices import (
     CELDeviceSelector,
@@ -132,6 +133,7 @@ class UseDeviceClass(DeviceEdit):
     """An edit that replaces a request's DeviceClass, which does not exist, with another one."""
 
     code: ClassVar[str] = "use-device-class"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.REPAIRED
     former: str
     device_class: str
@@ -148,6 +150,7 @@ class RequestFewerDevices(DeviceEdit, CountEdit):
     """An edit that lowers a request's count to the number of free devices on a node."""
 
     code: ClassVar[str] = "request-fewer-devices"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.REQUEST_MUCH_LOWER
     before: int
     after: int
 
@@ -168,6 +171,7 @@ class TolerateDeviceTaint(DeviceEdit):
     """
 
     code: ClassVar[str] = "tolerate-device-taint"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.ADD_TOLERATION
     needs_diff: ClassVar[bool] = True
     taint: Taint
 
@@ -185,6 +189,7 @@ class DeleteDeviceClaim(KeyedEdit):
     """An edit that deletes an unused ResourceClaim, to free the devices that it holds."""
 
     code: ClassVar[str] = "delete-device-claim"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.STOP_OTHER
     cost: ClassVar[Cost] = Cost.OTHER_POD
     claim: str
     """The ResourceClaim, as "namespace/name"."""
@@ -212,6 +217,7 @@ class CheckAttribute(DeviceEdit):
     """An edit that adds a has() check to the CEL selector of a device request."""
 
     code: ClassVar[str] = "check-attribute"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.REPAIRED
     selector: int
     """Index of the selector among the request's selectors."""
@@ -263,6 +269,7 @@ class CheckAttributeInClass(DeviceClassEdit):
     """An edit that adds a has() check to the CEL selector of a DeviceClass."""
 
     code: ClassVar[str] = "check-attribute-in-class"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     selector: int
     path: str
 
@@ -278,6 +285,7 @@ class ServeResource(DeviceClassEdit):
     """An edit that lets a DeviceClass provide an extended resource, as a device plugin would."""
 
     code: ClassVar[str] = "serve-resource"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CREATE_MISSING
     resource: str
 
     @property

@@ -5,21 +5,19 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Final, Self, cast
 
-from kschedx.advice.commands.diffs import nested
-from kschedx.advice.edits.edit import Cost, Edit, PodEdit, Step, W, Wording
+from kschedx.advice.edits.edit import Cost, Edit, Step, W, Wording
 from kschedx.advice.edits.workloads import WorkloadEdit
+from kschedx.advice.kubectl.diffs import nested
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import agree, few_names, join_names, noun_and_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import json_patch
 from kschedx.model.api.meta import LabelSelector, LabelSelectorRequirement
-from kschedx.model.api.node import NO_EXECUTE, NO_SCHEDULE, UNSCHEDULABLE
-from kschedx.model.api.pod import Pod, Toleration
+from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.workload import RESTART_ANNOTATION, Rollable, Scalable
 from kschedx.model.cluster.ownership import Owner, is_custom_workload, workload_kind
-from kschedx.model.cluster.placement import tolerates
 from kschedx.model.cluster.printed_commands import (
     ResourcePatch,
     compact_json,
@@ -40,6 +38,7 @@ class AddDrainOptions(Edit):
     """
 
     code: ClassVar[str] = "add-drain-options"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.DRAIN_FLAG
     cost: ClassVar[Cost] = Cost.REPAIRED
     nodes: tuple[str, ...]
     added: tuple[str, ...]
@@ -94,6 +93,7 @@ class RestartElsewhere(BeforeDrain):
     """An edit that restarts a Deployment while nodes are cordoned, so that nothing is evicted."""
 
     code: ClassVar[str] = "restart-elsewhere"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.STEP_ASIDE
     cost: ClassVar[Cost] = Cost.REPAIRED
 
     def rows(self, words: Wording) -> Iterator[Row]:
@@ -130,6 +130,7 @@ class AddReplicaForDrain(BeforeDrain):
     """An edit that adds one replica during a drain, so that the budget allows an eviction."""
 
     code: ClassVar[str] = "scale-up"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.STEP_ASIDE
     cost: ClassVar[Cost] = Cost.POD_CHANGED
     before: int
     replicas: int
@@ -227,33 +228,11 @@ class BudgetEdit(Edit):
         return self.patch_step(ObjectIdentity.of(budget), patch)
 
 
-class EvictUnhealthyPods(BudgetEdit):
-    """An edit that lets a budget allow the eviction of pods that are not Ready."""
-
-    code: ClassVar[str] = "evict-unhealthy-pods"
-    since_minor: ClassVar[int] = 27
-    cost: ClassVar[Cost] = Cost.REPAIRED
-    needs_diff: ClassVar[bool] = True
-
-    @property
-    def message(self) -> str:
-        return (
-            f"set unhealthyPodEvictionPolicy: AlwaysAllow in PodDisruptionBudget {self.budget}, "
-            "which then lets pods go that are not Ready"
-        )
-
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
-        return f"let {self.name_with(others, words)} allow the eviction of pods that are not Ready"
-
-    def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
-        spec = replace(budget.spec, unhealthy_pod_eviction_policy="AlwaysAllow")
-        return replace(budget, spec=spec)
-
-
 class AllowOneEviction(BudgetEdit):
     """An edit that sets a budget to maxUnavailable 1."""
 
     code: ClassVar[str] = "allow-one-eviction"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.LOOSEN_BUDGET
 
     @property
     def message(self) -> str:
@@ -270,6 +249,7 @@ class NarrowBudget(BudgetEdit):
     """An edit that takes the pods with a certain label out of a budget that cannot count them."""
 
     code: ClassVar[str] = "narrow-budget"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.REPAIRED
     ends_sync_failure: ClassVar[bool] = True
     label: str
@@ -288,81 +268,11 @@ class NarrowBudget(BudgetEdit):
         return replace(budget, spec=spec)
 
 
-class CountBudgetInPods(BudgetEdit):
-    """An edit that sets minAvailable to a number, for which a budget needs no replica counts."""
-
-    code: ClassVar[str] = "set-min-available"
-    ends_sync_failure: ClassVar[bool] = True
-    pods: int
-
-    @property
-    def message(self) -> str:
-        return (
-            "use minAvailable: "
-            f"{self.pods} in PodDisruptionBudget {self.budget}, which needs no replica count"
-        )
-
-    def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
-        spec = replace(budget.spec, min_available=self.pods, max_unavailable=None)
-        return replace(budget, spec=spec)
-
-
-class RespectCordon(PodEdit):
-    """An edit that narrows a pod's tolerations, so that it stays off cordoned nodes."""
-
-    code: ClassVar[str] = "respect-cordon"
-    needs_diff: ClassVar[bool] = True
-    workload: str
-    """The workload, such as "Deployment net/operator"."""
-    needed: tuple[str, ...]
-    """The keys of the NoSchedule taints that the pod goes on tolerating."""
-
-    @property
-    def message(self) -> str:
-        return f"narrow the tolerations of {self.workload}, so that it stays off cordoned nodes"
-
-    def describe(self, words: Wording) -> str:
-        return (
-            f"let {self.workload} tolerate only the NoSchedule taints that it needs, "
-            "and not the cordon"
-        )
-
-    def apply_to_pod(self, pod: Pod) -> Pod:
-        kept: list[Toleration] = []
-        for toleration in pod.spec.tolerations:
-            if not tolerates(toleration, UNSCHEDULABLE):
-                kept.append(toleration)
-            elif not toleration.key:
-                kept += [Toleration(key, "Exists", effect=NO_SCHEDULE) for key in self.needed]
-                kept += [] if toleration.effect else [replace(toleration, effect=NO_EXECUTE)]
-        return pod.with_spec(tolerations=tuple(dict.fromkeys(kept)))
-
-
-class DeleteBudget(BudgetEdit):
-    """An edit that deletes one of several budgets that cover the same pods."""
-
-    code: ClassVar[str] = "delete-budget"
-    beside: tuple[str, ...]
-    """The other budgets that cover the pods and are kept."""
-
-    @property
-    def message(self) -> str:
-        return f"delete PodDisruptionBudget {self.budget} and keep {join_names(self.beside)}"
-
-    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        return cluster.without_objects(PodDisruptionBudget, [self.budget])
-
-    def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        namespace, _, name = self.budget.partition("/")
-        command = kubectl("delete", "poddisruptionbudget", name, "-n", namespace)
-        target = ObjectIdentity("PodDisruptionBudget", namespace, name)
-        return Step(self.code, self.message, target, command=command)
-
-
 class SetOperatorField(Edit):
     """An edit of a custom resource's field, from which its operator writes pods and budgets."""
 
     code: ClassVar[str] = "set-operator-field"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.LOOSEN_BUDGET
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     in_custom_resource: ClassVar[bool] = True
     target: ObjectIdentity
@@ -416,6 +326,7 @@ class AddInstance(SetOperatorField):
     """An edit that gives an operator's database one more instance, to which it can switch over."""
 
     code: ClassVar[str] = "add-instance"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.STEP_ASIDE
     cost: ClassVar[Cost] = Cost.POD_CHANGED
 
     def rows(self, words: Wording) -> Iterator[Row]:
@@ -427,6 +338,7 @@ class OneNodeAtATime(Edit):
     """An edit that drains each node separately, and brings it back before the next."""
 
     code: ClassVar[str] = "one-node-at-a-time"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.STRATEGY
     cost: ClassVar[Cost] = Cost.REPAIRED
     message: ClassVar[str] = "drain one node at a time, and uncordon it before the next"
 
@@ -435,46 +347,10 @@ class OrderNodes(Edit):
     """An edit that changes the order in which the nodes are drained."""
 
     code: ClassVar[str] = "order-nodes"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.STRATEGY
     cost: ClassVar[Cost] = Cost.REPAIRED
     nodes: tuple[str, ...]
 
     @property
     def message(self) -> str:
         return f"take the nodes in this order: {', '.join(self.nodes)}"
-
-
-class InWorkload(Edit):
-    """An edit of the pods of one workload, of several that may block a drain."""
-
-    cost: ClassVar[Cost] = Cost.RULE_LOOSENED
-    workload: str
-    """Its kind and key, such as "Deployment shop/web"."""
-    edit: PodEdit
-
-    @property
-    def code(self) -> str:  # type: ignore[override]
-        return self.edit.code
-
-    @property
-    def remedy(self) -> RemedyKind:
-        return self.edit.remedy
-
-    @property
-    def message(self) -> str:
-        return f"{self.edit.message} in {self.workload}"
-
-    @property
-    def proviso(self) -> str:
-        return self.edit.proviso
-
-    def describe(self, words: Wording) -> str:
-        return self.edit.describe(replace(words, source=self.workload))
-
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
-        names = few_names(list(dict.fromkeys(each.workload for each in (self, *others))))
-        clauses = {each.edit.describe(replace(words, source=names)) for each in (self, *others)}
-        return "" if len(clauses) > 1 else clauses.pop()
-
-    def drawbacks(self, pod: Pod) -> Iterator[str]:
-        yield from self.edit.drawbacks(pod)
-        yield f"starts a rollout of {self.workload}"

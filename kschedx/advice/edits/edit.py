@@ -3,15 +3,16 @@
 import enum
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from typing import Any, ClassVar, Final, Self, TypeVar
+from typing import Any, ClassVar, Final, Self, TypeVar, cast
 
-from kschedx.advice.commands.recreation import recreatable, recreate_command
-from kschedx.advice.remedy_kinds import KIND_BY_CODE, RemedyKind
+from kschedx.advice.kubectl.recreation import recreatable, recreate_command
+from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.diagnosis.rows.naming import Naming
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import Operation, json_patch
+from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.release import is_older
 from kschedx.model.api.workloads.job import Job
@@ -201,13 +202,15 @@ class Edit(Record):
 
     Each subclass is one kind of edit, and its fields give the details.
 
-    A subclass sets `cost` and `code`. The code is in kebab-case, and is public and never changes.
+    A subclass sets `code`, `usual_kind` and `cost`. The code is public, and never changes.
     `message` is the text for programs, with full object names. People see `describe` and `proviso`
     as the line of action, and `rows` below the simulated result.
     """
 
     code: ClassVar[str]
     cost: ClassVar[Cost]
+    usual_kind: ClassVar[RemedyKind]
+    """What the edit does, for the order of fixes. If that varies, it overrides `remedy`."""
     gives_up: ClassVar[bool] = False
     """Whether the edit completely removes one of the pod's placement rules."""
     needs_diff: ClassVar[bool] = False
@@ -216,6 +219,12 @@ class Edit(Record):
     """Whether the edit changes how many pods a rollout may stop at a time."""
     in_custom_resource: ClassVar[bool] = False
     """Whether the edit changes an operator's custom resource itself, which that does not revert."""
+    defeats_workload: ClassVar[bool] = False
+    """Whether the workload no longer does its job afterwards, or its rollout never ends."""
+    puts_back: ClassVar[bool] = False
+    """Whether the edit gives fields of the template the values that they had before a change."""
+    edits_kind: ClassVar[type[Object] | None] = None
+    """The kind of the limit that the edit raises. If a script writes one, the edit must follow."""
     since_minor: ClassVar[int] = 0
     """The first minor version of Kubernetes that has the edit's field by default."""
     shrinks_other: ClassVar[bool] = False
@@ -226,7 +235,7 @@ class Edit(Record):
     @property
     def remedy(self) -> RemedyKind:
         """The kind of a fix that consists of this edit."""
-        return KIND_BY_CODE[self.code]
+        return self.usual_kind
 
     @property
     def is_auxiliary(self) -> bool:
@@ -340,6 +349,20 @@ class Edit(Record):
 
     def apply_to_workload(self, workload: W) -> W:
         return workload
+
+    def can_be_made_in(self, cluster: ClusterView) -> bool:
+        """Return False if the edit needs an object that `cluster` does not have.
+
+        The edits for a foreseen problem are found in a simulated cluster, but made in the real one.
+        """
+        return True
+
+    def for_workload(self, item: Workload, stored: Workload | None) -> "Edit | None":
+        """Return the same edit for another workload; None if that workload gets no edit.
+
+        `item` is the workload as the user's change leaves it, and `stored` as the cluster has it.
+        """
+        return None
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         return Step(self.code, self.message)
@@ -487,6 +510,9 @@ class PodEdit(Edit):
     def apply_to_workload(self, workload: W) -> W:
         changed = workload.with_each_template(self._apply_to_template)
         return changed if changed == workload else changed.allowing_recreation()
+
+    def for_workload(self, item: Workload, stored: Workload | None) -> Edit | None:
+        return self if self.apply_to_workload(cast("Any", item)) != item else None
 
     def _apply_to_template(self, template: PodTemplate) -> PodTemplate:
         spec = self.apply_to_pod(Pod(metadata=template.metadata, spec=template.spec)).spec

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import ClassVar, Self
 
 from kschedx.advice.edits.edit import Cost, PodEdit, Step, Wording
+from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import few_names, noun_and_names
 from kschedx.diagnosis.rows.row import Label, Row
@@ -20,6 +21,7 @@ class DropHostPort(PodEdit):
     """An edit that removes one host port from the pod."""
 
     code: ClassVar[str] = "drop-host-port"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RELAX_RULE
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     drawback: ClassVar[str] = "clients must reach it another way, such as through a Service"
     port: int
@@ -43,6 +45,7 @@ class ChangeHostPort(PodEdit):
     """An edit that gives the pod another host port."""
 
     code: ClassVar[str] = "change-host-port"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RELAX_RULE
     drawback: ClassVar[str] = "its clients must use the new port"
     port: int
     protocol: str
@@ -87,6 +90,8 @@ class LeaveHostNetwork(PodEdit):
     """An edit that turns off hostNetwork and removes all of the pod's host ports."""
 
     code: ClassVar[str] = "leave-host-network"
+    defeats_workload: ClassVar[bool] = True
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RELAX_RULE
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     gives_up: ClassVar[bool] = True
     drawback: ClassVar[str] = "it no longer sees or serves the node's network"

@@ -2,9 +2,9 @@
 
 from typing import ClassVar, Final, Self
 
-from kschedx.advice.commands.checks import Check
-from kschedx.advice.commands.diffs import Diff
 from kschedx.advice.edits.edit import Cost, Edit, Edits, Step
+from kschedx.advice.kubectl.checks import Check
+from kschedx.advice.kubectl.diffs import Diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import as_sentence
@@ -130,6 +130,12 @@ class ManualStep(Edit):
             look_for=self.look_for,
             deleted_pods=self.deleted_pods,
         )
+
+
+class RemoveOwnWorkload(ManualStep):
+    """The step that removes the very workload which the user has asked about."""
+
+    defeats_workload: ClassVar[bool] = True
 
 
 class WorkAroundRefusal(ManualStep):

@@ -5,12 +5,13 @@ import zlib
 from collections.abc import Iterable, Iterator, Sequence
 from typing import ClassVar, Final, Self
 
-from kschedx.advice.commands.diffs import Diff, field_diff, source_row
-from kschedx.advice.commands.recreation import recreatable, still_waits
-from kschedx.advice.commands.shell import IF_LAST_SUCCEEDED, with_cleanup
-from kschedx.advice.commands.stopping import scaler_edit
 from kschedx.advice.edits.edit import Cost, Edit, Edits, KeyedEdit, Step, Wording
-from kschedx.advice.pods.movable import Price, count_ready
+from kschedx.advice.edits.move_price import Price, count_ready
+from kschedx.advice.kubectl.diffs import Diff, field_diff, source_row
+from kschedx.advice.kubectl.recreation import recreatable, still_waits
+from kschedx.advice.kubectl.scalers import scaler_edit
+from kschedx.advice.kubectl.shell import IF_LAST_SUCCEEDED, with_cleanup
+from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, replace
 from kschedx.base.words import agree, few_names, format_count, join_names
 from kschedx.diagnosis.rows.evictions import work_seconds
@@ -47,6 +48,7 @@ class MovePod(Edit):
     """An edit that evicts one pod while its node is cordoned, so that it is recreated elsewhere."""
 
     code: ClassVar[str] = "move-pods"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.MOVE_POD
     cost: ClassVar[Cost] = Cost.OTHER_POD
     is_ask_obvious: ClassVar[bool] = True
     pod: str
@@ -195,6 +197,7 @@ class HoldPods(Edit):
     """
 
     code: ClassVar[str] = "hold-pods"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.STOP_OTHER
     cost: ClassVar[Cost] = Cost.REPAIRED
     pods: tuple[str, ...]
     """The pods to suspend, as "namespace/name"."""
@@ -386,6 +389,7 @@ class HoldNewPods(KeyedEdit):
     """An edit that stops other workloads from creating pods until the rollout is done."""
 
     code: ClassVar[str] = "hold-new-pods"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.STOP_OTHER
     cost: ClassVar[Cost] = Cost.REPAIRED
     like: Owner
     """The workload that must not create pods."""

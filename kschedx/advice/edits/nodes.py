@@ -1,31 +1,46 @@
 """Edits of existing nodes."""
 
+import math
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Final, Self
 
-from kschedx.advice.commands.diffs import diff_of
 from kschedx.advice.edits.edit import (
     KUBELET,
     NODE_OWNER,
     Cost,
-    CountEdit,
     Edit,
     Step,
     Wording,
 )
+from kschedx.advice.kubectl.diffs import diff_of
+from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import few_names, join_names, noun_and_names
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.label_syntax import is_label
 from kschedx.model.api.node import Node, Taint
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import PODS, exact
+from kschedx.model.cluster.new_nodes import is_per_node_label
 from kschedx.model.cluster.node_kinds import is_dedicated_control_plane
 from kschedx.model.cluster.printed_commands import join_commands, kubectl
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.views import ClusterView
+from kschedx.model.ecosystem.node_kinds import MADE_BY_PROVIDER
+from kschedx.model.ecosystem.storage_drivers import PER_NODE_SUFFIXES
+from kschedx.model.ecosystem.taints import CONTROL_PLANE
 
 _MAX_NAMED_NODES: Final = 3
 """With more nodes, a message gives their number and a command selects them by label."""
+
+
+_MAX_PODS_STEP: Final = 10
+"""Each change of maxPods restarts the kubelet, so it should leave room for a few more pods."""
+
+
+def round_max_pods(pods: int) -> int:
+    """Return the lowest round value of maxPods that allows this many pods."""
+    return math.ceil(pods / _MAX_PODS_STEP) * _MAX_PODS_STEP
 
 
 class NodeEdit(Edit):
@@ -41,6 +56,9 @@ class NodeEdit(Edit):
     def command(self) -> str:
         raise NotImplementedError
 
+    def can_be_made_in(self, cluster: ClusterView) -> bool:
+        return self.node in cluster.nodes
+
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         return cluster.with_objects([self.apply_to_node(cluster.nodes[self.node].node)])
 
@@ -53,6 +71,7 @@ class Uncordon(NodeEdit):
     """An edit that uncordons a node."""
 
     code: ClassVar[str] = "uncordon"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.UNCORDON
     cost: ClassVar[Cost] = Cost.REPAIRED
     is_ask_obvious: ClassVar[bool] = True
     proviso: ClassVar[str] = "if the cordon is no longer needed"
@@ -80,6 +99,7 @@ class RemoveTaint(NodeEdit):
     """An edit that removes one taint from a node."""
 
     code: ClassVar[str] = "remove-taint"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.OPEN_NODE
     drawback: ClassVar[str] = "any pod may then use that node"
     taint: Taint
 
@@ -104,6 +124,7 @@ class LabelNode(NodeEdit):
     """An edit that adds a label to a node, or changes its value."""
 
     code: ClassVar[str] = "label-node"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.OPEN_NODE
     key: str
     value: str
 
@@ -131,15 +152,20 @@ class LabelNode(NodeEdit):
         return kubectl("label", "nodes", self.node, f"{self.key}={self.value}", "--overwrite")
 
 
-class RaiseMaxPods(NodeEdit, CountEdit):
+class RaiseMaxPods(NodeEdit):
     """An edit that raises the kubelet's maxPods on a node."""
 
     code: ClassVar[str] = "raise-max-pods"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RAISE_LIMIT
     before: int
     after: int
 
     def for_more(self, pods: int) -> Self:
-        return replace(self, after=self.after + pods)
+        return replace(self, after=round_max_pods(self.after + pods))
+
+    def milder(self) -> list[Self]:
+        counts = range(round_max_pods(self.before + 1), self.after, _MAX_PODS_STEP)
+        return [replace(self, after=count) for count in counts]
 
     @property
     def message(self) -> str:
@@ -170,6 +196,7 @@ class LabelNodes(Edit):
     """An edit that adds a label to the nodes that lack it."""
 
     code: ClassVar[str] = "label-nodes"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.OPEN_NODE
     ask: ClassVar[str] = NODE_OWNER
     cost: ClassVar[Cost] = Cost.NODE_CHANGED
     key: str
@@ -208,3 +235,14 @@ class LabelNodes(Edit):
             which = nodes if len(nodes) <= _MAX_NAMED_NODES else ("-l", f"{of}!{self.key}")
             commands.append(kubectl("label", "nodes", *which, f"{self.key}={value}"))
         return Step(self.code, self.message, command=join_commands(commands))
+
+
+def can_set_label(key: str, value: str, cluster: ClusterView) -> bool:
+    """Return whether a user can give this label to a worker node that does not have it."""
+    if key.endswith(PER_NODE_SUFFIXES) or key in CONTROL_PLANE or (key, value) in MADE_BY_PROVIDER:
+        return False
+    nodes = [node.node for node in cluster.nodes.values() if key in node.labels]
+    # If no node has the value, for example because that node is gone, any node with the key tells.
+    example = next((node for node in nodes if node.labels[key] == value), next(iter(nodes), None))
+    per_node = example is not None and is_per_node_label(key, example, cluster.snapshot)
+    return is_label(key, value) and not per_node

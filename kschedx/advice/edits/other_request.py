@@ -6,6 +6,7 @@ from typing import ClassVar, Self
 from kschedx.advice.edits.edit import Cost, Edit, Edits, Step, Wording, apply_to_workload
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.workloads import SetStrategy
+from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
@@ -20,6 +21,7 @@ class LowerOtherRequest(Edit):
     """An edit that rolls out a neighbour with a lower request."""
 
     code: ClassVar[str] = "lower-other-request"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.STOP_OTHER
     cost: ClassVar[Cost] = Cost.OTHER_POD
 
     owner: Owner

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Final, Self
 
-from kschedx.advice.edits.edit import NODE_OWNER, Cost, CountEdit, PodEdit, Wording
+from kschedx.advice.edits.edit import NODE_OWNER, Cost, PodEdit, Wording
+from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.base.words import agree, join_names, noun_and_names
@@ -32,7 +33,6 @@ from kschedx.model.ecosystem.taints import GPU, SPOT, Purpose, purpose_of
 NODE_AFFINITY: Final = "nodeAffinity"
 POD_AFFINITY: Final = "podAffinity"
 POD_ANTI_AFFINITY: Final = "podAntiAffinity"
-_ANYWAY: Final = "ScheduleAnyway"
 _SPOT: Final = lazy_compile(r"(?ai)(?<![a-z])(spot|preemptible)(?![a-z])")
 """Pattern of the words by which a taint marks nodes that the cloud may take back."""
 
@@ -58,6 +58,7 @@ class AddToleration(PodEdit):
     """An edit that adds a toleration for one taint to the pod."""
 
     code: ClassVar[str] = "add-toleration"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.ADD_TOLERATION
     ask: ClassVar[str] = NODE_OWNER
     question: ClassVar[str] = "whether the pod may use them"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
@@ -131,6 +132,7 @@ class DropNodeSelector(PodEdit):
     """An edit that removes one label from the pod's nodeSelector."""
 
     code: ClassVar[str] = "drop-node-selector"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RELAX_RULE
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     proviso: ClassVar[str] = "if it may run on other nodes"
     key: str
@@ -156,6 +158,7 @@ class AddNodeSelector(PodEdit):
     """An edit that adds one label to the pod's nodeSelector, in place of any nodeName."""
 
     code: ClassVar[str] = "add-node-selector"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CREATE_MISSING
     key: str
     value: str
 
@@ -172,6 +175,7 @@ class DropNodeName(PodEdit):
     """An edit that removes spec.nodeName, so that the scheduler chooses the node."""
 
     code: ClassVar[str] = "drop-node-name"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     needs_diff: ClassVar[bool] = True
     node: str
 
@@ -203,6 +207,7 @@ class DropNodeAffinity(AffinityEdit):
     """An edit that removes the pod's required node affinity and keeps the preferred one."""
 
     code: ClassVar[str] = "drop-node-affinity"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RELAX_RULE
     gives_up: ClassVar[bool] = True
     rule: ClassVar[tuple[str, ...]] = (NODE_AFFINITY,)
     proviso: ClassVar[str] = "if it may run on other nodes"
@@ -236,6 +241,7 @@ class WidenNodeAffinity(AffinityEdit):
     """An edit that lets the pod's required node affinity accept one more value of a label."""
 
     code: ClassVar[str] = "widen-node-affinity"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RELAX_RULE
     rule: ClassVar[tuple[str, ...]] = (NODE_AFFINITY,)
     key: str
     value: str
@@ -261,6 +267,7 @@ class DropPodAffinity(AffinityEdit):
     """An edit that removes the pod's required pod affinity or anti-affinity for a topology key."""
 
     code: ClassVar[str] = "drop-pod-affinity"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RELAX_RULE
     gives_up: ClassVar[bool] = True
     topology_key: str
     selector: str
@@ -297,6 +304,7 @@ class WidenPodAffinity(AffinityEdit):
     """An edit that widens a required pod affinity to a larger domain, such as from node to zone."""
 
     code: ClassVar[str] = "widen-pod-affinity"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RELAX_RULE
     needs_diff: ClassVar[bool] = True
     topology_key: str
     wider: str
@@ -327,6 +335,7 @@ class KeepOnOneNode(PodEdit):
     """An edit that adds a pod affinity, so that all pods of the workload run on the same node."""
 
     code: ClassVar[str] = "keep-on-one-node"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.STRATEGY
     needs_diff: ClassVar[bool] = True
     drawback: ClassVar[str] = "its pods fail together with that node, and share the volume"
     labels: tuple[tuple[str, str], ...]
@@ -351,6 +360,7 @@ class RunBeside(KeepOnOneNode):
     """An edit that adds a pod affinity, so that the pod runs on the node of another workload's."""
 
     code: ClassVar[str] = "run-beside"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CREATE_MISSING
     drawback: ClassVar[str] = "both workloads fail together with that node"
     other: str
     """The other workload, such as "StatefulSet db"."""
@@ -387,41 +397,11 @@ class SpreadEdit(PodEdit):
         return pod.with_spec(topology_spread_constraints=constraints)
 
 
-class RaiseMaxSkew(SpreadEdit, CountEdit):
-    """An edit that raises the maxSkew of a spread constraint."""
-
-    code: ClassVar[str] = "raise-max-skew"
-    before: int
-    after: int
-
-    def for_more(self, pods: int) -> Self:
-        return replace(self, after=self.after + pods)
-
-    @property
-    def message(self) -> str:
-        return f"raise maxSkew over {self.topology_key} from {self.before} to {self.after}"
-
-    def describe(self, words: Wording) -> str:
-        several = sum(map(is_hard, words.pod.spec.topology_spread_constraints)) > 1
-        over = f" for each {domain_word(self.topology_key)}" if several else ""
-        return f"raise maxSkew{over} from {self.before} to {self.after}"
-
-    @property
-    def drawback(self) -> str:
-        return f"one {domain_word(self.topology_key)} may have {self.after} pods more than another"
-
-    def rows(self, words: Wording) -> Iterator[Row]:
-        yield from super().rows(words)
-        yield Row(Label.NOTE, "with more replicas, pods can be Pending again")
-
-    def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
-        return replace(constraint, max_skew=max(constraint.max_skew, self.after))
-
-
 class HonorTaints(SpreadEdit):
     """An edit that makes a spread constraint ignore nodes with taints that are not tolerated."""
 
     code: ClassVar[str] = "honor-taints-in-spread"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RELAX_RULE
     since_minor: ClassVar[int] = 26
     cost: ClassVar[Cost] = Cost.REPAIRED
     needs_diff: ClassVar[bool] = True
@@ -448,6 +428,7 @@ class LowerMinDomains(SpreadEdit):
     """An edit that lowers the minDomains of a spread constraint."""
 
     code: ClassVar[str] = "lower-min-domains"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RELAX_RULE
     before: int
     after: int
 
@@ -462,39 +443,11 @@ class LowerMinDomains(SpreadEdit):
         return replace(constraint, min_domains=self.after)
 
 
-class SpreadIfPossible(SpreadEdit):
-    """An edit that changes a spread constraint from DoNotSchedule to ScheduleAnyway."""
-
-    code: ClassVar[str] = "spread-if-possible"
-    gives_up: ClassVar[bool] = True
-
-    @property
-    def message(self) -> str:
-        return f"set whenUnsatisfiable: {_ANYWAY} in the spread over {self.topology_key}"
-
-    def describe(self, words: Wording) -> str:
-        return f"make the spread rule a preference ({_ANYWAY})"
-
-    @property
-    def drawback(self) -> str:
-        return f"the pods may share one {domain_word(self.topology_key)}, and fail together"
-
-    def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
-        return replace(constraint, when_unsatisfiable=_ANYWAY, min_domains=None)
-
-    def apply_to_pod(self, pod: Pod) -> Pod:
-        constraints = pod.spec.topology_spread_constraints
-        # The API server rejects two constraints with the same key and action.
-        if any((c.topology_key, is_hard(c)) == (self.topology_key, False) for c in constraints):
-            kept = tuple(constraint for constraint in constraints if not self._concerns(constraint))
-            return pod.with_spec(topology_spread_constraints=kept)
-        return SpreadEdit.apply_to_pod(self, pod)
-
-
 class CountOwnRevision(SpreadEdit):
     """An edit that makes topology spread or anti-affinity count only pods of the same revision."""
 
     code: ClassVar[str] = "count-own-revision"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.STRATEGY
     since_minor: ClassVar[int] = 27
     cost: ClassVar[Cost] = Cost.REPAIRED
     needs_diff: ClassVar[bool] = True

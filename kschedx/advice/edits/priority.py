@@ -8,11 +8,12 @@ from collections.abc import Iterator
 from typing import ClassVar
 
 from kschedx.advice.edits.edit import Cost, PodEdit, Step, Wording
+from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.forecasts.higher_priority import Priority
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.scheduling import PREEMPT_NEVER, PriorityClass
+from kschedx.model.api.scheduling import PREEMPT_NEVER
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.views import ClusterView
 
@@ -21,6 +22,7 @@ class RaisePriority(Priority, PodEdit):
     """An edit that gives the pod a higher priority, so that it can preempt other pods."""
 
     code: ClassVar[str] = "raise-priority"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.PRIORITY
     cost: ClassVar[Cost] = Cost.OTHER_POD
     drawback: ClassVar[str] = "from then on, its pods may evict any pod of lower priority"
 
@@ -53,6 +55,7 @@ class AllowPreemption(RaisePriority):
     """An edit that gives the pod a PriorityClass that allows preemption."""
 
     code: ClassVar[str] = "allow-preemption"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.PRIORITY
 
     @property
     def message(self) -> str:
@@ -68,35 +71,6 @@ class AllowPreemption(RaisePriority):
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return RaisePriority.apply_to_pod(self, pod).with_spec(preemption_policy=None)
-
-
-class NeverPreempt(RaisePriority):
-    """An edit that gives the pod a new class with the same priority, which evicts no other pod."""
-
-    code: ClassVar[str] = "never-preempt"
-    drawback: ClassVar[str] = "its pods wait if there is no free room"
-
-    @property
-    def class_name(self) -> str:
-        return f"priority-{self.priority}-no-preemption"
-
-    @property
-    def message(self) -> str:
-        return f"use {self.class_words} with preemptionPolicy {PREEMPT_NEVER}"
-
-    def describe(self, words: Wording) -> str:
-        return f"give {words.workload} a PriorityClass that does not preempt"
-
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
-        pod, cluster = super().apply(pod, cluster)
-        created = cluster.snapshot.all(PriorityClass)[self.class_name]
-        return pod, cluster.with_objects([replace(created, preemption_policy=PREEMPT_NEVER)])
-
-    def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        step = super().step(pod, cluster)
-        return replace(
-            step, prerequisite=f"{step.prerequisite} --preemption-policy={PREEMPT_NEVER}"
-        )
 
 
 def priority_edit(higher: Priority, pod: Pod) -> RaisePriority:

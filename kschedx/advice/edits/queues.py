@@ -13,6 +13,7 @@ from kschedx.advice.edits.edit import (
     Step,
     Wording,
 )
+from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, join_names
 from kschedx.model.api.pod import Pod
@@ -87,6 +88,7 @@ class RaiseCapability(RaiseQueueAmount):
     """An edit that raises a Volcano queue's `capability`, its upper limit for resources."""
 
     code: ClassVar[str] = "raise-capability"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RAISE_LIMIT
     field: ClassVar[str] = "capability"
     phrase: ClassVar[str] = "the capability of queue {}"
 
@@ -95,6 +97,7 @@ class RaiseDeserved(RaiseQueueAmount):
     """An edit that raises a Volcano queue's `deserved`, its share of the cluster's resources."""
 
     code: ClassVar[str] = "raise-deserved"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RAISE_LIMIT
     field: ClassVar[str] = "deserved"
     phrase: ClassVar[str] = "what queue {} deserves"
 
@@ -103,6 +106,7 @@ class RaiseWeight(QueueEdit, CountEdit):
     """An edit that raises a queue's weight, so that its share grows and the others' shrink."""
 
     code: ClassVar[str] = "raise-weight"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RAISE_LIMIT
     before: int
     after: int
 
@@ -118,6 +122,7 @@ class OpenQueue(QueueEdit):
     """An edit that opens a closed queue."""
 
     code: ClassVar[str] = "open-queue"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.REPAIR_COMPONENT
     cost: ClassVar[Cost] = Cost.REPAIRED
 
     @property
@@ -169,6 +174,7 @@ class LowerMinMember(GroupEdit, CountEdit):
     """
 
     code: ClassVar[str] = "lower-min-member"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.FEWER_REPLICAS
     before: int
     after: int
 
@@ -202,6 +208,7 @@ class ChangeQueue(GroupEdit):
     """An edit that moves a PodGroup to another queue."""
 
     code: ClassVar[str] = "change-queue"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.REPAIRED
     queue: str
 
@@ -220,6 +227,7 @@ class RaiseGroupPriority(GroupEdit):
     """An edit that gives a PodGroup a higher PriorityClass, so that it is earlier in its queue."""
 
     code: ClassVar[str] = "raise-group-priority"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.PRIORITY
     priority: int
     priority_class: str
     lower: tuple[tuple[int, str], ...] = ()
@@ -249,6 +257,7 @@ class SuspendJob(GroupEdit):
     """An edit that suspends another Volcano Job in the same queue, which has not started yet."""
 
     code: ClassVar[str] = "suspend-job"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.STOP_OTHER
     shrinks_other: ClassVar[bool] = True
     cost: ClassVar[Cost] = Cost.OTHER_POD
     job: str

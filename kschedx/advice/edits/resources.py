@@ -7,18 +7,20 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache
 from typing import ClassVar, Final, Self
 
-from kschedx.advice.commands.diffs import diff_of
 from kschedx.advice.edits.edit import Cost, Edit, PodEdit, Step, Wording
+from kschedx.advice.kubectl.diffs import diff_of
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import join_all, noun_and_names
 from kschedx.base.work import free_of_charge
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import json_patch
-from kschedx.model.api.pod import Container, Pod, ResourceRequirements
-from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, amount, exact
+from kschedx.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
+from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, amount, exact, full_amount
 from kschedx.model.api.vertical_autoscaler import VerticalPodAutoscaler
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.example import template_made_from
+from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.printed_commands import delete_command, join_commands, kubectl
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.round_amounts import round_amounts, smallest_amount
@@ -197,6 +199,25 @@ class LowerRequest(LowerAmount, PodEdit):
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_containers(self._lower_request)
 
+    def for_workload(self, item: Workload, stored: Workload | None) -> Edit | None:
+        """Return the cut of the same container, or of the only one, in another workload."""
+        containers = item.template.spec.containers
+        if len(containers) > 1:
+            containers = tuple(each for each in containers if each.name == self.container)
+        if not containers:
+            return None
+
+        container = containers[0]
+        before = amount(self.resource, container.resources.requests.get(self.resource, 0))
+        after = self.after
+        if self.as_in and stored is not None:  # the evidence is the other workload's own past
+            after = request_of(stored.template.spec, container.name, self.resource)
+        if not 0 < after < before:
+            return None
+        cut = replace(self, container=container.name, before=before, after=after)
+        # The rules have judged only this cut, so the other one must not be of a worse kind.
+        return cut if cut.remedy <= self.remedy or self.takes_nothing_away else None
+
     def _lower_request(self, container: Container) -> Container:
         stated = container.resources.requests.get(self.resource)
         elsewhere = stated is not None and amount(self.resource, stated) != self.before
@@ -302,6 +323,9 @@ class CapRequest(LowerAmount):
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         item = self.stored_in(cluster)
         return cluster.with_objects([self._capped(item)]) if item else cluster
+
+    def can_be_made_in(self, cluster: ClusterView) -> bool:
+        return self.stored_in(cluster) is not None
 
     def stored_in(self, cluster: ClusterView) -> VerticalPodAutoscaler | None:
         return cluster.snapshot.get(VerticalPodAutoscaler, f"{self.namespace}/{self.autoscaler}")
@@ -416,6 +440,7 @@ class InitStepsFirst(PodEdit):
     """
 
     code: ClassVar[str] = "init-steps-first"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.REPAIRED
     needs_diff: ClassVar[bool] = True
     steps: tuple[str, ...]
@@ -437,3 +462,13 @@ class InitStepsFirst(PodEdit):
     def apply_to_pod(self, pod: Pod) -> Pod:
         containers = sorted(pod.spec.init_containers, key=lambda container: container.restartable)
         return pod.with_spec(init_containers=tuple(containers))
+
+
+def request_of(spec: PodSpec, container: str, resource: str) -> int:
+    """Return what a container requests of a resource; 0 if the spec has no such request."""
+    for each in containers_of(spec):
+        if each.name == container:
+            # The API server copies a limit into a request that is left out.
+            stated = each.resources.limits | each.resources.requests
+            return full_amount(resource, stated.get(resource, 0))
+    return 0

@@ -1,19 +1,21 @@
 """Edits that take back a change: of the workload, of another one, or before it is made."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, ClassVar, Final, Self
 
-from kschedx.advice.commands.diffs import diff_of, source_row
 from kschedx.advice.edits.corrections import CorrectValue
 from kschedx.advice.edits.edit import Cost, Edit, Step, W, Wording
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.workloads import ScaleDown
+from kschedx.advice.kubectl.diffs import diff_of, source_row
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.base.record import replace
+from kschedx.base.record import field, replace
 from kschedx.base.words import capitalized, format_count
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import as_document
+from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodTemplate
+from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.managed_by import managed_by
 from kschedx.model.cluster.mutations.example import stored_workload
@@ -26,8 +28,9 @@ from kschedx.model.cluster.revisions import previous_revision, revision_number, 
 from kschedx.model.cluster.scalers import scaler_of
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.deploy_tools import RELEASE_NAME, RELEASE_NAMESPACE
+from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_of
 from kschedx.model.snapshot.kinds import BY_TYPE
-from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.snapshot import Snapshot, with_annotation
 
 # The edit that takes back the last change of a workload.
 
@@ -41,11 +44,14 @@ class UndoRollout(Edit):
     """An edit that gives a workload the pod template of an earlier revision."""
 
     code: ClassVar[str] = "undo-rollout"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.ROLLBACK
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     template: PodTemplate
     clause: str
     instructions: Step
     git_rows: tuple[Row, ...] = ()
+    annotations: Mapping[str, str] = field(default_factory=dict)
+    """What is known of the revision beyond `template`, such as its ServiceAccount."""
 
     @classmethod
     def of(cls, item: Workload, snapshot: Snapshot, namespace: str = "") -> Self | None:
@@ -56,6 +62,14 @@ class UndoRollout(Edit):
         previous = previous_revision(item, snapshot)
         if previous is None or item.metadata.controller or operator_of(item):
             return None
+        undo = cls._to_revision(previous, item, snapshot, namespace)
+        holder = with_unread_fields_of(Object(), previous, snapshot)
+        return replace(undo, annotations=holder.metadata.annotations)
+
+    @classmethod
+    def _to_revision(
+        cls, previous: Revision, item: Workload, snapshot: Snapshot, namespace: str
+    ) -> Self:
         template, source = template_of_revision(previous), managed_by(item, snapshot)
         kind, name = ObjectIdentity.of(item).kind, object_name(item, namespace or item.namespace)
         step = Step(cls.code, f"undo the last change of {kind} {item.namespace}/{item.name}")
@@ -103,6 +117,8 @@ class UndoRollout(Edit):
         return iter(self.git_rows)
 
     def apply_to_workload(self, workload: W) -> W:
+        for key, value in self.annotations.items():
+            workload = with_annotation(workload, key, value)
         return workload.with_template(self.template)
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
@@ -211,6 +227,7 @@ class CorrectChange(Edit):
     """An edit that gives a field of the change its earlier value, or the one that was meant."""
 
     code: ClassVar[str] = CorrectValue.code
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.REPAIRED
     corrects: ClassVar[bool] = True
 
@@ -230,11 +247,13 @@ class KeepObject(CorrectChange):
     """An edit that leaves a deletion out of the change."""
 
     code: ClassVar[str] = "keep-object"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
 
 
 class TakeBack(CorrectChange):
     """An edit that gives up a part of the change which is no mistake in itself."""
 
     code: ClassVar[str] = "take-back"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.ROLLBACK
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     corrects: ClassVar[bool] = False

@@ -4,15 +4,16 @@ from collections.abc import Iterator, Sequence
 from typing import ClassVar, Final, Self, cast
 
 from kschedx.advice.edits.edit import Cost, Edit, KeyedEdit, Step, W, Wording
+from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import agree, format_count, join_all, join_names
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.api.json_patch import apply_patch, json_patch
+from kschedx.model.api.json_patch import json_patch
+from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.quantity import PODS, exact
 from kschedx.model.api.workloads.deployment import Deployment
-from kschedx.model.api.workloads.strategy import StrategyChange
 from kschedx.model.api.workloads.workload import Rollable, Scalable, Workload
 from kschedx.model.cluster.names import relative_name
 from kschedx.model.cluster.ownership import (
@@ -39,6 +40,7 @@ class SetStrategy(Edit):
     """An edit that lets a workload delete old pods before their replacements are Ready."""
 
     code: ClassVar[str] = "set-strategy"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.STRATEGY
     cost: ClassVar[Cost] = Cost.REPAIRED
     changes_strategy: ClassVar[bool] = True
     deployment: str
@@ -64,43 +66,23 @@ class SetStrategy(Edit):
         assert isinstance(workload, Rollable)
         return workload.with_limits(self.max_surge, self.max_unavailable)
 
+    def for_workload(self, item: Workload, stored: Workload | None) -> Edit | None:
+        if not isinstance(item, Rollable) or not (item.uses_replica_sets or item.replica_limits):
+            return None
+        return replace(self, deployment=key_of(item), kind=item.kind)
+
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         item = cluster.snapshot.all(workload_kind(self.kind))[self.deployment]
         assert isinstance(item, Rollable)
         return self.workload_step(item)
 
 
-class ChangeStrategy(Edit):
-    """An edit of a workload's update strategy with which its rollout needs less room."""
-
-    code: ClassVar[str] = "change-strategy"
-    cost: ClassVar[Cost] = Cost.REPAIRED
-    changes_strategy: ClassVar[bool] = True
-    target: ObjectIdentity
-    change: StrategyChange
-
-    @property
-    def message(self) -> str:
-        target = self.target
-        return f"{self.change.action} in {target.kind} {target.namespace}/{target.name}"
-
-    def describe(self, words: Wording) -> str:
-        return self.change.action
-
-    def drawbacks(self, pod: Pod) -> Iterator[str]:
-        return iter(self.change.drawbacks)
-
-    def apply_to_workload(self, workload: W) -> W:
-        return apply_patch(workload, self.change.patch)
-
-    def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        return self.patch_step(self.target, self.change.patch)
-
-
 class SetPartition(Edit):
     """An edit that sets a StatefulSet's partition, so that its last pod is updated as a test."""
 
     code: ClassVar[str] = "set-partition"
+    defeats_workload: ClassVar[bool] = True
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.STRATEGY
     cost: ClassVar[Cost] = Cost.REPAIRED
     stateful_set: str
     """The StatefulSet, as "namespace/name"."""
@@ -126,21 +108,6 @@ class SetPartition(Edit):
         item = template_owner(pod, cluster.snapshot)
         assert item is not None
         return self.workload_step(item)
-
-
-class LowerPartition(SetPartition):
-    """An edit that lowers a StatefulSet's partition, so that an outdated pod is updated."""
-
-    code: ClassVar[str] = "lower-partition"
-    drawback: ClassVar[str] = "its other outdated pods from that number up restart too"
-
-    @property
-    def message(self) -> str:
-        return f"set partition {self.partition} in StatefulSet {self.stateful_set}"
-
-    def describe(self, words: Wording) -> str:
-        name = words.name(self.stateful_set)
-        return f"lower the partition of StatefulSet {name} to {self.partition}"
 
 
 class WorkloadEdit(Edit):
@@ -172,6 +139,7 @@ class ScaleDown(WorkloadEdit):
     """An edit that scales down another workload to free capacity."""
 
     code: ClassVar[str] = "scale-down"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.STOP_OTHER
     shrinks_other: ClassVar[bool] = True
     cost: ClassVar[Cost] = Cost.OTHER_POD
     replicas: int
@@ -219,7 +187,9 @@ class RaiseQuota(KeyedEdit):
     """An edit that raises a ResourceQuota's limit for one resource."""
 
     code: ClassVar[str] = "raise-quota"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RAISE_LIMIT
     ask: ClassVar[str] = "an administrator of the cluster"
+    edits_kind: ClassVar[type[Object] | None] = ResourceQuota
     cost: ClassVar[Cost] = Cost.REPAIRED
     quota: str
     """The ResourceQuota, as "namespace/name"."""
@@ -294,6 +264,7 @@ class ReduceReplicas(KeyedEdit, WorkloadEdit):
     """An edit that scales a workload down to its running pods, so that none is left waiting."""
 
     code: ClassVar[str] = "reduce-replicas"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.FEWER_REPLICAS
     ask: ClassVar[str] = ""
     cost: ClassVar[Cost] = Cost.POD_CHANGED
     before: int

@@ -4,12 +4,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
 from typing import Any
 
-from kschedx.advice.candidate import Candidate
-from kschedx.advice.commands.diffs import Diff
+from kschedx.advice.candidate import Candidate, steps
 from kschedx.advice.commands.lasting import Lasting, make_lasting, template_source, with_deletion
+from kschedx.advice.commands.new_pools import NewPool, joins_pool
+from kschedx.advice.commands.node_commands import with_node_commands
 from kschedx.advice.commands.one_patch import with_joint_commands
-from kschedx.advice.commands.recreation import jobs_to_delete
 from kschedx.advice.edits.added_nodes import AddNode, is_new_node
+from kschedx.advice.edits.autoscaler import AddNodeGroup
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.drains import RestartElsewhere
 from kschedx.advice.edits.edit import (
@@ -24,15 +25,13 @@ from kschedx.advice.edits.moves import move_rows
 from kschedx.advice.edits.rollback import UndoRollout
 from kschedx.advice.fix import Fix
 from kschedx.advice.harm import prices_of
-from kschedx.advice.nodes.node_commands import (
-    with_node_commands,
-    with_pool_selector,
-)
+from kschedx.advice.kubectl.diffs import Diff
+from kschedx.advice.kubectl.recreation import jobs_to_delete
 from kschedx.advice.prices import Restart, restart_of
 from kschedx.advice.wording.outcome_rows import Rollout, drain_rows, outcome_rows
 from kschedx.advice.wording.step_rows import diffs_by_owner, place_rows, recreations
 from kschedx.base.record import replace
-from kschedx.base.words import best_names, capitalized, join_all
+from kschedx.base.words import agree, best_names, capitalized, join_all
 from kschedx.diagnosis.rows.evictions import group_clause
 from kschedx.diagnosis.rows.row import Label, Row, not_simulated, simulated
 from kschedx.model.api.pod import Pod
@@ -56,8 +55,6 @@ def wording_for(
 def worded(candidate: Candidate, words: Wording) -> Fix:
     """Return a candidate with its action, its rows and its diffs; a harmful one as a warning."""
     fix = Fix.of(candidate)
-    if fix.title:
-        return fix
     if fix.harm:
         return fix.described(_warning(fix, words))
     step = fix.manual_step
@@ -75,7 +72,7 @@ def _source(pod: Pod, snapshot: Snapshot, namespace: str) -> Operated | str:
 
 
 def _of_edits(fix: Fix, words: Wording) -> Fix:
-    fix, selectors = with_pool_selector(fix, words)
+    fix, selectors = _with_pool_selector(fix, words)
     restart = Restart() if words.new else restart_of(fix.edits, words)
     prices = prices_of(fix.edits, words.pod, words.cluster)
     places = _places(fix, words)
@@ -104,6 +101,44 @@ def _of_edits(fix: Fix, words: Wording) -> Fix:
     joined = with_joint_commands(fix.steps, words.pod, words.cluster.snapshot)
     complete, node_rows = with_node_commands(list(joined), fix.edits, words)
     return replace(fix, steps=_with_new_run(complete, words)).described(action, (*rows, *node_rows))
+
+
+def _with_pool_selector(fix: Fix, words: Wording) -> tuple[Fix, Edits]:
+    """Add the steps that a new pool needs if the pod selects the old one by name.
+
+    Also return their edits. The simulation had none, as its new nodes keep the old pool's name.
+    """
+    nodes = [edit.node for edit in fix.edits if isinstance(edit, AddNodeGroup)]
+    nodes += [e for e in fix.edits if isinstance(e, AddNode) and not joins_pool(e, words)]
+    pools = filter(None, (NewPool.of(each, words) for each in nodes))
+    edits = tuple({edit.key: edit for pool in pools for edit in pool.selector_edits()}.values())
+    if not edits:
+        return fix, ()
+    fix = _without_others_of_pool(fix, edits, words)
+    earlier = [edit for edit in fix.edits if isinstance(edit, PodEdit)]
+    more = steps((*earlier, *edits), words.pod, words.cluster)[len(earlier) :]
+    kept = [step for step in fix.steps if step.edit or step.code != RecreatePods.code]
+    needed = (isinstance(step.edit, AddNode | AddNodeGroup | PodEdit) for step in kept)
+    end = max((place for place, is_needed in enumerate(needed, 1) if is_needed), default=0)
+    return replace(fix, steps=(*kept[:end], *more, *kept[end:])), edits
+
+
+def _without_others_of_pool(fix: Fix, selectors: Sequence[PodEdit], words: Wording) -> Fix:
+    """Take back the promise to other pods that select the old pool, as no step changes them."""
+    if fix.outcome is None:
+        return fix
+    waiting = (words.cluster.waiting.get(key) for key in fix.outcome.others_placed)
+    left = [
+        view.key
+        for view in waiting
+        if view and any(edit.apply_to_pod(view.pod) != view.pod for edit in selectors)
+    ]
+    if not left:
+        return fix
+    placed = tuple(key for key in fix.outcome.others_placed if key not in left)
+    need = agree(len(left), "needs", "need")
+    note = Row(Label.NOTE, f"{words.pods(left)} {need} the same change to use the new nodes")
+    return replace(fix, outcome=replace(fix.outcome, others_placed=placed)).with_rows(note)
 
 
 def _with_new_run(made: Sequence[Step], words: Wording) -> tuple[Step, ...]:

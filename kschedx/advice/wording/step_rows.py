@@ -4,12 +4,12 @@ from collections.abc import Iterator, Sequence
 from itertools import accumulate
 from typing import Any, Final
 
-from kschedx.advice.commands.diffs import Diff, diff_of, field_diff
 from kschedx.advice.commands.lasting import Lasting
-from kschedx.advice.commands.recreation import recreatable
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.drains import SetOperatorField
 from kschedx.advice.edits.edit import KUBELET, Step, Wording
+from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff
+from kschedx.advice.kubectl.recreation import recreatable
 from kschedx.base.record import replace
 from kschedx.base.words import agree
 from kschedx.diagnosis.rows.row import Label, Row

@@ -16,6 +16,7 @@ from kschedx.base.caching import LazyDict, cached_for_last
 from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.model.api.numbers import parse_integer
 from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
+from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.workload import (
     ROLLOUT_HASH_LABEL,
@@ -398,3 +399,11 @@ def waits_for(pod: Pod, other: Pod, snapshot: Snapshot) -> bool:
 def written_spec(item: Object) -> PodSpec:
     """Return the pod spec in the manifest of a pod, a workload or a CronJob."""
     return (item.template if isinstance(item, PodOwner) else template_of(item)).spec
+
+
+def job_of_pod(pod: Pod, snapshot: Snapshot) -> Job | None:
+    """Return the Job that controls the pod; None for other controllers, or if it was not read."""
+    owner = owner_of(pod.metadata)
+    if owner is None or owner.kind != Job.kind_name:
+        return None
+    return snapshot.get(Job, f"{owner.namespace}/{owner.name}")

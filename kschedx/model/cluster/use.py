@@ -90,7 +90,7 @@ class ContainerUse(Record):
         autoscalers = with_same_target(vertical, snapshot) if vertical else []
         recommended, bounded_by = _bound(autoscalers, container, resource)
         # After such a kill, a working recommender raises its bound above the limit.
-        if resource == MEMORY and any(_was_oom_killed(each, container) for each in pods):
+        if resource == MEMORY and any(was_oom_killed(each, container) for each in pods):
             bounded_by = ""
         highest = max(each or 0 for each in uses.values())
         is_autoscaled = is_set or _scales_on(resource, pod, snapshot)
@@ -122,7 +122,8 @@ def _bound(
     return highest, name if is_trusted else ""
 
 
-def _was_oom_killed(pod: Pod, container: str) -> bool:
+def was_oom_killed(pod: Pod, container: str) -> bool:
+    """Return whether the container's present or last run ended for lack of memory."""
     statuses = (*pod.status.container_statuses, *pod.status.init_container_statuses)
     return any(
         state.terminated is not None and state.terminated.reason == "OOMKilled"

@@ -2,8 +2,8 @@
 
 import pytest
 
-from kschedx.advice.commands.recreation import recreate_claim_command
 from kschedx.advice.edits.claims import ProvideClaim, RecreateClaim
+from kschedx.advice.kubectl.recreation import recreate_claim_command
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
 from kschedx.model.cluster.claims import class_of
 from kschedx.model.cluster.references import ObjectIdentity

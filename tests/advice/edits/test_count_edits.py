@@ -1,6 +1,6 @@
 """The milder versions of an edit that changes a count."""
 
-from kschedx.advice.edits.placement import RaiseMaxSkew
+from kschedx.advice.remedies.relax_spread import RaiseMaxSkew
 
 
 def test_every_count_in_between_is_offered():

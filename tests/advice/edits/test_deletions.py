@@ -1,8 +1,8 @@
 """Pods that are deleted or moved."""
 
 from kschedx.advice.edits.deletions import EndDeletion
+from kschedx.advice.edits.move_price import Price
 from kschedx.advice.edits.moves import MovePod
-from kschedx.advice.pods.movable import Price
 from tests.builders import cluster, node, pod
 
 

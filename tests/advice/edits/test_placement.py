@@ -4,7 +4,8 @@ from typing import Any
 
 from kschedx.advice.edits.edit import PodEdit
 from kschedx.advice.edits.host_network import LeaveHostNetwork
-from kschedx.advice.edits.placement import CountOwnRevision, SpreadIfPossible, WidenPodAffinity
+from kschedx.advice.edits.placement import CountOwnRevision, WidenPodAffinity
+from kschedx.advice.remedies.relax_spread import SpreadIfPossible
 from kschedx.model.api.json_patch import Operation, json_patch
 from kschedx.model.api.pod import Pod
 from tests.builders import pod

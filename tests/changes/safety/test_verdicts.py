@@ -98,5 +98,5 @@ def test_no_option_works_by_making_the_command_fail(tmp_path):
 
     assert risks_of(report) == {"no-restart default/web"}
     assert [fix["action"] for fix in report["fixes"]] == [
-        "Change what it objects to in the pod template"
+        'Remove what it objects to from the pod template: "hostPath volumes"'
     ]

@@ -15,9 +15,9 @@ from unittest import mock
 
 import pytest
 
-from kschedx.advice import proposers
-from kschedx.advice.proposers.proposer import Proposer
-from kschedx.advice.proposers.table import PROPOSERS
+from kschedx.advice.remedies import diagnosis_steps as proposers
+from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
+from kschedx.advice.remedies.diagnosis_steps.table import PROPOSERS
 from kschedx.diagnosis.explain import diagnoses
 from kschedx.diagnosis.explain.diagnoses import table
 from kschedx.diagnosis.explain.diagnoses.table import pod_diagnoses

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.advice.commands.shell import with_options
+from kschedx.advice.kubectl.shell import with_options
 from kschedx.cli.main import run
 from kschedx.model.cluster.printed_commands import (
     await_revision_command,

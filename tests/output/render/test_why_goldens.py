@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from kschedx.advice.commands.shell import pasted_lines
+from kschedx.advice.kubectl.shell import pasted_lines
 from kschedx.answers.setup import set_up
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.base.errors import KschedxError

@@ -6,7 +6,7 @@ import shlex
 
 import pytest
 
-from kschedx.advice.commands.shell import with_options
+from kschedx.advice.kubectl.shell import with_options
 from kschedx.cli.main import run
 from kschedx.model.ecosystem import clouds
 from kschedx.model.snapshot.live.access import Access

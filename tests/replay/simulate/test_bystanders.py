@@ -10,7 +10,7 @@ from benchmarks.clusters.objects import write_list
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.resources import LowerRequest
-from kschedx.advice.outcomes import Outcomes
+from kschedx.advice.trials.outcomes import Outcomes
 from kschedx.base.overlay import MAX_COPIED
 from kschedx.model.api.quantity import CPU, amount
 from tests.questions import ask

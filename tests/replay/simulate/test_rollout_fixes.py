@@ -322,7 +322,8 @@ def test_another_strategy_comes_before_a_lower_request_and_a_node() -> None:
 
 
 def test_a_fix_relaxes_only_the_rule_that_blocks_the_rollout(monkeypatch) -> None:
-    monkeypatch.setattr("kschedx.advice.cut._MAX_PER_SIDE", 3)  # two strategies come first
+    for module in ("cut", "trials.places"):  # two strategies come first
+        monkeypatch.setattr(f"kschedx.advice.{module}.MAX_PER_SIDE", 3)
     nodes = [node(name, labels={"rack": "a"}) for name in ("n1", "n2", "n3")]
     nodes[2]["spec"] = {"taints": [{"key": "dedicated", "effect": "NoSchedule"}]}
     (by_node,) = spread_over_nodes("web")["topologySpreadConstraints"]

@@ -73,6 +73,8 @@ class PodsWithoutNode(RiskFacts):
     pending: PendingPods
     not_created: int
     """The number of further pods like them that need a node too."""
+    alike: Sequence[Target] = ()
+    """The other written workloads whose pods it rejects with the same diagnosis."""
 
 
 class PartlySimulated(Record):
@@ -219,13 +221,20 @@ class NewPods(Record, dict=True):
             headline,
             found.reason or first.reason,
             (*found.rows, *self._manifest_rows(pending, missing), *causes),
-            facts=PodsWithoutNode(self.applied, pending, not_created),
+            facts=PodsWithoutNode(self.applied, pending, not_created, self._alike(pending)),
             suspects=fields,
             amount=missing,
             effect=effect,
             cause=(found.shared_reason, *(row.text for row in causes)),
             shared_cause=(found.shared_cause, blockers),
         )
+
+    def _alike(self, pending: PendingPods) -> list[Target]:
+        code = pending.first.diagnosis.code
+        others = (each for each in self.pending if each.target is not pending.target)
+        return [
+            each.target for each in others if each.rejected and each.first.diagnosis.code == code
+        ]
 
     def _manifest_rows(self, pending: PendingPods, missing: int) -> Iterator[Row]:
         """Yield what the diagnosis of one pod does not show. `missing` pods get no node."""

@@ -22,6 +22,7 @@ from kschedx.model.api.pod import Pod, Toleration
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.workload import REVISION_LABEL, Rollable
 from kschedx.model.cluster.attachments import unattachable_nodes
+from kschedx.model.cluster.daemon_pods import target_node_of
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.ownership import ordinal, owner_of, pods_of, rollable_owner
 from kschedx.model.cluster.pod_view import PodView
@@ -434,7 +435,10 @@ def _after_terminating(
 def _deadlock(pod: PodView, cluster: ClusterView, place: TrySchedule) -> Deadlock | None:
     snapshot = cluster.snapshot
     deployment, replica_set = rollable_owner(pod.pod, snapshot), owner_of(pod.pod.metadata)
-    if deployment is None or not (deployment.uses_replica_sets or deployment.replica_limits):
+    if deployment is None:
+        return None
+    surges_on_node = deployment.one_per_node and deployment.needs_spare_capacity
+    if not (deployment.uses_replica_sets or deployment.replica_limits or surges_on_node):
         return None
     running = [other for other in pods_of(snapshot, deployment) if cluster.runs(other)]
     if deployment.uses_replica_sets:
@@ -444,6 +448,9 @@ def _deadlock(pod: PodView, cluster: ClusterView, place: TrySchedule) -> Deadloc
         older = [other for other in running if other.labels.get(label) != pod.labels.get(label)]
     available = sum(other.reports_ready is not False for other in running)
     because = deployment.why_old_pods_stay(pod.pod, len(running), available)
+    if surges_on_node:
+        older = [other for other in older if other.spec.node_name == target_node_of(pod.pod)]
+        because = "as its maxSurge is above 0"
     if not older or because is None:
         return None
     nodes = place(pod, cluster.without_pods(other.key for other in older))

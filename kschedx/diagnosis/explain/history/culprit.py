@@ -24,7 +24,7 @@ from kschedx.model.api.quantity import show_each
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import seconds_between
 from kschedx.model.cluster.names import outranks
-from kschedx.model.cluster.ownership import is_one_per_node, pods_in_namespace, pods_of
+from kschedx.model.cluster.ownership import is_one_per_node, job_of_pod, pods_in_namespace, pods_of
 from kschedx.model.cluster.pod_creation import CreationRefusal, SecurityRefusal
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.cluster.workload_progress import living, outdated
@@ -127,7 +127,8 @@ def _trial_for(evidence: Evidence) -> PastTrial | None:
             return None
         trial = AdmissionTrial(evidence, subject.item)
         return None if trial.passes(()) else trial  # only the cluster's record tells of it
-    workload, waiting = evidence.template_owner, evidence.waiting
+    workload = evidence.template_owner or job_of_pod(evidence.pod, evidence.snapshot)
+    waiting = evidence.waiting
     if not (workload and waiting and evidence.exists and evidence.situation in LACKS_A_NODE):
         return None
     if evidence.gets_new_node or not evidence.left:

@@ -4,16 +4,24 @@ from collections.abc import Iterable, Sequence
 from typing import Final, Self
 
 from kschedx.base.record import Record
-from kschedx.model.api.pod import Pod
+from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.api.workloads.revision import Revision
+from kschedx.model.api.workloads.job import CronJob, Job
+from kschedx.model.api.workloads.revision import (
+    ControllerRevision,
+    Revision,
+    RevisionData,
+    RevisionSpec,
+)
 from kschedx.model.api.workloads.workload import Rollable, Workload
 from kschedx.model.cluster.claims import bound_volumes
 from kschedx.model.cluster.clock import CONTROLLER_SECONDS, age_of, seconds_between
-from kschedx.model.cluster.ownership import pods_of
+from kschedx.model.cluster.ownership import owner_of, pods_of
 from kschedx.model.cluster.revisions import is_of_revision, previous_revision, revisions_of
 from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.workload import jobs_of
 from kschedx.model.cluster.workload_progress import living
+from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_of
 from kschedx.model.snapshot.snapshot import Snapshot
 
 MAX_AGE_SECONDS: Final = 14 * 86400
@@ -44,6 +52,9 @@ class Period(Record):
         if revisions := revisions_of(workload, snapshot):
             revision = _last_working(workload, revisions, pods, snapshot)
             since = revision and revision.metadata.creation_timestamp
+        elif runs := runs_as_revisions(workload, snapshot):
+            revision = runs[-1]
+            since = revision.metadata.creation_timestamp
         else:
             started = (pod.metadata.creation_timestamp or "" for pod in pods if pod.ready)
             revision, since = None, min(started, default=None)
@@ -59,6 +70,34 @@ class Period(Record):
         """Return whether a change came after the workload worked. The pods are from before it."""
         times = (pod.metadata.creation_timestamp or "" for pod in pods)
         return any(time >= self.worked_since for time in times)
+
+
+def runs_as_revisions(workload: Workload, snapshot: Snapshot) -> list[Revision]:
+    """Return a Job of a CronJob and its last run that succeeded before it; else an empty list.
+
+    A CronJob keeps no revisions, but each of its Jobs has the template of its time.
+    """
+    owner = owner_of(workload.metadata)
+    if not isinstance(workload, Job) or owner is None or owner.kind != CronJob.kind_name:
+        return []
+    cron_job = snapshot.get(CronJob, f"{owner.namespace}/{owner.name}")
+    created = workload.metadata.creation_timestamp or ""
+    earlier = [
+        job
+        for job in (jobs_of(cron_job, snapshot) if cron_job else [])
+        if job.has_ended and job.status.succeeded
+        if (job.metadata.creation_timestamp or "") < created
+    ]
+    if not earlier:
+        return []
+    return [_as_revision(job, snapshot) for job in (workload, earlier[-1])]
+
+
+def _as_revision(job: Job, snapshot: Snapshot) -> Revision:
+    # The labels of a Job's template name the Job, so they differ in every run.
+    template = PodTemplate(spec=job.template.spec)
+    revision = ControllerRevision(metadata=job.metadata, data=RevisionData(RevisionSpec(template)))
+    return with_unread_fields_of(revision, job, snapshot)
 
 
 def _last_working(

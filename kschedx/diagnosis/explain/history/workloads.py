@@ -9,7 +9,7 @@ from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, Suspect
-from kschedx.diagnosis.explain.history.period import Period
+from kschedx.diagnosis.explain.history.period import Period, runs_as_revisions
 from kschedx.diagnosis.explain.history.template_words import (
     blocking_change,
     describe_changes,
@@ -23,9 +23,9 @@ from kschedx.model.cluster.history.growth import ScalingHistory
 from kschedx.model.cluster.history.scaling_events import scaling_steps
 from kschedx.model.cluster.mutations.example import stored_workload
 from kschedx.model.cluster.mutations.mutation import containers_of
-from kschedx.model.cluster.names import object_name
+from kschedx.model.cluster.names import name_owner, object_name
 from kschedx.model.cluster.owners import owners_of
-from kschedx.model.cluster.ownership import Owner, ordinal, pods_of
+from kschedx.model.cluster.ownership import Owner, ordinal, owner_of, pods_of
 from kschedx.model.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.revisions import (
@@ -104,10 +104,13 @@ class WorkloadChanges(Record):
 
     def own_template(self, item: Workload, evidence: Evidence) -> Suspect | None:
         """Return the change of the workload's template since its last working revision."""
-        earlier, revisions = self.period.revision, revisions_of(item, self.cluster.snapshot)
+        snapshot = self.cluster.snapshot
+        earlier = self.period.revision
+        runs = runs_as_revisions(item, snapshot)
+        revisions = runs or revisions_of(item, snapshot)
         if earlier is None or earlier is revisions[0]:
             return None
-        templates = template_of_revision(earlier), item.template
+        templates = template_of_revision(earlier), runs[0].template if runs else item.template
         changes = template_changes(*templates)
         if self._changes_security(earlier, item, evidence):
             changes = changes_since(earlier, item, self.cluster.snapshot)
@@ -117,6 +120,9 @@ class WorkloadChanges(Record):
         time = _time_of_rollout(revisions[0], earlier) if earlier is revisions[1] else None
         what = describe_changes(blocking_change(changes, *templates, evidence), changes, *templates)
         change = self._change(ChangeCode.TEMPLATE_CHANGED, item, what, time)
+        if runs and (cron_job := owner_of(item.metadata)):
+            name = ObjectName(*cron_job)
+            change = replace(change, object=name, who=name_owner(cron_job, self.namespace))
         return Suspect(change, revision=earlier, is_own=True)
 
     def _changes_security(self, earlier: Revision, item: Workload, evidence: Evidence) -> bool:

@@ -20,6 +20,7 @@ from kschedx.diagnosis.explain.leads.changes import can_cause, is_named, suspect
 from kschedx.diagnosis.explain.leads.lead import Lead, LeadFacts
 from kschedx.diagnosis.explain.meant_values import MeantValue
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.field_paths import field_at, is_item, with_field
 from kschedx.model.api.json_patch import as_document, escape_key
 from kschedx.model.api.meta import Object
@@ -107,6 +108,9 @@ def _existing(kind: str, evidence: Evidence) -> dict[str, str]:
     for listed in (PriorityClass, RuntimeClass):
         if kind == listed.kind_name:
             return dict.fromkeys(snapshot.all(listed), "")
+    if kind == ServiceAccount.kind_name:
+        accounts = snapshot.in_namespace(ServiceAccount, evidence.pod.namespace).values()
+        found = {account.name: "" for account in accounts}
     for program in programs_of(snapshot):
         workload = program.workload if program.namespace == evidence.pod.namespace else None
         if workload is not None and any(pod.ready for pod in program.pods):

@@ -56,7 +56,7 @@ def room_rows(evidence: Evidence, where: str = "") -> Iterator[Row]:
 
 def use_rows(evidence: Evidence, used_by: Iterable[Row] = ()) -> Iterable[Row]:
     """Return the In use rows, if nodes are full and the use is known, and then `used_by`."""
-    if evidence.before is not None or not evidence.snapshot.all(PodMetrics):
+    if not evidence.snapshot.all(PodMetrics):
         return used_by
     shortage = evidence.shortage
     if shortage is None or shortage.resource == PODS or shortage.too_small:

@@ -5,8 +5,8 @@ import string
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
+from kschedx.advice.commands.run_rows import is_one_line
 from kschedx.advice.fix import Fix
-from kschedx.advice.wording.run_rows import is_one_line
 from kschedx.base.record import replace
 from kschedx.diagnosis.rows.effects import HEADINGS, EffectTable
 from kschedx.diagnosis.rows.row import Label, Row, Usage

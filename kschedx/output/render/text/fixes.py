@@ -4,8 +4,8 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Final
 
-from kschedx.advice.commands.shell import script_lines
 from kschedx.advice.fix import Fix
+from kschedx.advice.kubectl.shell import script_lines
 from kschedx.diagnosis.rows.row import Label
 from kschedx.model.cluster.printed_commands import with_source
 from kschedx.output.render.text.page import PIPE_WIDTH, wrap

@@ -42,7 +42,9 @@ def problem_card(problem: Problem) -> Card:
     """Return the card of a problem. Each format adds the rule, the place and the excerpt."""
     items = problem.fixes
     if commands := [each.command for each in problem.objects if each.command]:
-        from kschedx.advice.risks.of_input import fixes_for_unrendered  # slow, and rarely needed
+        from kschedx.advice.problems.check_input import (
+            fixes_for_unrendered,  # slow, and rarely needed
+        )
 
         items = fixes_for_unrendered(commands, problem.fixes)
     fixes = Fixes(items, rejected=problem.rejected_fixes)

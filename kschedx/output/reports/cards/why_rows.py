@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from typing import Final
 
+from kschedx.advice.commands.run_rows import command_rows, is_one_line
 from kschedx.advice.fix import Fixes
-from kschedx.advice.wording.run_rows import command_rows, is_one_line
 from kschedx.base.words import agree, few_names, format_count
 from kschedx.diagnosis.explain.reported.agreement import AgreementStatus
 from kschedx.diagnosis.explain.situation import FITS_NO_NODE

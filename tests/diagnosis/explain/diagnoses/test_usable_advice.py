@@ -1,16 +1,14 @@
 """The limits of the rules that choose the deciding cause and a first fix that can be used."""
 
+import json
 from typing import Any
 
 import pytest
 
 from kschedx.advice.edits.resources import largest_request
-from kschedx.advice.pipeline import advise
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.risks.origin_searches import NewPodProblem
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.base.record import replace
-from kschedx.changes.safety.new_pods.diagnosed_pod import DiagnosedPod
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.events import Reported
@@ -25,6 +23,7 @@ from tests.diagnosis.explain.diagnoses.placed_pods import (
     initializing,
     placed,
 )
+from tests.questions import ask
 
 FULL = node("worker", allocatable={"pods": "1"}), pod("other", node="worker")
 
@@ -175,10 +174,16 @@ def test_go_structs_are_not_quoted(message: str, quote: str) -> None:
     assert Reported.of("Failed", message).quote == quote
 
 
-def test_a_planned_pod_is_not_recreated() -> None:
-    requesting, played = pod(requests={"cpu": "5"}), replay(snapshot(node()))
-    diagnosed = DiagnosedPod.of(played.cluster.view(requesting), played.cluster, played.scheduler)
-    fixes = advise(NewPodProblem(diagnosed, played.outcomes)).items
-    assert fixes[0].codes == ("lower-request",)
-    assert "recreate" not in fixes[0].text.lower()
+def test_a_planned_pod_is_not_recreated(tmp_path) -> None:
+    requesting = pod(requests={"cpu": "5"})
+    container = {"name": "c", "image": "app", "resources": {"requests": {"cpu": "5"}}}
+    manifest = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p"}}
+    path = tmp_path / "pod.json"
+    path.write_text(json.dumps(manifest | {"spec": {"containers": [container]}}))
+
+    report = json.loads(ask("check", str(path), "-f", "example:idle", "-o", "json").out)
+
+    fix = report["findings"][0]["fixes"][0]
+    assert [step["code"] for step in fix["steps"]] == ["lower-request"]
+    assert "recreate" not in " ".join(fix["sentences"]).lower()
     assert "recreate the pod" in advice(answer(node(), requesting))[0]

@@ -1,1 +1,0 @@
-"""The fixes that add nodes, or let an autoscaler add them."""

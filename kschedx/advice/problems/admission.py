@@ -1,0 +1,84 @@
+"""AdmissionProblem: a workload that Kueue does not admit."""
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from kschedx.advice.candidate import Candidate
+from kschedx.advice.edits.edit import Step
+from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.fix import Fix, Fixes
+from kschedx.advice.kubectl import checks
+from kschedx.advice.kubectl.checks import Check
+from kschedx.advice.kubectl.diffs import source_row
+from kschedx.advice.pipeline import Problem
+from kschedx.advice.remedies.diagnosis_steps.proposals import lead_steps
+from kschedx.advice.remedies.queues.kueue import AdmissionSolver, QueueingChange, is_repair
+from kschedx.advice.remedies.queues.kueue_steps import (
+    admission_steps,
+    check_controller,
+    describe_workload,
+)
+from kschedx.advice.trials.review import Review
+from kschedx.advice.wording.queue_rows import queue_rows
+from kschedx.base.record import replace
+from kschedx.base.words import capitalized
+from kschedx.diagnosis.explain.kueue.diagnosis import AdmissionDiagnosis
+from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence
+from kschedx.diagnosis.explain.leads.lead import Lead
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.managed_by import managed_by
+
+
+class AdmissionProblem(Problem):
+    """The problem of `why` and `check` for such a workload."""
+
+    evidence: AdmissionEvidence
+    diagnosis: AdmissionDiagnosis
+    leads: Sequence[Lead] = ()
+
+    def propose(self, review: Review) -> Iterator[Candidate]:
+        yield from map(Candidate.of_manual_step, self._manual_steps())
+        for tried in AdmissionSolver(self.evidence, self.diagnosis).run(review):
+            step = tried.change.made
+            found = Candidate((tried.change,), steps=(step,), dry_run_victims=tried.evicts)
+            yield replace(found, repairs_cause=is_repair(step.code)).with_outcome(tried.outcome)
+
+    def _manual_steps(self) -> Iterable[ManualStep]:
+        """If Kueue is at fault, the steps of its lead replace the advice to wait or to read."""
+        own = admission_steps(self.diagnosis, self.evidence)
+        if (stuck := next((lead for lead in self.leads if lead.outlook), None)) is None:
+            return own
+        repairs = [check_controller()] if stuck.code == "actor-unknown" else lead_steps(stuck)
+        return *repairs, *(step for step in own if step.changes)
+
+    def word(self, candidate: Candidate) -> Fix:
+        change, outcome = candidate.edits[0], candidate.outcome
+        if not (isinstance(change, QueueingChange) and outcome and outcome.queue):
+            return Fix.of(candidate)
+        step, rows = change.made, [*queue_rows(outcome, outcome.queue), *change.notes]
+        if change.ask:
+            rows.append(Row(Label.ASK, change.ask))
+        if change.item and (source := managed_by(change.item, self.evidence.snapshot)):
+            rows.append(source_row(source))
+            command = "" if source.reverts else step.command
+            step = replace(step, deployed_by=source.name, command=command)
+        for diff in change.diffs:
+            lines = diff.place, *diff.lines
+            rows.append(Row(Label.IN_GIT, "", lines, is_detail=bool(step.command)))
+        if not (step.command or change.diffs):
+            step = _with_manifest_check(step, self.evidence)
+        fix = replace(Fix.of(candidate), steps=(step,), diffs=change.diffs)
+        return fix.described(capitalized(step.message), rows)
+
+    def with_remarks(self, fixes: Fixes) -> Fixes:
+        read = describe_workload(self.evidence)
+        return fixes.or_check(Check(read.confirm, read.look_for))
+
+
+def _with_manifest_check(step: Step, evidence: AdmissionEvidence) -> Step:
+    """Add the command that prints the object to change, to a step that has no command."""
+    target = step.target
+    if target is None or not evidence.workload.metadata.uid:
+        return step
+    key = f"{target.namespace}/{target.name}"
+    check = checks.manifest(target.kind.lower(), key, "the field to change")
+    return replace(step, confirm=check.command, look_for=check.look_for)

@@ -1,0 +1,167 @@
+"""PodIncident: a pod that waits in a cluster, whose fixes are simulated from that cluster on."""
+
+from collections.abc import Iterable
+from typing import Final
+
+from kschedx.advice.candidate import Candidate
+from kschedx.advice.edits.edit import Edit, Edits, PodEdit, are_supported
+from kschedx.advice.harm import harm
+from kschedx.advice.remedies.autoscaler.pools import is_up_to
+from kschedx.advice.remedies.autoscaler.remedy import with_note_on_pool
+from kschedx.advice.remedies.diagnosis_steps.table import proposer_for
+from kschedx.advice.remedies.table import remedies
+from kschedx.advice.trials.fix_rule import DOES_NOT_HELP
+from kschedx.advice.trials.incident import Incident, Proposal, add_to_fixes
+from kschedx.advice.trials.outcomes import Outcomes
+from kschedx.advice.trials.review import Review
+from kschedx.advice.trials.search import Trial
+from kschedx.base.record import cached_property, replace
+from kschedx.diagnosis.explain.investigation import Investigation
+from kschedx.model.cluster.mutations.addition import changes_additions
+from kschedx.model.cluster.ownership import job_of_pod
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.autoscalers.autoscaler import Autoscaler
+from kschedx.replay.engine.scheduler import Scheduler
+from kschedx.replay.simulate.experiment import Wanted
+from kschedx.replay.simulate.outcome import Outcome
+
+_MAX_COPIES: Final = 1000
+
+
+class PodIncident(Incident):
+    """The incident of `why` and `preempt`."""
+
+    def __init__(
+        self, found: Investigation, scheduler: Scheduler, outcomes: Outcomes | None, review: Review
+    ) -> None:
+        self._evidence = found.evidence
+        self._scheduler = scheduler
+        self.review = review
+        self.fixes = []
+        self.cluster = found.evidence.cluster
+        self.pod = found.evidence.pod
+        self.workload = found.evidence.template_owner or job_of_pod(self.pod, self.cluster.snapshot)
+        self.investigation = found
+        self.outcomes = outcomes
+
+    @property
+    def scheduler(self) -> Scheduler:
+        return self._scheduler
+
+    @property
+    def is_rollout_stuck(self) -> bool:
+        what_if = self._evidence.what_if
+        ends_otherwise = what_if.outdated is not None or what_if.after_terminating is not None
+        return (bool(what_if.deadlock) and not ends_otherwise) or self.waits_for_volume
+
+    @property
+    def has_old_pods_in_the_way(self) -> bool:
+        waiting = self.outcome(()) if self.is_rollout_stuck else None
+        return waiting is not None and not (waiting.reaches_goal or waiting.not_checked)
+
+    @property
+    def waits_for_volume(self) -> bool:
+        placement = self._evidence.placement
+        return placement is not None and bool(placement.volumes)
+
+    def outcome(self, edits: Edits, wanted: Wanted = Wanted.ANY) -> Outcome | None:
+        return self.outcomes.of(edits, self.pod, wanted) if self.outcomes else None
+
+    def tested(self, candidate: Candidate) -> Candidate:
+        return super().tested(candidate) if self.outcomes else candidate
+
+    def can_make(self, edit: Edit) -> bool:
+        return True
+
+    def solve(self) -> list[Candidate]:
+        """Ask all remedies, and return their candidates, each with its outcome."""
+        for remedy in remedies():
+            self._consider(remedy.propose(self))
+        for remedy in remedies():
+            self._consider(remedy.revise(self))
+        return self.fixes
+
+    def _consider(self, proposals: Iterable[Proposal]) -> None:
+        """Keep what works of one remedy. If nothing does, keep the edits that get furthest."""
+        partial_fixes = []
+        has_worked = False
+        for proposal in proposals:
+            if isinstance(proposal, Candidate):
+                self._keep(proposal)
+            elif (fix := self._simulated(proposal)) is None:
+                continue
+            elif fix.complete:
+                self._keep(fix)
+                has_worked = True
+            elif self._gets_further_than_waiting(fix):
+                partial_fixes.append(fix)
+            else:
+                self.review.reject(fix, DOES_NOT_HELP)
+        if partial_fixes and not has_worked:
+            self._keep(max(partial_fixes, key=lambda fix: fix.outcome.ready if fix.outcome else 0))
+
+    def _simulated(self, proposal: Edits | Trial) -> Candidate | None:
+        """Return the edits with their outcome; None if they are not worth a simulation."""
+        trial = proposal if isinstance(proposal, Trial) else Trial(proposal)
+        candidate = Candidate(trial.edits)
+        if not trial.edits or self.outcomes is None or self.waiting_is_enough:
+            return None
+        if not are_supported(trial.edits, self.cluster.snapshot):
+            return None
+        if any(fix.complete and fix.codes == candidate.codes for fix in self.fixes):
+            return None
+        if not self.review.is_worth_simulating(candidate, self.fixes):
+            return None
+
+        self.review.replays += 1
+        if trial.is_exact:
+            candidate = self.tested(candidate)
+        else:
+            candidate = self.outcomes.with_least_amounts(candidate, self.pod)
+        return candidate.with_harm(harm(candidate.edits, self.pod, self.cluster))
+
+    def _gets_further_than_waiting(self, fix: Candidate) -> bool:
+        if not (fix.is_partial and fix.outcome) or fix.harm or fix.edits[0].scales_to:
+            return False
+        waiting = self.outcome(())
+        return waiting is not None and fix.outcome.ready > waiting.ready
+
+    def _keep(self, candidate: Candidate) -> None:
+        if all(candidate.edits != fix.edits for fix in self.fixes):
+            add_to_fixes(with_note_on_pool(candidate, self._evidence.scale_up), self.fixes)
+
+
+class NewPodIncident(PodIncident):
+    """The incident of `check`: a pod of the manifests, in the cluster with all of them applied."""
+
+    is_foreseen = True
+    more_pods: int = 0
+    """The number of further pods like it that need a node too."""
+
+    @cached_property
+    def cluster_with_all_pods(self) -> ClusterView:
+        cluster = self.cluster
+        for number in range(min(self.more_pods, _MAX_COPIES)):
+            metadata = replace(self.pod.metadata, name=f"{self.pod.name}-{number}", uid="")
+            cluster = cluster.with_waiting(cluster.view(replace(self.pod, metadata=metadata)))
+        return cluster
+
+    def can_make(self, edit: Edit) -> bool:
+        if self._autoscaler and is_up_to(self._autoscaler, edit, self.cluster_with_all_pods):
+            return False
+        # Admission would add the field again.
+        if isinstance(edit, PodEdit) and changes_additions(self.pod, edit.apply_to_pod(self.pod)):
+            return False
+        return self.investigation is None or proposer_for(self.investigation.diagnosis).allows(
+            (edit,)
+        )
+
+    @cached_property
+    def _autoscaler(self) -> Autoscaler | None:
+        autoscaling = self.outcomes.control_plane.autoscaling if self.outcomes else None
+        return autoscaling.of(self.cluster_with_all_pods) if autoscaling else None
+
+    def _keep(self, candidate: Candidate) -> None:
+        # The pod and its claims do not exist yet, so there is nothing to wait for or to look at.
+        if candidate.manual_step is None or candidate.manual_step.changes:
+            super()._keep(candidate)

@@ -1,1 +1,0 @@
-"""Proposers: the edits and manual steps that each diagnosis calls for."""

@@ -1,1 +1,0 @@
-"""The fixes for a workload whose pods the API server refuses."""

@@ -1,0 +1,269 @@
+"""The words for a part of a change that is to blame, and for the fixes that correct it."""
+
+from collections.abc import Iterator, Sequence
+from typing import Any, Final
+
+from kschedx.advice.candidate import Candidate
+from kschedx.advice.edits.edit import Step
+from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.edits.rollback import CorrectChange
+from kschedx.advice.fix import Fix
+from kschedx.advice.kubectl.diffs import Diff, diff_of
+from kschedx.advice.remedies.corrections.change_parts import ChangePart
+from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.similar import meant_name
+from kschedx.base.words import agree, capitalized, few_names, format_count, noun_and_names
+from kschedx.changes.risks.assessment import Assessment
+from kschedx.changes.risks.blamed_part import BlamedPart
+from kschedx.changes.risks.risk import Doubt, Issue, Risk, RiskCode, RiskTopic, Verdict
+from kschedx.changes.safety.result import ChangeResult
+from kschedx.changes.scenarios.rollout.description import workload_outcome
+from kschedx.diagnosis.rows.row import Label, Row, simulated
+from kschedx.model.api.json_patch import operations
+from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
+from kschedx.model.api.validation import dotted
+from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.printed_commands import compact_json, join_commands, kubectl
+from kschedx.model.cluster.references import ObjectIdentity
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.corrections import Correction, corrected
+from kschedx.replay.simulate.outcome import Outcome
+from kschedx.replay.simulate.rollout import SimulatedRollout
+
+_MAX_ROWS: Final = 2
+_UNBOUND: Final = "no new claim gets that data, until you bind the volume to one"
+_RESULTS: Final = {
+    RiskCode.REFUSED: "it is no longer refused",
+    RiskCode.DATA_LOSS: "no data is deleted",
+    RiskCode.NO_ENDPOINTS: "{name} keeps its endpoints",
+    RiskCode.EMPTY_CLAIM: "{name} keeps its data",
+    RiskCode.NO_RESTART: "{name} could replace its pods",
+}
+
+
+class Replacement(Record):
+    """A part of the change, and what a fix writes in its place."""
+
+    part: ChangePart
+    corrections: tuple[Correction, ...]
+
+    @property
+    def value(self) -> str:
+        """The new value as text; empty if it is not shown."""
+        value = self.corrections[0].value
+        return "" if value is None else self.part.shown(value)
+
+    @property
+    def clause(self) -> str:
+        """What to do. The name of the object follows."""
+        part, new = self.part, self.corrections[0]
+        if not part.path:
+            return f"leave out the {'deletion' if part.is_deletion else 'write'} of"
+        if new.path != part.path:
+            right, wrong = (path[-1].strip("[]") for path in (new.path, part.path))
+            if new.path[:-1] != part.path[:-1]:
+                return f"move {wrong} to {dotted(new.path[:-1]) or 'the top'} in"
+            place = replace(part, path=part.path[:-1]).field or "the top"
+            verb = (
+                "keep the earlier" if part.renamed and not meant_name(wrong, [right]) else "write"
+            )
+            return f"{verb} {right} instead of {wrong} in {place} of"
+        if new.value is not None and new.value == part.requoted:
+            return (
+                f"write {part.field} {'in' if isinstance(new.value, str) else 'without'} quotes in"
+            )
+        if new.value is None:
+            return f"leave {part.field} out of"
+        if not self.value:
+            return f"keep the earlier {part.field} of"
+        return f"set {part.field}{' back' if new.value == part.old else ''} to {self.value} in"
+
+
+def blamed_part(part: ChangePart) -> BlamedPart:
+    """Return the published form of a part."""
+    old, new, where = part.shown(part.old), part.shown(part.new), f"{part.field} of {part.name}"
+    if not part.path:
+        message = f"{'deletes' if part.is_deletion else 'writes'} {part.name}"
+    elif part.new is None:
+        message = f"removes {where}"
+    elif part.old is None or not (old and new):
+        verb = "sets" if part.old is None else "changes"
+        message = f"{verb} {where}{f' to {new}' if new else ''}"
+    else:
+        message = f"changes {where} from {old} to {new}"
+    return BlamedPart(part.line, part.name, dotted(part.path), message)
+
+
+def blame_rows(blamed: Sequence[BlamedPart], *, has_lines: bool) -> Iterator[Row]:
+    """Yield the row that names the first part, and details for the others."""
+    for place, part in enumerate(blamed):
+        text = f"{f'line {part.line}' if has_lines else 'the command'} {part.message}"
+        if not place and blamed[1:]:
+            text += f", and {format_count(len(blamed) - 1, 'more part')} of the change too"
+        yield Row(Label.CAUSE, text, is_detail=place > 0, is_replayed=True)
+
+
+class TriedCorrection(Record, dict=True):
+    """Replacements that were assessed together with the change, and that remove an issue."""
+
+    kind: type[CorrectChange]
+    replacements: Sequence[Replacement]
+    issue: Issue
+    before: ChangeResult
+    after: ChangeResult
+
+    @cached_property
+    def candidate(self) -> Candidate:
+        edit = self.kind(_clause(self.replacements), _corrections(self.replacements))
+        steps = tuple(_step(own, edit) for own in self._by_object())
+        return Candidate((edit,), steps=steps, outcome=rollout_outcome(self.issue, self.after))
+
+    @property
+    def adds_risk(self) -> bool:
+        return bool(added_risks(self.before.assessment, self.after.assessment))
+
+    def writes_same_as(self, other: Candidate) -> bool:
+        """Return whether another candidate makes all of these corrections."""
+        edit, own = other.edits[0], _corrections(self.replacements)
+        return isinstance(edit, CorrectChange) and all(each in edit.corrections for each in own)
+
+    def worded(self, candidate: Candidate) -> Fix:
+        """Return its candidate with the action, the diffs and the result."""
+        diffs = tuple(filter(None, map(_diff, self._by_object())))
+        rows = (replace(diff.row, is_detail=place > 0) for place, diff in enumerate(diffs))
+        fix = Fix.of(candidate).described(capitalized(candidate.message), rows)
+        return with_result(replace(fix, diffs=diffs), self.issue, self.before, self.after)
+
+    def _by_object(self) -> Iterator[list[Replacement]]:
+        for name in dict.fromkeys(each.part.name for each in self.replacements):
+            yield [each for each in self.replacements if each.part.name == name]
+
+
+def _rollout_of(issue: Issue, result: ChangeResult) -> SimulatedRollout | None:
+    rollouts = {each.worst.owner: each.worst for each in result.rollouts}
+    return next(filter(None, (rollouts.get(Owner(*name.parts)) for name in issue.objects)), None)
+
+
+def rollout_outcome(issue: Issue, result: ChangeResult) -> Outcome | None:
+    """Return the outcome for the workload of an issue, if it has a rollout that completes."""
+    run = _rollout_of(issue, result)
+    return workload_outcome(run, run.world.initial) if run and run.succeeds else None
+
+
+def with_result(fix: Fix, issue: Issue, before: ChangeResult, after: ChangeResult) -> Fix:
+    """Add the rows on what the assessment of the change with a fix has shown."""
+    run = _rollout_of(issue, after)
+    name = str(issue.objects[0]) if issue.objects else "it"
+    if after.assessment.verdict is Verdict.OK:
+        result = "the change is then OK"
+    elif isinstance(issue, Doubt):
+        result = "that doubt is gone"
+    elif issue.code is RiskCode.REFUSED and any(
+        risk.code is issue.code and risk.objects == issue.objects for risk in after.assessment.risks
+    ):
+        result = "that refusal is gone"
+    elif issue.topic is RiskTopic.DROPPED_FIELD:
+        result = "the field is no longer dropped"
+    elif issue.code in _RESULTS:
+        result = _RESULTS[issue.code].format(name=name)
+    else:
+        result = f"the rollout of {name} completes" if run else "nothing gets stuck or stays short"
+    return fix.with_rows(simulated(result), *_what_is_left(before.assessment, after.assessment))
+
+
+def _what_is_left(before: Assessment, after: Assessment) -> Iterator[Row]:
+    """Yield the risks and doubts that a fix adds, and the risks that it does not remove."""
+    known = {each.key for each in before.issues}
+    left = [f"with it too, {risk.clause}" for risk in after.risks if risk.key in known]
+    yield from harm_rows(added_risks(before, after))
+    yield from _few_rows(Label.NOTE, left)
+    yield from _few_rows(Label.UNSURE, [d.message for d in after.doubts if d.key not in known])
+
+
+def added_risks(before: Assessment, after: Assessment) -> list[Risk]:
+    """Return the risks that a change has only with a fix."""
+    known = {risk.key for risk in before.risks}
+    return [risk for risk in after.risks if risk.key not in known]
+
+
+def harm_rows(risks: Sequence[Risk]) -> Iterator[Row]:
+    """Return a row for each risk that a fix adds."""
+    return _few_rows(Label.HARM, [risk.clause for risk in risks])
+
+
+def _few_rows(label: Label, texts: list[str]) -> Iterator[Row]:
+    if rest := texts[_MAX_ROWS:]:
+        texts[_MAX_ROWS - 1] += f", and {len(rest)} more"
+    for place, text in enumerate(texts):
+        yield Row(label, text, is_detail=place >= _MAX_ROWS, is_replayed=True)
+
+
+def _clause(replacements: Sequence[Replacement]) -> str:
+    values = {(each.part.shown(each.part.new), each.value) for each in replacements}
+    if (
+        len({each.part.field for each in replacements}) > 1
+        and len(values) == 1
+        and all(pair := min(values))
+    ):
+        objects = few_names(list(dict.fromkeys(str(each.part.name) for each in replacements)))
+        return f"write {pair[1]} instead of {pair[0]} in {len(replacements)} fields of {objects}"
+    objects_by_clause: dict[str, dict[str, None]] = {}
+    for each in replacements:
+        objects_by_clause.setdefault(each.clause, {})[str(each.part.name)] = None
+    clauses = [f"{each} {few_names(list(names))}" for each, names in objects_by_clause.items()]
+    if rest := clauses[_MAX_ROWS:]:
+        clauses[_MAX_ROWS:] = [f"correct {format_count(len(rest), 'more field')} likewise"]
+    return ", and ".join(clauses)
+
+
+def _corrections(replacements: Sequence[Replacement]) -> tuple[Correction, ...]:
+    return tuple(correction for each in replacements for correction in each.corrections)
+
+
+def _step(own: Sequence[Replacement], edit: CorrectChange) -> Step:
+    step = Step(edit.code, _clause(own), edit=replace(edit, corrections=_corrections(own)))
+    if (manifests := _old_and_new(own)) is None:
+        return step
+    target = ObjectIdentity(*own[0].part.name.parts)
+    return replace(step, target=target, patch=tuple(operations(*manifests)))
+
+
+def _diff(own: Sequence[Replacement]) -> Diff | None:
+    name, manifests = own[0].part.name, _old_and_new(own)
+    return diff_of(f"{name.kind} {name.name}", *manifests) if manifests else None
+
+
+def _old_and_new(own: Sequence[Replacement]) -> tuple[Any, Any] | None:
+    """Return one object's manifest without and with the fix; None if that may show a secret."""
+    part = own[0].part
+    manifest = part.write.named and part.write.named.manifest
+    values = (
+        (replace(each.part, path=each.corrections[0].path), v)
+        for each in own
+        for v in (each.part.new, each.corrections[0].value)
+    )
+    if not (manifest and part.path and all(of.may_show(value) for of, value in values)):
+        return None
+    return dict(manifest), corrected(dict(manifest), part.name, _corrections(own))
+
+
+def keep_volumes(parts: Sequence[ChangePart], cluster: Snapshot) -> Iterator[Candidate]:
+    """Yield the fix that lets the volumes of deleted claims outlive them."""
+    claims = (part.write.old for part in parts if part.is_deletion)
+    bound = (each.spec.volume_name for each in claims if isinstance(each, PersistentVolumeClaim))
+    volumes = filter(None, (cluster.get(PersistentVolume, name) for name in bound))
+    names = [
+        each.name for each in volumes if each.spec.persistent_volume_reclaim_policy == "Delete"
+    ]
+    if not names or cluster.assumed_nodes:
+        return
+    patch = compact_json({"spec": {"persistentVolumeReclaimPolicy": "Retain"}})
+    step = ManualStep(
+        f"First set the reclaim policy of {noun_and_names('volume', names)} to Retain",
+        (Row(Label.HARM, _UNBOUND),),
+        command=join_commands(kubectl("patch", "pv", name, "-p", patch) for name in names),
+        result=f"the data stays in {agree(len(names), 'a released volume', 'released volumes')}",
+        remedy=RemedyKind.CORRECT_VALUE,
+    )
+    yield replace(Candidate.of_manual_step(step), keeps_purpose=True, drawbacks=(_UNBOUND,))

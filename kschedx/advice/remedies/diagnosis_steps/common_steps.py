@@ -1,0 +1,240 @@
+"""The steps that any diagnosis can end in: to wait, to recreate the pod, and a last resort."""
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+from kschedx.advice.edits.edit import NODE_OWNER, Edit, Wording
+from kschedx.advice.edits.manual import ManualStep, no_fix_step, reading_step
+from kschedx.advice.kubectl import checks
+from kschedx.advice.kubectl.checks import Check
+from kschedx.advice.kubectl.diffs import diff_of
+from kschedx.advice.kubectl.recreation import recreate_command
+from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.record import replace
+from kschedx.base.words import agree, capitalized
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.forecasts.if_pods_leave import PreemptionVerdict
+from kschedx.diagnosis.explain.forecasts.outlook import is_worth_waiting
+from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
+from kschedx.diagnosis.explain.leads.actors import Actor
+from kschedx.diagnosis.explain.leads.certainty import Certainty
+from kschedx.diagnosis.explain.reported.recorded import quoted_reason
+from kschedx.diagnosis.explain.situation import Situation
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.quantity import PODS
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.events import latest_event
+from kschedx.model.cluster.names import object_name
+from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.operators import operator_of_pod
+from kschedx.model.cluster.ownership import workload_kind
+from kschedx.model.cluster.printed_commands import (
+    delete_command,
+    describe_command,
+    kubectl,
+    log_command,
+)
+
+ASK_PROVIDER: Final = Row(Label.ASK, "the provider, on a managed cluster")
+_OUT_OF_SERVICE: Final = "node.kubernetes.io/out-of-service"
+
+
+_NEEDS_NO_STEP: Final = (
+    Situation.PREEMPTION_WILL_HELP,
+    Situation.WAITING_FOR_TERMINATING,
+    Situation.BEING_DELETED,
+    Situation.FITS_NOW,
+    Situation.FINISHED,
+)
+
+
+def wait_step(evidence: Evidence) -> ManualStep | None:
+    """Return the step to wait, if the forecast is that the pod gets a node by itself."""
+    if not is_worth_waiting(evidence):
+        return None
+    preemption = evidence.preemption
+    if preemption is not None and preemption.verdict is PreemptionVerdict.WOULD_EVICT:
+        lost = [v.pod.key for v in preemption.victims if not v.pod.owner and not v.terminating]
+        save = f"nothing recreates {name_pods(lost, evidence)}, so save what you need"
+        notes = [Row(Label.NOTE, save)] if lost else []
+        return advise_waiting("Wait for the preemption", *notes)
+    outcome = evidence.waiting_outcome if evidence.is_featured else None
+    count = max(outcome.added_count, 1) if outcome else 1
+    return advise_waiting(f"Wait for the new {agree(count, 'node', 'nodes')}")
+
+
+def advise_waiting(action: str, *notes: Row) -> ManualStep:
+    """Return a step that only waits."""
+    return ManualStep(action, notes, changes=False, remedy=RemedyKind.WAIT)
+
+
+def recreate_step(
+    evidence: Evidence,
+    *notes: Row,
+    verb: str = "Delete",
+    result: str = "a new pod starts afresh",
+) -> ManualStep:
+    """Return the step that deletes the pod and has it created again, with its risk."""
+    pod, owner = evidence.pod, evidence.pod.metadata.controller
+    step = partial(ManualStep, result=result, remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM)
+    if owner is None:
+        command = recreate_command(pod, (), evidence.snapshot) if evidence.exists else ""
+        if not command:
+            save = checks.manifest("pod", pod.key, "its manifest. Save it, as it has no controller")
+            return step(f"{verb} the pod and create it again", notes).with_check(save)
+        return step(f"{verb} the pod and create it again", notes, command)
+    kind = workload_kind(owner)
+    if kind.runs_to_completion:
+        notes += (Row(Label.HARM, "can count as a failure, and fail the Job at its backoffLimit"),)
+    elif not kind.recreates_deleted_pods and not operator_of_pod(pod, evidence.snapshot):
+        notes += (Row(Label.UNSURE, f"whether its {owner.kind} replaces a deleted pod, or fails"),)
+    action = f"{verb} the pod, so that {evidence.workload_of(pod)} recreates it"
+    return step(action, notes, delete_command([pod.key]), deleted_pods=(pod.key,))
+
+
+def edit_step(
+    edit: Edit,
+    evidence: Evidence,
+    *notes: Row,
+    result: str = "this no longer blocks the pod",
+    is_sure: bool = False,
+) -> ManualStep:
+    """Return the advice to correct a value in the template."""
+    proviso = "" if is_sure else ", if that is meant"
+    action = capitalized(
+        f"{edit.message} in {evidence.subject_name or evidence.own_workload}{proviso}"
+    )
+    return ManualStep(
+        action,
+        notes,
+        result=result,
+        edits=(edit,),
+        in_template=True,
+        remedy=RemedyKind.CORRECT_VALUE,
+    )
+
+
+def inclusion_steps(
+    action: str, item: Workload, node: NodeView, result: str = "", proviso: str = ""
+) -> Iterator[ManualStep]:
+    """Yield the advice that lets a DaemonSet run on a node which it excludes.
+
+    `action` is for a rule other than its nodeSelector, which has a step for each side.
+    """
+    step = ManualStep(f"{action}{proviso}", result=result, remedy=RemedyKind.CORRECT_VALUE)
+    for key, value in item.template.spec.node_selector.items():
+        if (has := node.labels.get(key)) == value:
+            continue
+        if has is not None:
+            name, path = object_name(item), "spec.template.spec.nodeSelector"
+            yield replace(
+                step,
+                action=f"Correct the nodeSelector of {name}{proviso}",
+                diff=diff_of(name, {key: value}, {key: has}, path),
+                is_guess=item.metadata.controller is not None,  # its operator has written it
+            )
+        overwrite = () if has is None else ("--overwrite",)
+        yield replace(
+            step,
+            action=f"Label {node.name} with {key}={value}{proviso}",
+            notes=(Row(Label.ASK, f"{NODE_OWNER}, whether {node.name} is meant for it"),),
+            command=kubectl("label", "nodes", node.name, f"{key}={value}", *overwrite),
+            remedy=RemedyKind.OPEN_NODE,
+        )
+        return
+    key = f"{item.namespace}/{item.name}"
+    yield step.with_check(
+        checks.manifest(item.kind_name.lower(), key, "its affinity and its tolerations")
+    )
+
+
+def with_node_label(step: ManualStep, key: str) -> ManualStep:
+    """Add the command that gives a node a label whose value only its owner knows."""
+    each = Row(Label.NOTE, "run it for each node, with the value for that node")
+    command = kubectl("label", "nodes", "NODE", f"{key}=VALUE")
+    return replace(step, notes=(*step.notes, each), command=command)
+
+
+def with_out_of_service(step: ManualStep, node: str) -> ManualStep:
+    """Add the taint that detaches the volumes of a node without asking its kubelet."""
+    later = Row(Label.NOTE, "remove the taint once the node has recovered")
+    command = kubectl("taint", "nodes", node, f"{_OUT_OF_SERVICE}=nodeshutdown:NoExecute")
+    step = replace(step, notes=(*step.notes, later))
+    return step.after(f"until the machine of {node} is powered off", command)
+
+
+def events_step(evidence: Evidence, action: str = "Read the pod's events") -> ManualStep:
+    """Return advice that changes nothing, with the command that shows the pod's events."""
+    return reading_step(action, describe_command(evidence.pod), look_for="the newest Warning")
+
+
+def last_check(evidence: Evidence) -> Check:
+    """Return where to look for the cause of a pod's state, if nothing more is known."""
+    pod = evidence.pod
+    if pod.spec.node_name:
+        return checks.kubelet_log(pod.spec.node_name, f"lines with {pod.name}")
+    return checks.warnings("", "those of nodes, volumes and autoscalers")
+
+
+def last_resort_steps(evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield one general piece of advice for a Pending pod for which no fix was found."""
+    pod, situation = evidence.pod, evidence.situation
+    if pod.spec.node_name or situation in _NEEDS_NO_STEP or evidence.gets_new_node:
+        return
+    shortage, left = evidence.shortage, evidence.funnel.left
+    if shortage is not None and not shortage.too_small:
+        room = "a pod slot" if shortage.resource == PODS else evidence.unit(shortage.resource).noun
+        yield ManualStep(
+            f"Free {room} on {shortage.closest}",
+            (Row(Label.ASK, "the owners of its pods, which of them can shrink or end"),),
+            result="the pod is scheduled there",
+            confirm=kubectl("describe", "node", shortage.closest),
+            look_for="its largest pods, under Non-terminated Pods",
+            remedy=RemedyKind.STOP_OTHER,
+        )
+    elif situation is Situation.PLACEMENT_EXCLUDES_ALL and any(group.cause for group in left):
+        return  # no change of a rule or a node has worked, and the card has a Check
+    elif quoted_reason(pod) or latest_event(evidence.snapshot, pod) or evidence.has_no_events:
+        pods = "pods", "-n", "kube-system", "-l", "component=kube-scheduler"
+        check = checks.get(*pods, look_for="its pod. If there is none, the provider has the log")
+        yield no_fix_step("Ask an administrator to read the scheduler's log", check)
+    elif pod.metadata.uid:
+        yield events_step(evidence, "Read the pod's events, where its scheduler may say more")
+
+
+def with_command(manual: ManualStep, edit: Edit, evidence: Evidence) -> ManualStep:
+    """Give a manual step the edit's command, with notes on what it recreates and where it lasts."""
+    from kschedx.advice.commands.lasting import make_lasting
+    from kschedx.advice.wording.step_rows import place_rows
+
+    words = Wording(evidence.cluster, evidence.pod.namespace, evidence.pod)
+    place = make_lasting(edit.linked_step(evidence.pod, evidence.cluster), words)
+    notes = *manual.notes, *place_rows([place], words), *place.owner_rows
+    return replace(manual, command=place.step.command, notes=notes)
+
+
+def check_step(actor: Actor) -> ManualStep:
+    """Return the advice to look at an actor that is not known to be broken."""
+    known, lease, name = actor.known, actor.lease, actor.name
+    if actor.pod is not None and actor.certainty is Certainty.SEEN:
+        if known.remover:
+            return find_pods_step(f"Check the log of {known.remover}")
+        look_for = "the last error, and whether it repeats"
+        return reading_step(f"Check the log of {name}", log_command(actor.pod), look_for=look_for)
+    notes = [Row(Label.NOTE, known.check)] if known.check else []
+    if known.may_be_hidden:
+        notes.append(ASK_PROVIDER)
+    action = f"Check that {name} runs, and read its log"
+    command = describe_command(lease) if lease is not None else ""
+    if known.follows_kubernetes and not command:
+        command = kubectl("describe", "lease", known.lease, "-n", "kube-system")
+    if command:
+        return reading_step(action, command, *notes, look_for="a Renew Time of seconds ago")
+    return find_pods_step(action, *notes)
+
+
+def find_pods_step(action: str, *notes: Row) -> ManualStep:
+    """Return the step that looks for a program whose pods are not known."""
+    command = kubectl("get", "pods", "--all-namespaces")
+    return reading_step(action, command, *notes, look_for="its pods, and whether they are Ready")

@@ -1,0 +1,58 @@
+"""The base class of proposers."""
+
+from collections.abc import Callable, Iterable
+from typing import Any, ClassVar
+
+from kschedx.advice.edits.corrections import CorrectValue
+from kschedx.advice.edits.edit import Edit, Edits
+from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.remedies.diagnosis_steps.common_steps import last_resort_steps
+from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.diagnosis.explain.evidence import Evidence
+
+
+class Proposer:
+    """The edits and the manual steps that one diagnosis calls for.
+
+    A subclass narrows the type of `diagnosis`.
+    """
+
+    useless: ClassVar[tuple[type[Edit], ...]] = ()
+    """The kinds of edits that are never offered, even if the pod gets a node in their replay."""
+
+    def __init__(self, diagnosis: Diagnosis) -> None:
+        self.diagnosis = diagnosis
+
+    def manual_steps(self, evidence: Evidence) -> Iterable[ManualStep]:
+        """Yield advice that no simulation can test, such as installing a driver."""
+        return ()
+
+    def edits(self, evidence: Evidence) -> Iterable[Edits]:
+        """Yield candidate fixes, each a set of edits. The search for fixes tries them first."""
+        return ((CorrectValue.of(meant),) for meant in self.diagnosis.meant_values(evidence))
+
+    def allows(self, edits: Edits) -> bool:
+        """Return whether these edits may be offered as a fix."""
+        return not any(isinstance(edit, self.useless) for edit in edits)
+
+    def last_steps(self, evidence: Evidence, offered: Edits) -> Iterable[ManualStep]:
+        """Yield advice to add to the fixes with the `offered` edits.
+
+        By default, only if there is no such fix.
+        """
+        return () if offered else last_resort_steps(evidence)
+
+
+StepsFunction = Callable[[Any, Evidence], Iterable[ManualStep]]
+"""A function from a diagnosis and its evidence to the manual steps that it calls for."""
+
+
+class StepsProposer(Proposer):
+    """The proposer for a diagnosis that has only manual steps of its own."""
+
+    def __init__(self, diagnosis: Diagnosis, steps: StepsFunction) -> None:
+        super().__init__(diagnosis)
+        self._steps = steps
+
+    def manual_steps(self, evidence: Evidence) -> Iterable[ManualStep]:
+        return self._steps(self.diagnosis, evidence)

@@ -1,0 +1,90 @@
+"""What the proposers for storage share."""
+
+from typing import ClassVar, Final
+
+from kschedx.advice.edits.added_nodes import AddNode
+from kschedx.advice.edits.claims import ProvideClaim
+from kschedx.advice.edits.edit import Edit
+from kschedx.advice.edits.manual import ManualStep, reading_step
+from kschedx.advice.kubectl import checks
+from kschedx.advice.remedies.diagnosis_steps.common_steps import with_command
+from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
+from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.words import agree, format_count
+from kschedx.diagnosis.explain.diagnoses.storage.claims import (
+    GETS_VOLUME,
+    ClaimDiagnosis,
+    is_from_template,
+)
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.cluster.printed_commands import kubectl
+
+NO_DATA_YET: Final = Row(Label.NOTE, "the claim has no data yet")
+
+
+REMOVAL_LOSES_DATA: Final = Row(Label.HARM, "the data of a removed volume is lost")
+
+
+class ClaimProposer(Proposer):
+    diagnosis: ClaimDiagnosis
+
+    useless: ClassVar[tuple[type[Edit], ...]] = (AddNode,)
+
+    @property
+    def describe(self) -> str:
+        """The command that shows the claim with its events."""
+        return kubectl(
+            "describe", "pvc", self.diagnosis.name, "-n", self.diagnosis.claim.partition("/")[0]
+        )
+
+    def claim_events_step(self, action: str) -> ManualStep:
+        """Return advice that changes nothing, with the command that shows the claim's events."""
+        return reading_step(action, self.describe, look_for="a Warning among its events")
+
+
+def class_step(action: str, claim: str, storage_class: str, evidence: Evidence) -> ManualStep:
+    """Return the advice to give an unbound claim another class, with the command that does so."""
+    edit = ProvideClaim.of(claim, storage_class, evidence.cluster)
+    notes = (NO_DATA_YET,) if edit.former else ()
+    step = ManualStep(action, notes, result=GETS_VOLUME, remedy=RemedyKind.CREATE_MISSING)
+    return (
+        with_command(step, edit, evidence)
+        if evidence.exists
+        else step.with_check(checks.manifest("storageclass", storage_class, "its parameters"))
+    )
+
+
+def start_empty(claim: str, evidence: Evidence, *notes: Row) -> ManualStep:
+    """Return the advice to recreate a claim. That loses its data, so it has no command to copy."""
+    pod, item = evidence.pod, evidence.snapshot.get(PersistentVolumeClaim, claim)
+    has_owner = bool(item and item.metadata.controller and pod.metadata.controller)
+    is_recreated = has_owner or is_from_template(claim, evidence)
+    then = "then the pod" if is_recreated else "create it again"
+    harm = Row(Label.HARM, "its data is lost, unless a backup or another replica has it")
+    return ManualStep(
+        f"Delete the claim {evidence.name(claim)} and {then}, as a last resort",
+        (harm, _replicas_row(evidence), *notes),
+        loses_data=True,
+        result="the pod gets a new, empty volume",
+        remedy=RemedyKind.LOSE_DATA,
+    ).with_check(checks.backups(evidence.pod.namespace))
+
+
+def _replicas_row(evidence: Evidence) -> Row:
+    """Return how many replicas are Ready, and so may have a copy of the data."""
+    pod = evidence.pod
+    if (owner := pod.metadata.controller) is None:
+        return Row(Label.HARM, "the pod has no other replica")
+    ready = sum(
+        bool(view.pod.reports_ready)
+        for views in evidence.cluster.pods_in_namespace(pod.namespace).values()
+        for view in views
+        if view.pod.metadata.controller == owner and not view.terminating
+    )
+    workload = evidence.workload_of(pod)
+    if not ready:
+        return Row(Label.HARM, f"no other pod of {workload} is Ready")
+    others = format_count(ready, "other pod")
+    return Row(Label.NOTE, f"{others} of {workload} {agree(ready, 'is', 'are')} Ready")

@@ -1,0 +1,312 @@
+"""The fixes that follow from the facts of an origin, without a simulation."""
+
+from collections.abc import Callable, Mapping
+from typing import Any, Final
+
+from kschedx.advice.candidate import Candidate
+from kschedx.advice.edits.drains import AllowOneEviction, BudgetEdit, NarrowBudget
+from kschedx.advice.edits.manual import ManualStep, reading_step
+from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff
+from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.words import join_names, noun_and_names
+from kschedx.changes.deploy.manifests.scaling import ReplicasReset
+from kschedx.changes.risks.origin import RiskFacts, RiskOrigin
+from kschedx.changes.safety.detectors.namespaces import namespaces_in_words
+from kschedx.changes.safety.facts import (
+    ApplyConflict,
+    BudgetNeverAllows,
+    BudgetOverJobs,
+    ClaimBeforePods,
+    ClaimsNotRetained,
+    ClaimUsedTwice,
+    ForcedClaim,
+    HookBeforeClaim,
+    LostNamespaces,
+    MistypedValue,
+    NeedsLaterWave,
+    PrunedClaim,
+    SelectsOldRevision,
+    ServiceLeftBehind,
+    UndrainableNode,
+    UnknownRelease,
+    UnservedKind,
+)
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.json_patch import as_document
+from kschedx.model.api.policy import PodDisruptionBudget
+from kschedx.model.api.served_kinds import is_stable
+from kschedx.model.cluster.printed_commands import join_commands, kschedx, kubectl, patch_command
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.ecosystem.deploy_tools import (
+    ARGO_CD,
+    FLUX,
+    HELM,
+    UNKNOWN,
+)
+from kschedx.model.snapshot.files.hooks import SYNC_WAVE
+from kschedx.model.snapshot.snapshot import key_of
+
+_JOB_LABEL: Final = "job-name"
+_KEEP_NAMESPACES: Final = {
+    "dropped": "Keep {} in the manifests",
+    "uninstalled": "First deploy a chart that annotates {} with helm.sh/resource-policy=keep",
+    "pruned": "Apply without --prune, or add {} to the manifests",
+}
+_KEEPS: Final = "an apply leaves the number to the autoscaler"
+_MATTERS_LESS: Final = "fewer pods are missed"
+_EDIT_LAST_APPLIED: Final = "remove the field with kubectl apply edit-last-applied"
+_CHARTS: Final = "if a chart asks for the cluster's versions, give helm template --api-versions"
+_NAME_RELEASE: Final = "Name the cluster's release with --k8s-version"
+
+
+def manual_fixes(
+    action: str, result: str, *notes: Row, diff: Diff | None = None
+) -> tuple[Candidate]:
+    """Return the fixes of a risk whose only fix is not simulated."""
+    step = ManualStep(action, notes, result=result, diff=diff, remedy=RemedyKind.CORRECT_VALUE)
+    return (Candidate.of_manual_step(step),)
+
+
+def _run_hook_later(facts: HookBeforeClaim, _: ObjectName) -> tuple[Candidate, ...]:
+    action = "Run the hook at post-install and pre-upgrade"
+    if facts.event == "PreSync":
+        action = "Make it a Sync hook, in the claim's sync wave"
+    return manual_fixes(action, "the claim exists when the hook starts")
+
+
+def _move_claim(facts: ClaimBeforePods, _: ObjectName) -> tuple[Candidate, ...]:
+    return manual_fixes(
+        f"Move it to wave {facts.wave_of_pods}, with the annotation {SYNC_WAVE}",
+        "the claim is bound",
+    )
+
+
+def _move_needed(facts: NeedsLaterWave, _: ObjectName) -> tuple[Candidate, ...]:
+    needed = f"{facts.needed.kind} {facts.needed.name}"
+    return manual_fixes(
+        f"Move {needed} to wave {facts.wave_of_pods}, with the annotation {SYNC_WAVE}",
+        "it exists when the pods start",
+    )
+
+
+def _share_claim(facts: ClaimUsedTwice, _: ObjectName) -> tuple[Candidate, ...]:
+    if facts.by == "surge":
+        return manual_fixes(
+            "Set maxUnavailable to 1, or use the strategy Recreate",
+            "the old pod releases the volume first",
+            Row(Label.HARM, "the pod is down during a rollout"),
+            diff=diff_of(
+                "its manifest",
+                {},
+                {"maxSurge": 0, "maxUnavailable": 1},
+                "spec.strategy.rollingUpdate",
+            ),
+        )
+    if facts.by == "replicas":
+        return manual_fixes(
+            "Use ReadWriteMany, or a StatefulSet with a claim for each pod",
+            "the pods can start on different nodes",
+            diff=field_diff("the claim", "spec.accessModes", ["ReadWriteOnce"], ["ReadWriteMany"]),
+        )
+    return manual_fixes(
+        "Use ReadWriteMany, or keep both on one node with a required pod affinity",
+        "both pods can use the volume",
+    )
+
+
+def _allow_one_eviction(facts: BudgetNeverAllows, _: ObjectName) -> tuple[Candidate, ...]:
+    instead = " instead of minAvailable" if facts.budget.spec.max_unavailable is None else ""
+    downtime = Row(Label.HARM, "a drain then causes downtime, unless you add a second replica")
+    return manual_fixes(
+        f"Set maxUnavailable to 1{instead}",
+        "one pod at a time can be evicted",
+        *([downtime] if facts.pods == 1 else []),
+        diff=_diff(facts.budget, AllowOneEviction(key_of(facts.budget))),
+    )
+
+
+def _without_jobs(facts: BudgetOverJobs, _: ObjectName) -> tuple[Candidate, ...]:
+    """Return the fix for a budget that selects the pods of Jobs, which all have one label."""
+    return manual_fixes(
+        "Leave the pods of Jobs out of the selector",
+        "the budget can allow evictions again",
+        diff=_diff(facts.budget, NarrowBudget(key_of(facts.budget), _JOB_LABEL)),
+    )
+
+
+def _diff(item: PodDisruptionBudget, edit: BudgetEdit) -> Diff:
+    after = edit.apply_to_budget(item)
+    return diff_of(f"{item.kind_name} {item.name}", as_document(item), as_document(after))
+
+
+def _drain_question(facts: UndrainableNode, _: ObjectName) -> tuple[Candidate, ...]:
+    """Return the step that leads to the tested fixes, whose search is too slow for a check."""
+    step = reading_step(
+        "Before the next drain, make room for the evicted pods or allow more evictions",
+        kschedx("simulate-drain", facts.node, options=facts.flags),
+        look_for="the fixes that it has tested, once the change is applied",
+    )
+    return (Candidate.of_manual_step(step),)
+
+
+def _keep_forced_claim(facts: ForcedClaim, _: ObjectName) -> tuple[Candidate, ...]:
+    action = "Keep this claim as it is, without that option, and copy its data to a new claim"
+    # The tool also reads the live claim, so it forces the commit that removes the option.
+    if facts.live_options:
+        words = join_names(facts.live_options)
+        action = (
+            f"Pause the deploy tool, and remove {words} from the claim in the cluster first. "
+            "Then keep the claim as it is, without that option"
+        )
+    return manual_fixes(action, "the claim and its data stay")
+
+
+def _keep_pruned_claim(facts: PrunedClaim, name: ObjectName) -> tuple[Candidate, ...]:
+    """Return the advice that keeps a claim. No tool honours the annotation of another."""
+    action, result = "Keep it in the manifests, or first annotate it", "the claim and its data stay"
+    if facts.tool is UNKNOWN:
+        notes = (
+            Row(Label.NOTE, f"for {each.name}: {each.keep[0]}") for each in (HELM, ARGO_CD, FLUX)
+        )
+        return manual_fixes(f"{action} for the tool that deploys it", result, *notes)
+    key, value = facts.tool.keep[0].key, facts.tool.keep[0].word
+    diff = diff_of(f"{name.kind} {name.name}", {}, {key: value}, "metadata.annotations")
+    return manual_fixes(f"{action} with {key}={value}", result, diff=diff)
+
+
+def _retain_claims(facts: ClaimsNotRetained, name: ObjectName) -> tuple[Candidate, ...]:
+    field = f"persistentVolumeClaimRetentionPolicy.{facts.policy}"
+    diff = field_diff(f"{name.kind} {name.name}", f"spec.{field}", "Delete", "Retain")
+    action, result = f"Set {field} to Retain first", "the claims and their data stay"
+    if not facts.without_pod:
+        return manual_fixes(action, result, diff=diff)
+    claims = noun_and_names("claim", [claim.name for claim in facts.without_pod])
+    removal = f"the owner reference of the {claims}"
+    disown = {"metadata": {"ownerReferences": None}}
+    commands = [patch_command(*claim.parts, disown) for claim in facts.without_pod]
+    if facts.policy:
+        retain = {"spec": {"persistentVolumeClaimRetentionPolicy": {facts.policy: "Retain"}}}
+        commands.insert(0, patch_command(*name.parts, retain))
+    step = ManualStep(
+        f"{action}, and remove {removal}" if facts.policy else f"Remove {removal} first",
+        (Row(Label.NOTE, "Retain does not reach a claim whose pod is gone"),),
+        command=join_commands(commands),
+        result=result,
+        diff=diff if facts.policy else None,
+        remedy=RemedyKind.CORRECT_VALUE,
+    )
+    return (Candidate.of_manual_step(step),)
+
+
+def _keep_namespaces(facts: LostNamespaces, _: ObjectName) -> tuple[Candidate, ...]:
+    action = _KEEP_NAMESPACES[facts.how].format(namespaces_in_words(facts.names))
+    return manual_fixes(action, "no namespace is deleted")
+
+
+def _select_all_revisions(facts: SelectsOldRevision, name: ObjectName) -> tuple[Candidate, ...]:
+    if name == facts.service:  # it is written, which would undo a patch
+        return ()
+    patch = {"spec": {"selector": {facts.key: None}}}
+    step = ManualStep(
+        f"Remove {facts.key} from the selector of {facts.service}, before the change",
+        command=patch_command(*facts.service.parts, patch),
+        result="it leads to the old and the new pods",
+        remedy=RemedyKind.CREATE_MISSING,
+    )
+    return (Candidate.of_manual_step(step),)
+
+
+def _follow_pods(facts: ServiceLeftBehind, name: ObjectName) -> tuple[Candidate, ...]:
+    if name == facts.service:  # it is written, which would undo a patch
+        return ()
+    field = "targetPort" if facts.path[1] == "ports" else f"selector.{facts.path[-1]}"
+    step = ManualStep(
+        f"Set {field} of {facts.service} to {facts.value}, right after the change",
+        (Row(Label.HARM, "until then, it leads to no new pod, and afterwards to no old one"),),
+        command=patch_command(
+            *facts.service.parts, [{"op": "replace", "path": facts.pointer, "value": facts.value}]
+        ),
+        result="it leads to the new pods",
+        remedy=RemedyKind.CREATE_MISSING,
+    )
+    return (Candidate.of_manual_step(step),)
+
+
+def step_against_reset(reset: ReplicasReset) -> ManualStep:
+    """Return the step that keeps an apply from lowering the replicas."""
+    if reset.stated is None:
+        if reset.has_annotation:
+            action = "Before you apply, remove spec.replicas in the editor that this opens"
+            name = f"{reset.item.kind_name.lower()}/{reset.item.name}", "-n", reset.item.namespace
+            command = kubectl("apply", "edit-last-applied", *name)
+            return ManualStep(
+                action, command=command, result=_KEEPS, remedy=RemedyKind.CORRECT_VALUE
+            )
+        return ManualStep(
+            "Apply this change when the load is low",
+            result=_MATTERS_LESS,
+            remedy=RemedyKind.STRATEGY,
+        )
+    unless = f", unless you first {_EDIT_LAST_APPLIED}" if reset.has_annotation else ""
+    harm = Row(Label.HARM, f"the first client-side apply without it sets 1 replica{unless}")
+    notes = () if reset.is_server_side else (harm,)
+    diff = field_diff(
+        f"{reset.item.kind_name} {reset.item.name}", "spec.replicas", reset.stated, None
+    )
+    return ManualStep(
+        "Remove replicas from the manifest",
+        notes,
+        result=_KEEPS,
+        diff=diff,
+        remedy=RemedyKind.CORRECT_VALUE,
+    )
+
+
+def _avoid_conflict(facts: ApplyConflict, name: ObjectName) -> tuple[Candidate, ...]:
+    names = join_names([f"spec.{field}" for field in facts.target.overwrites])
+    notes = []
+    if (scaling := facts.target.scaling) and scaling.drops:
+        notes.append(Row(Label.HARM, f"if you overwrite it, {scaling.drop(name)}"))
+    action = f"Leave {names} out of the manifest, or overwrite it with --force-conflicts"
+    return manual_fixes(action, "the apply has no conflict", *notes)
+
+
+def _use_served_version(facts: UnservedKind, name: ObjectName) -> tuple[Candidate, ...]:
+    assert facts.refused.remedy is not None
+    manifest, ((field, new),) = facts.manifest, facts.refused.remedy.values
+    old, is_removed = manifest.value[field], not is_stable(manifest.api_version)
+    return manual_fixes(
+        facts.refused.remedy.action,
+        "the API server accepts the manifests" if is_removed else "the object is checked",
+        *([Row(Label.NOTE, _CHARTS)] if is_removed else []),
+        diff=field_diff(f"{manifest.kind} {name.name}", field, old, new) if old and new else None,
+    )
+
+
+STEPS: Final[Mapping[type[RiskFacts], Callable[[Any, ObjectName], tuple[Candidate, ...]]]] = {
+    HookBeforeClaim: _run_hook_later,
+    ClaimBeforePods: _move_claim,
+    NeedsLaterWave: _move_needed,
+    ClaimUsedTwice: _share_claim,
+    BudgetNeverAllows: _allow_one_eviction,
+    BudgetOverJobs: _without_jobs,
+    UndrainableNode: _drain_question,
+    ForcedClaim: _keep_forced_claim,
+    PrunedClaim: _keep_pruned_claim,
+    ClaimsNotRetained: _retain_claims,
+    LostNamespaces: _keep_namespaces,
+    SelectsOldRevision: _select_all_revisions,
+    ServiceLeftBehind: _follow_pods,
+    ReplicasReset: lambda facts, _: (Candidate.of_manual_step(step_against_reset(facts)),),
+    ApplyConflict: _avoid_conflict,
+    MistypedValue: lambda *_: (),  # the search for corrections tests that value
+    UnknownRelease: lambda *_: manual_fixes(_NAME_RELEASE, "the API version is checked"),
+    UnservedKind: _use_served_version,
+}
+"""Each function takes the facts, and the written object that they are reported for."""
+
+
+def steps_for(origin: RiskOrigin) -> tuple[Candidate, ...]:
+    """Return the manual fixes of an origin, if its facts have any."""
+    propose = STEPS.get(type(origin.facts)) if origin.facts else None
+    return propose(origin.facts, origin.object) if propose else ()

@@ -1,0 +1,186 @@
+"""Which running pods may be moved to make room, and what each move costs.
+
+`PROTECTIONS` lists the reasons for which a pod stays. docs/preemption.md has them for users.
+"""
+
+from collections.abc import Callable, Collection
+from typing import Final
+
+from kschedx.advice.edits.move_price import Price, count_pods, workload_key
+from kschedx.base.record import Record, cached_property
+from kschedx.base.work import Units, charge
+from kschedx.diagnosis.rows.evictions import group_clause
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.policy import PodDisruptionBudget, ResourceQuota
+from kschedx.model.api.release import Release
+from kschedx.model.api.workloads.workload import REVISION_LABEL, Workload
+from kschedx.model.cluster.budgets import BudgetIndex
+from kschedx.model.cluster.claims import claim_name
+from kschedx.model.cluster.disruption_marks import asks_to_stay
+from kschedx.model.cluster.mutations.new_pod import next_pod_of
+from kschedx.model.cluster.operators import operator_of_pod
+from kschedx.model.cluster.owners import owners_of
+from kschedx.model.cluster.ownership import (
+    Owner,
+    controllers,
+    is_one_per_node,
+    pods_of,
+    workload_kind,
+)
+from kschedx.model.cluster.pod_creation import refusals
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.quotas import next_quota_refusals
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.snapshot.admission.admit import Admission
+
+
+class Movable(Record, dict=True):
+    """The rules for the pods that may be moved for one waiting pod."""
+
+    waiting: PodView
+    cluster: ClusterView
+
+    def price(self, view: PodView) -> Price | None:
+        """Return what it costs to move the pod; None if it must stay."""
+        if view.key not in self._prices:
+            charge(Units.MOVE_PRICED)
+            is_protected = any(protects(view, self) for protects in PROTECTIONS)
+            price = None if is_protected else self._price(view)
+            # No work or uptime of a more important pod is given up.
+            is_spared = view.priority > self.waiting.priority and price is not Price.HARMLESS
+            self._prices[view.key] = None if is_spared else price
+        return self._prices[view.key]
+
+    def workload(self, key: str) -> object:
+        """Return a value that is the same for the pods of one workload."""
+        return workload_key(self.cluster.snapshot.all(Pod)[key], self.cluster)
+
+    @cached_property
+    def _prices(self) -> dict[str, Price | None]:
+        return {}
+
+    @cached_property
+    def _budget_index(self) -> BudgetIndex:
+        return BudgetIndex(self.cluster.snapshot.all(PodDisruptionBudget))
+
+    def budgets_of(self, view: PodView) -> list[PodDisruptionBudget]:
+        budgets = self.cluster.snapshot.all(PodDisruptionBudget)
+        return [budgets[key] for key in self._budget_index.of(view.pod)]
+
+    def owner_of(self, view: PodView) -> Workload | None:
+        return next(iter(controllers(view.pod, self.cluster.snapshot)), None)
+
+    @cached_property
+    def _lost_by_owner(self) -> dict[Owner, Collection[str]]:
+        return {}
+
+    def lost_if_evicted(self, owner: Workload) -> Collection[str]:
+        if (key := Owner.of(owner)) not in self._lost_by_owner:
+            self._lost_by_owner[key] = _not_replaced(owner, self.cluster)
+        return self._lost_by_owner[key]
+
+    def _price(self, view: PodView) -> Price:
+        pod, kind = view.pod, workload_kind(view.pod.metadata.controller)
+        if kind.runs_to_completion:
+            return Price.LOST_WORK
+        if count_pods(pod, self.cluster).placed == 1:
+            return Price.DOWNTIME
+        has_state = kind.has_ordinals or any(claim_name(pod, each) for each in pod.spec.volumes)
+        others_ready = count_pods(pod, self.cluster).ready > pod.ready
+        if has_state or not others_ready or operator_of_pod(pod, self.cluster.snapshot):
+            return Price.RESTART
+        return Price.HARMLESS
+
+
+def _is_not_recreated(view: PodView, _: Movable) -> bool:
+    kind = workload_kind(view.pod.metadata.controller)
+    return not (kind.recreates_deleted_pods or kind.runs_to_completion)
+
+
+def _is_terminating(view: PodView, _: Movable) -> bool:
+    return view.terminating
+
+
+def _is_tied_to_its_node(view: PodView, movable: Movable) -> bool:
+    owner = movable.owner_of(view)
+    return is_one_per_node(view.pod) or (owner is not None and bool(owner.template.spec.node_name))
+
+
+def _uses_host_path(view: PodView, _: Movable) -> bool:
+    return any(volume.host_path is not None for volume in view.pod.spec.volumes)
+
+
+def _asks_to_stay(view: PodView, movable: Movable) -> bool:
+    return asks_to_stay(view.pod, movable.cluster.calendar)
+
+
+def _has_system_priority(view: PodView, _: Movable) -> bool:
+    return view.pod.spec.priority_class_name.startswith("system-")
+
+
+def _has_several_budgets(view: PodView, movable: Movable) -> bool:
+    # The API server refuses to evict such a pod.
+    return len(movable.budgets_of(view)) > 1
+
+
+def _has_used_up_its_budget(view: PodView, movable: Movable) -> bool:
+    return any(not budget.status.disruptions_allowed for budget in movable.budgets_of(view))
+
+
+def _is_of_the_waiting_workload(view: PodView, movable: Movable) -> bool:
+    return workload_key(view.pod, movable.cluster) == workload_key(
+        movable.waiting.pod, movable.cluster
+    )
+
+
+def _stops_other_pods(view: PodView, movable: Movable) -> bool:
+    return bool(group_clause([view.key], movable.cluster.snapshot))
+
+
+def _would_fail_its_job(view: PodView, movable: Movable) -> bool:
+    owners = owners_of(view.pod, movable.cluster.snapshot)
+    jobs = (each for each in owners if isinstance(each, Workload) and each.runs_to_completion)
+    job = next(jobs, None)
+    return job is not None and job.is_out_of_retries
+
+
+def _would_not_come_back(view: PodView, movable: Movable) -> bool:
+    owner = movable.owner_of(view)
+    return owner is not None and view.key in movable.lost_if_evicted(owner)
+
+
+PROTECTIONS: Final[tuple[Callable[[PodView, Movable], bool], ...]] = (
+    _is_not_recreated,
+    _is_terminating,
+    _is_tied_to_its_node,
+    _uses_host_path,
+    _asks_to_stay,
+    _has_system_priority,
+    _has_several_budgets,
+    _has_used_up_its_budget,
+    _is_of_the_waiting_workload,
+    _stops_other_pods,
+    _would_fail_its_job,
+    _would_not_come_back,
+)
+"""A pod stays if any of these holds. The slowest test comes last."""
+
+
+def _not_replaced(owner: Workload, cluster: ClusterView) -> Collection[str]:
+    """Return the workload's pods that would not come back as they are after an eviction.
+
+    Their StatefulSet has a newer revision or waits for another pod, or the API server would refuse
+    the replacement.
+    """
+    snapshot = cluster.snapshot
+    pods = pods_of(snapshot, owner)
+    waits_in_order = owner.creates_pods_in_order and not all(pod.reports_ready for pod in pods)
+    admission = Admission(snapshot, Release())
+    # The evicted pod's share of a quota becomes free, so only an exceeded quota refuses it.
+    quotas = next_quota_refusals(owner, pods, admission) if snapshot.all(ResourceQuota) else ()
+    is_over_quota = any(each.is_overdrawn for each in quotas)
+    is_refused = any(refusals(next_pod_of(owner, admission), admission, owner))
+    if waits_in_order or is_over_quota or is_refused:
+        return {pod.key for pod in pods}
+    newest = owner.newest_revision
+    return {pod.key for pod in pods if newest and pod.labels.get(REVISION_LABEL, newest) != newest}

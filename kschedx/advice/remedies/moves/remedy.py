@@ -1,0 +1,66 @@
+"""Move running pods to other nodes, so that the waiting pod and its siblings get room."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final
+
+from kschedx.advice.candidate import Candidate
+from kschedx.advice.edits.moves import MovePod
+from kschedx.advice.remedies.diagnosis_steps.common_steps import wait_step
+from kschedx.advice.remedies.node_search.remedy import is_noise, is_searched
+from kschedx.advice.remedies.node_search.search import waiting_siblings
+from kschedx.advice.remedies.remedy import LACKS_PODS, Remedy
+from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.trials.facts import ProblemFacts
+from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.advice.trials.places import would_be_shown
+from kschedx.advice.trials.search import Trial
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.replay.simulate.initial_state import SIMULATED_UID_PREFIX
+
+if TYPE_CHECKING:
+    from kschedx.advice.trials.goal import Goal
+
+
+def _propose(incident: Incident) -> Iterator[Proposal]:
+    evidence = incident.evidence
+    if evidence is None or incident.outcomes is None or incident.is_tested_with_change:
+        return
+    if is_noise(incident) or not is_searched(incident):
+        return
+    ends_otherwise = wait_step(evidence) is not None or evidence.what_if.outdated
+    if ends_otherwise and not incident.is_foreseen:
+        return
+    usable = [fix for fix in incident.fixes if not fix.harm]
+    for_card = list(filter(incident.review.would_show, usable))
+    if not (incident.wants_details or would_be_shown(RemedyKind.MOVE_POD, for_card)):
+        return
+
+    from kschedx.advice.remedies.moves.plans import MoveSolver  # it is slow to import
+
+    cluster = incident.cluster_with_all_pods
+    siblings = waiting_siblings(evidence.pod, cluster)
+    solver = MoveSolver(evidence.attempt, siblings, cluster, incident.scheduler, _is_real)
+    yield from solver.plans(incident.fixes, incident.outcomes, incident.review)
+
+
+def _is_real(pod: PodView) -> bool:
+    return not pod.pod.metadata.uid.startswith(SIMULATED_UID_PREFIX)
+
+
+def before_change(goal: Goal) -> Iterator[Trial]:
+    """Yield the harmless moves, made beforehand, with which the change leaves no pod Pending."""
+    from kschedx.advice.remedies.new_nodes.room_for_change import room_for  # it is slow to import
+
+    if would_be_shown(RemedyKind.MOVE_POD, goal.working) and (room := room_for(goal)):
+        yield Trial(room.find_moves(at_any_price=False), is_exact=True)
+
+
+def moves_in_chain(candidate: Candidate, _: ProblemFacts) -> bool:
+    """Return whether it moves a pod only to make room for another pod that it moves."""
+    moves = [edit for edit in candidate.edits if isinstance(edit, MovePod)]
+    return not {move.node for move in moves}.isdisjoint(move.place for move in moves)
+
+
+REMEDY: Final = Remedy(propose=_propose, against_risk=dict.fromkeys(LACKS_PODS, before_change))

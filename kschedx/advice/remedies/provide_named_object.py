@@ -1,0 +1,101 @@
+"""Create the ServiceAccount or the PriorityClass that a template names, or do without the class.
+
+If an object with a similar name exists, the diagnosis proposes to correct the name.
+"""
+
+from collections.abc import Iterator
+from typing import ClassVar, Final
+
+from kschedx.advice.edits.edit import Cost, Edit, PodEdit, Step, Wording
+from kschedx.advice.remedies.remedy import Remedy
+from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.core import ServiceAccount
+from kschedx.model.api.meta import ObjectMeta
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.scheduling import PriorityClass
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.named_objects import NO_SERVICE_ACCOUNT
+from kschedx.model.cluster.pod_creation import CreationRefusal
+from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.snapshot.admission.admit import Admission
+
+
+class CreateServiceAccount(Edit):
+    """An edit that creates the ServiceAccount that a template names."""
+
+    code: ClassVar[str] = "create-service-account"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CREATE_MISSING
+    cost: ClassVar[Cost] = Cost.REPAIRED
+    name: str
+
+    def rows(self, words: Wording) -> Iterator[Row]:
+        yield Row(Label.NOTE, "it has only the rights that bindings give to its name")
+
+    @property
+    def message(self) -> str:
+        return f"create ServiceAccount {self.name}"
+
+    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
+        return pod, cluster.with_objects([ServiceAccount.named(self.name, pod.namespace)])
+
+    def step(self, pod: Pod, cluster: ClusterView) -> Step:
+        command = kubectl("create", "serviceaccount", self.name, "-n", pod.namespace)
+        return Step(self.code, self.message, command=command)
+
+
+class CreatePriorityClass(Edit):
+    """An edit that creates a deleted PriorityClass again."""
+
+    code: ClassVar[str] = "create-priority-class"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.CREATE_MISSING
+    cost: ClassVar[Cost] = Cost.REPAIRED
+    name: str
+    value: int
+
+    @property
+    def message(self) -> str:
+        return (
+            f"create PriorityClass {self.name} again, "
+            f"with the value {self.value} that pods still have"
+        )
+
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
+        created = PriorityClass(metadata=ObjectMeta(self.name), value=self.value)
+        return cluster.with_objects([created])
+
+    def step(self, pod: Pod, cluster: ClusterView) -> Step:
+        command = kubectl("create", "priorityclass", self.name, f"--value={self.value}")
+        return Step(self.code, self.message, command=command)
+
+
+class RemovePriorityClass(PodEdit):
+    """An edit that gives a pod the default priority."""
+
+    code: ClassVar[str] = "remove-priority-class"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RELAX_RULE
+    cost: ClassVar[Cost] = Cost.RULE_LOOSENED
+    message: ClassVar[str] = "remove priorityClassName"
+    proviso: ClassVar[str] = "if the default priority will do"
+
+    def describe(self, words: Wording) -> str:
+        return f"{self.message} from {words.workload}"
+
+    def apply_to_pod(self, pod: Pod) -> Pod:
+        return pod.with_spec(priority_class_name="")
+
+
+def _for_refusal(refusal: CreationRefusal, _: Workload, admission: Admission) -> Iterator[Edit]:
+    if refusal.code == NO_SERVICE_ACCOUNT and refusal.name:
+        yield CreateServiceAccount(refusal.name)
+    elif refusal.code == "priority-class-missing":
+        # Pods that were created before the class was deleted still have its value.
+        specs = (stored.spec for stored in admission.snapshot.all(Pod).values())
+        values = (spec.priority for spec in specs if spec.priority_class_name == refusal.name)
+        if (value := next(values, None)) is not None:
+            yield CreatePriorityClass(refusal.name, value)
+        yield RemovePriorityClass()
+
+
+REMEDY: Final = Remedy(against_refusal=_for_refusal)

@@ -1,0 +1,55 @@
+"""Raise the backoffLimit of a Job that would fail because the change stops its pods."""
+
+from collections.abc import Iterator
+from typing import ClassVar, Final
+
+from kschedx.advice.edits.edit import Cost, Edit, Edits, Step
+from kschedx.advice.remedies.remedy import Remedy
+from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.trials.goal import Goal
+from kschedx.base.record import replace
+from kschedx.changes.risks.risk import RiskCode
+from kschedx.changes.scenarios.missing_pods import failure_of
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.job import Job
+from kschedx.model.cluster.references import ObjectIdentity
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.snapshot.snapshot import key_of
+
+
+class RaiseBackoffLimit(Edit):
+    """An edit that lets a running Job replace more failed pods."""
+
+    code: ClassVar[str] = "raise-backoff-limit"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RAISE_LIMIT
+    cost: ClassVar[Cost] = Cost.POD_CHANGED
+    proviso: ClassVar[str] = "if its work may start again"
+
+    job: str
+    limit: int
+
+    @property
+    def message(self) -> str:
+        return f"raise the backoffLimit of Job {self.job} to {self.limit}"
+
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
+        job = cluster.snapshot.all(Job)[self.job]
+        return cluster.with_objects(
+            [replace(job, spec=replace(job.spec, backoff_limit=self.limit))]
+        )
+
+    def step(self, pod: Pod, cluster: ClusterView) -> Step:
+        target = ObjectIdentity.of(cluster.snapshot.all(Job)[self.job])
+        return self.patch_step(
+            target, ({"op": "add", "path": "/spec/backoffLimit", "value": self.limit},)
+        )
+
+
+def _for_failed_job(goal: Goal) -> Iterator[Edits]:
+    """Yield the limit with which a Job survives the loss of its pods."""
+    job = goal.cluster.snapshot.get(Job, f"{goal.owner.namespace}/{goal.owner.name}")
+    if job and goal.risk.effect and failure_of(goal.run.world, goal.owner):
+        yield (RaiseBackoffLimit(key_of(job), job.status.failed + goal.risk.effect.evicted.max),)
+
+
+REMEDY: Final = Remedy(against_risk={RiskCode.LOSS: _for_failed_job})

@@ -1,0 +1,50 @@
+"""Delete the Job with which an operator prepares a pod, if it has an outdated template."""
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+from kschedx.advice.candidate import Candidate
+from kschedx.advice.commands.operator_jobs import RecreateJob
+from kschedx.advice.remedies.remedy import Remedy
+from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.base.record import replace
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.model.api.pod import PodTemplate
+from kschedx.model.api.workloads.named_pod import with_copied_resources
+from kschedx.replay.engine.scheduler import Scheduler
+
+
+def new_job(evidence: Evidence, scheduler: Scheduler) -> Candidate | None:
+    """Return the deletion of the pod's Job, if the pod fits with what its resource now states."""
+    pod = evidence.pod
+    cluster = evidence.cluster
+    edit = RecreateJob.of(pod, cluster.snapshot) if pod.pending else None
+    if edit is None or edit.with_claims is None or evidence.attempt.winners:
+        return None
+
+    # Few pods have such a Job, and these modules are slow to import.
+    from kschedx.advice.commands.resource_patch import ResourceFields
+    from kschedx.changes.deploy.operated.pod_set_change import changed_template
+
+    pods = ResourceFields.of(edit.owner, pod, cluster.snapshot).pods
+    if pods is None:
+        return None
+    spec = changed_template(PodTemplate(spec=pod.spec), None, pods).spec
+    new_pod = replace(pod, spec=with_copied_resources(pod.spec, spec))
+    nodes = scheduler.attempt(cluster.view(new_pod), cluster, dry_runs=False).winners
+    if not nodes:
+        return None
+    renewal = replace(edit, renew=partial(replace, spec=new_pod.spec))
+    return Candidate((renewal,), nodes=nodes, repairs_cause=True)
+
+
+def _propose(incident: Incident) -> Iterator[Proposal]:
+    evidence = incident.evidence
+    if evidence is None or not incident.facts.has_outdated_template:
+        return
+    if fix := new_job(evidence, incident.scheduler):
+        yield incident.tested(fix)
+
+
+REMEDY: Final = Remedy(propose=_propose)

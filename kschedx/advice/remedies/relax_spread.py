@@ -1,0 +1,115 @@
+"""Relax a topology spread constraint, or let it count only the pods and nodes that matter."""
+
+from collections.abc import Iterator
+from typing import ClassVar, Final, Self
+
+from kschedx.advice.edits.edit import CountEdit, Edit, Wording
+from kschedx.advice.edits.placement import CountOwnRevision, HonorTaints, SpreadEdit
+from kschedx.advice.remedies.remedy import Remedy
+from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.trials.incident import Incident, Proposal
+from kschedx.base.record import replace
+from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.pod import Pod, TopologySpreadConstraint
+from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.cluster.names import domain_word
+from kschedx.model.cluster.ownership import revision_label_of
+from kschedx.model.cluster.placement import is_hard
+from kschedx.replay.engine.causes.neighbours import SkewTooLarge, SpreadLabelMissing
+
+_ANYWAY: Final = "ScheduleAnyway"
+
+
+class RaiseMaxSkew(SpreadEdit, CountEdit):
+    """An edit that raises the maxSkew of a spread constraint."""
+
+    code: ClassVar[str] = "raise-max-skew"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RELAX_RULE
+    before: int
+    after: int
+
+    def for_more(self, pods: int) -> Self:
+        return replace(self, after=self.after + pods)
+
+    @property
+    def message(self) -> str:
+        return f"raise maxSkew over {self.topology_key} from {self.before} to {self.after}"
+
+    def describe(self, words: Wording) -> str:
+        several = sum(map(is_hard, words.pod.spec.topology_spread_constraints)) > 1
+        over = f" for each {domain_word(self.topology_key)}" if several else ""
+        return f"raise maxSkew{over} from {self.before} to {self.after}"
+
+    @property
+    def drawback(self) -> str:
+        return f"one {domain_word(self.topology_key)} may have {self.after} pods more than another"
+
+    def rows(self, words: Wording) -> Iterator[Row]:
+        yield from super().rows(words)
+        yield Row(Label.NOTE, "with more replicas, pods can be Pending again")
+
+    def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
+        return replace(constraint, max_skew=max(constraint.max_skew, self.after))
+
+
+class SpreadIfPossible(SpreadEdit):
+    """An edit that changes a spread constraint from DoNotSchedule to ScheduleAnyway."""
+
+    code: ClassVar[str] = "spread-if-possible"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RELAX_RULE
+    gives_up: ClassVar[bool] = True
+
+    @property
+    def message(self) -> str:
+        return f"set whenUnsatisfiable: {_ANYWAY} in the spread over {self.topology_key}"
+
+    def describe(self, words: Wording) -> str:
+        return f"make the spread rule a preference ({_ANYWAY})"
+
+    @property
+    def drawback(self) -> str:
+        return f"the pods may share one {domain_word(self.topology_key)}, and fail together"
+
+    def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
+        return replace(constraint, when_unsatisfiable=_ANYWAY, min_domains=None)
+
+    def apply_to_pod(self, pod: Pod) -> Pod:
+        constraints = pod.spec.topology_spread_constraints
+        # The API server rejects two constraints with the same key and action.
+        if any((c.topology_key, is_hard(c)) == (self.topology_key, False) for c in constraints):
+            kept = tuple(constraint for constraint in constraints if not self._concerns(constraint))
+            return pod.with_spec(topology_spread_constraints=kept)
+        return SpreadEdit.apply_to_pod(self, pod)
+
+
+def _for_skew(cause: SkewTooLarge, on: PodAndRejectingNode) -> Iterator[Edit]:
+    yield HonorTaints(cause.topology_key)
+    if label := revision_label_of(on.pod.pod):
+        yield CountOwnRevision(cause.topology_key, label)
+    yield RaiseMaxSkew(cause.topology_key, cause.max_skew, cause.skew)
+
+
+def _for_missing_label(cause: SpreadLabelMissing, _: PodAndRejectingNode) -> Iterator[Edit]:
+    yield SpreadIfPossible(cause.topology_key)
+
+
+def _for_all_constraints(incident: Incident) -> Iterator[Proposal]:
+    """Yield the edits of all constraints at once, as each may stop another pod of the workload."""
+    item = incident.workload
+    if not (isinstance(item, Rollable) and incident.is_rejected_for(SkewTooLarge)):
+        return
+    spec = item.template.spec
+    label = item.revision_label
+    hard = [rule for rule in spec.topology_spread_constraints if is_hard(rule)]
+    counting_all = [rule for rule in hard if label not in rule.match_label_keys]
+    by_revision = (CountOwnRevision(rule.topology_key, label) for rule in counting_all)
+    if incident.facts.waits_for_old_pods:
+        yield tuple(dict.fromkeys(by_revision))
+    yield HonorTaints.for_all(spec)
+
+
+REMEDY: Final = Remedy(
+    propose=_for_all_constraints,
+    against_rejection={SkewTooLarge: _for_skew, SpreadLabelMissing: _for_missing_label},
+)

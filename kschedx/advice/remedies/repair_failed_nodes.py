@@ -1,0 +1,119 @@
+"""Proposes what brings back the pods that a failed node holds, and gives advice if nothing does."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import ClassVar, Final
+
+from kschedx.advice.candidate import Candidate
+from kschedx.advice.edits.edit import Cost, Edit, Wording
+from kschedx.advice.edits.manual import ManualStep, waiting_step
+from kschedx.advice.remedies.remedy import Remedy
+from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.trials.goal import Goal
+from kschedx.advice.trials.search import Trial
+from kschedx.base.record import replace
+from kschedx.base.words import few_names
+from kschedx.changes.risks.risk import Risk, RiskCode
+from kschedx.changes.scenarios.failure import SimulatedFailure
+from kschedx.changes.scenarios.missing_pods import unreachable_volume
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.node import Node
+from kschedx.model.cluster.claims import affinity_of, bound_volumes, reaches
+from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.replay.simulate.effect_reader import budgets_left_broken, pods_under
+from kschedx.replay.simulate.stopped_actors import runs_etcd
+from kschedx.replay.simulate.world import World
+
+
+def for_held_pods(goal: Goal) -> Iterator[Trial]:
+    """Yield the taint out-of-service for pods that are never evicted or never removed."""
+    run = goal.run
+    if not isinstance(run, SimulatedFailure):
+        return
+    world, failure = run.world, run.scenario
+    if world.never_tainted or goal.owner in map(world.store.workload_of, run.held_pods):
+        repaired = replace(failure, step=replace(failure.step, out_of_service=True))
+        yield Trial((RepairFailedNodes(),), scenario=repaired)
+
+
+def has_volume_in_lost_zone(goal: Goal) -> bool:
+    """Return whether the workload has a volume that only the nodes of a lost zone can reach."""
+    return bool(goal.run.world.lost_zones and unreachable_volume(goal.run.world, goal.owner))
+
+
+def advice_for_failure(risk: Risk, world: World) -> Iterator[Candidate]:
+    """Yield the change of the architecture that a loss calls for. It cannot be simulated."""
+    effect = risk.effect
+    if risk.code is RiskCode.LOSS and effect and not world.failed_nodes:
+        yield from _for_volume_on_cordoned_node(effect.owner, world)
+    if world.stopped_because:
+        has_roles = any(runs_etcd(each.node) for each in world.cluster.nodes.values())
+        members = "nodes of etcd and of the control plane" if has_roles else "control-plane nodes"
+        action = f"Run three {members}, each in another zone"
+    elif not (
+        risk.code is RiskCode.LOSS
+        and effect
+        and world.failed_nodes
+        and unreachable_volume(world, effect.owner)
+    ):
+        return
+    elif effect.before == 1:
+        action = f"Keep the data of {effect.owner} on storage that is replicated elsewhere"
+    elif 2 * effect.after.min <= effect.before:
+        action = (
+            f"Move a pod of {effect.owner} to another "
+            f"{'zone' if world.lost_zones else 'node'}, with a new volume"
+        )
+    else:
+        action = f"Let the budget of {effect.owner} allow for that loss, if the app does"
+        if not budgets_left_broken(world, effect.owner):
+            return
+    yield Candidate.of_manual_step(ManualStep(action))
+
+
+def _for_volume_on_cordoned_node(owner: Owner, world: World) -> Iterator[Candidate]:
+    """Yield the two ways out if only cordoned nodes reach a volume: wait for them, or copy it."""
+    pods = pods_under(owner, world.initial.store)
+    for claim, volume in (e for live in pods for e in bound_volumes(live.pod, world.snapshot)):
+        terms, all_nodes = affinity_of(volume), world.snapshot.all(Node).values()
+        nodes = [node for node in all_nodes if terms and reaches(terms, node.labels)]
+        if not nodes or not all(node.spec.unschedulable for node in nodes):
+            continue
+        names = [node.name for node in nodes]
+        wait = ManualStep(
+            f"Accept that {owner} lacks that pod until you uncordon {few_names(names)}",
+            (Row(Label.HARM, "the data is lost if the node does not come back"),),
+            command=kubectl("uncordon", *names),
+            result="its pod starts there again, with its data",
+            remedy=RemedyKind.WAIT,
+        )
+        fix = Candidate.of_manual_step(wait)
+        until = waiting_step("make the change", "until the work on the node is done")
+        yield replace(fix, steps=(until, *fix.steps))
+        action = f"First copy the data of claim {claim} to a volume that other nodes can reach"
+        harm = Row(Label.HARM, "the app must stop while you copy, and then use the new claim")
+        step = ManualStep(action, (harm,), result="its pod can move", remedy=RemedyKind.MOVE_POD)
+        yield Candidate.of_manual_step(step)
+        return
+
+
+class RepairFailedNodes(Edit):
+    """An edit that has a program power off each failed node, and mark it as out of service."""
+
+    code: ClassVar[str] = "repair-failed-nodes"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.RAISE_LIMIT
+    cost: ClassVar[Cost] = Cost.NODE_CHANGED
+
+    @property
+    def message(self) -> str:
+        return "have failed nodes powered off and tainted out-of-service automatically"
+
+    def rows(self, words: Wording) -> Iterator[Row]:
+        yield Row(
+            Label.NOTE, "the node repair of a managed service has the same effect, but takes longer"
+        )
+
+
+REMEDY: Final = Remedy(against_risk={RiskCode.LOSS: for_held_pods})

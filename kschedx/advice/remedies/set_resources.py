@@ -1,0 +1,49 @@
+"""Set the requests or limits that a LimitRange or a quota demands of the pod's containers."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from kschedx.advice.edits.creation import SetResources
+from kschedx.advice.edits.edit import Edit
+from kschedx.advice.remedies.create_limit_range import amounts_for_quota
+from kschedx.advice.remedies.remedy import Remedy
+from kschedx.model.api.pod import Container, Pod
+from kschedx.model.api.quantity import amount
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.mutations.mutation import containers_of
+from kschedx.model.cluster.mutations.new_pod import next_pod_of
+from kschedx.model.cluster.pod_creation import CreationRefusal, ResourceRefusal
+from kschedx.model.cluster.quotas import QuotaRefusal
+from kschedx.model.snapshot.admission.admit import Admission
+
+
+def _for_refusal(refusal: CreationRefusal, item: Workload, admission: Admission) -> Iterator[Edit]:
+    if isinstance(refusal, ResourceRefusal):
+        yield from _accepted_amounts(refusal, next_pod_of(item, admission))
+    elif isinstance(refusal, QuotaRefusal) and not refusal.need:
+        yield from filter(None, [amounts_for_quota(refusal, item, admission)])
+
+
+def refused_container(refusal: ResourceRefusal, pod: Pod) -> Container | None:
+    """Return the container whose resources are refused; None if the template cannot mend that."""
+    if refusal.code == "resources-invalid" and refusal.injected and refusal.name:
+        return None
+    containers = list(containers_of(pod.spec)) or [Container()]
+    if len(containers) > 1 and not refusal.container:  # the limit is for the sum of the pod
+        return None
+    return next((each for each in containers if each.name == refusal.container), containers[0])
+
+
+def _accepted_amounts(refusal: ResourceRefusal, pod: Pod) -> Iterator[Edit]:
+    container = refused_container(refusal, pod)
+    if container is None:
+        return
+    resource = refusal.resource
+    request = amount(resource, container.resources.requests.get(resource, 0))
+    for side, quantity in refusal.accepted.items():
+        is_lower_request = side == "requests" and amount(resource, quantity) < request
+        if not is_lower_request:  # `lower_request.py` has that, with its conditions
+            yield SetResources(side, resource, ((container.name, quantity),))
+
+
+REMEDY: Final = Remedy(against_refusal=_for_refusal)

@@ -1,0 +1,69 @@
+"""Ask for smaller volumes in a StatefulSet whose claims a quota of storage refuses."""
+
+from collections.abc import Iterator
+from typing import ClassVar, Final
+
+from kschedx.advice.edits.edit import Cost, Edit, Step, W
+from kschedx.advice.remedies.raise_quota import missing_pods
+from kschedx.advice.remedies.remedy import Remedy
+from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.record import replace
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.policy import ResourceQuota
+from kschedx.model.api.quantity import full_amount
+from kschedx.model.api.workloads.statefulset import StatefulSet
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.ownership import template_owner
+from kschedx.model.cluster.pod_creation import CreationRefusal
+from kschedx.model.cluster.printed_commands import replace_command
+from kschedx.model.cluster.quotas import QuotaRefusal, counted_resource
+from kschedx.model.cluster.round_amounts import round_amounts
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.snapshot.admission.admit import Admission
+
+
+class ShrinkClaimTemplate(Edit):
+    """An edit that lowers the size in a StatefulSet's only volumeClaimTemplate."""
+
+    code: ClassVar[str] = "shrink-claim-template"
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.REQUEST_MUCH_LOWER
+    cost: ClassVar[Cost] = Cost.POD_CHANGED
+    proviso: ClassVar[str] = "if that is enough"
+    amount: str
+
+    @property
+    def message(self) -> str:
+        return f"request only {self.amount} in volumeClaimTemplates"
+
+    def apply_to_workload(self, workload: W) -> W:
+        assert isinstance(workload, StatefulSet)
+        (claim,) = workload.claim_templates
+        resources = replace(claim.spec.resources, requests={"storage": self.amount})
+        claims = (replace(claim, spec=replace(claim.spec, resources=resources)),)
+        return replace(workload, spec=replace(workload.spec, volume_claim_templates=claims))
+
+    def step(self, pod: Pod, cluster: ClusterView) -> Step:
+        item = template_owner(pod, cluster.snapshot)
+        assert item is not None
+        step, name = self.workload_step(item), ("statefulset", item.name, "-n", item.namespace)
+        command = replace_command(name, step.patch, then=("replace", "--force", "--cascade=orphan"))
+        return replace(step, command=command)
+
+
+def _for_refusal(refusal: CreationRefusal, item: Workload, admission: Admission) -> Iterator[Edit]:
+    if not (isinstance(refusal, QuotaRefusal) and refusal.need):
+        return
+    # The edit and its commands are those of the built-in kind.
+    has_one_template = type(item) is StatefulSet and len(item.claim_templates) == 1
+    if not (refusal.resource.endswith("storage") and has_one_template):
+        return
+
+    quota = admission.snapshot.all(ResourceQuota)[refusal.quota]
+    hard = full_amount(counted_resource(refusal.resource), quota.spec.hard[refusal.resource])
+    share = (hard - refusal.used) // missing_pods(refusal, item, admission)
+    gibibytes = max((size >> 30 for size in round_amounts("storage", 0, share + 1)), default=0)
+    if gibibytes > 0:
+        yield ShrinkClaimTemplate(f"{gibibytes}Gi")
+
+
+REMEDY: Final = Remedy(against_refusal=_for_refusal)

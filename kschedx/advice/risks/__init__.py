@@ -1,1 +1,0 @@
-"""The fixes that remove a risk of a change."""

@@ -1,0 +1,42 @@
+"""FixRule: one reason for which a candidate loses, and the rules that the searches apply."""
+
+from collections.abc import Callable
+from typing import Final
+
+from kschedx.advice.candidate import Candidate
+from kschedx.advice.trials.facts import ProblemFacts
+from kschedx.base.record import Record
+
+
+class FixRule(Record):
+    """One reason for which a candidate loses."""
+
+    name: str
+    """Its name in JSON. Names never change."""
+    reason: str
+    """A sentence for users, which --details and docs/fixes.md print."""
+    is_broken: Callable[[Candidate, ProblemFacts], bool] = lambda *_: False
+    needs_simulation: bool = True
+    keeps_detail: bool = False
+    """Whether the loser is still a fix for --details, and for a card that has nothing better."""
+
+
+# The searches and the cut find out whether these are broken.
+DOES_NOT_HELP: Final = FixRule(
+    "does-not-help", "No simulation has shown that it solves the problem."
+)
+DEEP_CUT: Final = FixRule("deep-cut", "It leaves next to nothing of a request that can be met.")
+DESTROYS: Final = FixRule("destroys", "It destroys data, or what others rely on.")
+LEFT_TO_MOVES: Final = FixRule("left-to-moves", "A deleted pod may come back to the same node.")
+TOO_COSTLY: Final = FixRule("too-costly", "In a large cluster, only --all-fixes simulates it.")
+NO_BETTER: Final = FixRule("no-better", "Another fix does the same, or is of the same kind.")
+OTHER_ORDER: Final = FixRule("other-order", "It fails if the events come in another order.")
+NO_PLACE: Final = FixRule(
+    "no-place", "The card is full, or has two fixes that change the same part.", keeps_detail=True
+)
+LESSER_RISK: Final = FixRule(
+    "answers-the-verdict",
+    "It is for a lesser risk than the one in the verdict.",
+    lambda candidate, _: candidate.is_for_lesser_risk,
+    keeps_detail=True,
+)

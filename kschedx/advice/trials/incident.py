@@ -1,0 +1,136 @@
+"""Incident: a workload whose pods do not run, in the cluster now or after the user's change.
+
+This is all that a remedy sees of a problem. It is the same for `why`, `try`, `check` and the
+simulations, which differ only in how they test the edits.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from typing import TYPE_CHECKING
+
+from kschedx.advice.candidate import Candidate
+from kschedx.advice.edits.edit import Edit, Edits
+from kschedx.advice.trials.facts import ProblemFacts
+from kschedx.advice.trials.outcomes import Outcomes
+from kschedx.advice.trials.review import Review
+from kschedx.advice.trials.search import Trial
+from kschedx.base.record import replace
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.engine.causes.cause import Cause
+from kschedx.replay.engine.scheduler import Scheduler
+from kschedx.replay.simulate.experiment import Wanted
+from kschedx.replay.simulate.outcome import Outcome
+
+if TYPE_CHECKING:
+    from kschedx.diagnosis.explain.investigation import Investigation
+
+Proposal = Edits | Trial | Candidate
+"""What a remedy yields: edits to simulate, or a candidate that it has examined itself."""
+
+
+class Incident(ABC):
+    """One workload in trouble, with the fixes that have been found for it so far."""
+
+    review: Review
+    fixes: list[Candidate]
+    """The candidates that have worked so far, and the steps that cannot be simulated."""
+    cluster: ClusterView
+    """The cluster in which the edits are made. For a change, that is the one before it."""
+    pod: Pod
+    """A pod of the workload. If the trouble is foreseen, it may not exist yet."""
+    workload: Workload | None
+    """The workload as the user's change leaves it; None for a pod without a controller."""
+    investigation: Investigation | None
+    """The diagnosis of the pod that waits; None if the trouble is of another kind.
+
+    If the trouble is foreseen, its evidence has the cluster after the change.
+    """
+    outcomes: Outcomes | None
+    """What simulates edits in `cluster`, without the user's change; None if nothing can."""
+    is_foreseen: bool = False
+    """Whether the trouble has not happened yet, so that nobody can look at the pod or wait."""
+    is_tested_with_change: bool = False
+    """Whether edits are tested by simulating the user's whole change with them."""
+    wants_details: bool = True
+    """Whether the answer also has the fixes that get no place on the card."""
+    waiting_is_enough: bool = False
+    """Whether all pods get nodes if nobody acts, without an eviction."""
+
+    @property
+    def facts(self) -> ProblemFacts:
+        return self.review.problem
+
+    @property
+    def evidence(self) -> Evidence | None:
+        return self.investigation.evidence if self.investigation else None
+
+    @property
+    def cluster_with_all_pods(self) -> ClusterView:
+        """The cluster in which the pod waits, with all the pods that need a node as it does."""
+        return self.evidence.cluster if self.evidence else self.cluster
+
+    @property
+    @abstractmethod
+    def scheduler(self) -> Scheduler:
+        """The scheduler that places the workload's pods."""
+
+    @property
+    @abstractmethod
+    def is_rollout_stuck(self) -> bool:
+        """Whether the trouble is a rollout that cannot go on."""
+
+    @property
+    @abstractmethod
+    def has_old_pods_in_the_way(self) -> bool:
+        """Whether a rollout is stuck while it keeps old pods, whose removal may free the way."""
+
+    @property
+    @abstractmethod
+    def waits_for_volume(self) -> bool:
+        """Whether a new pod has a node, but needs a volume that is attached to another one."""
+
+    @abstractmethod
+    def outcome(self, edits: Edits, wanted: Wanted = Wanted.ANY) -> Outcome | None:
+        """Simulate the edits, and return how far the workload gets; None if that is not known."""
+
+    @abstractmethod
+    def can_make(self, edit: Edit) -> bool:
+        """Return False if the user could not make an edit that was found for the waiting pod."""
+
+    def is_rejected_for(self, *kinds: type[Cause]) -> bool:
+        """Return whether any node rejects the waiting pod for a cause of these kinds."""
+        evidence = self.evidence
+        if evidence is None or self.waiting_is_enough:
+            return False
+        return any(evidence.attempt.grouped.examples(kind) for kind in kinds)
+
+    def tested(self, candidate: Candidate) -> Candidate:
+        """Return the candidate with the outcome of its edits."""
+        return candidate.with_outcome(self.outcome(candidate.edits))
+
+    def has_fix(self, code: str) -> bool:
+        """Return whether a fix that solves the whole problem has an edit with this code."""
+        return any(fix.complete and not fix.harm and code in fix.codes for fix in self.fixes)
+
+    def note_failure(self, code: str, message: str, reason: str) -> None:  # noqa: B027
+        """Record why an edit is impossible. Only the report of a rollout has a place for that."""
+
+    def withdraw(self, fix: Candidate) -> None:
+        """Forget a fix, because a remedy is about to propose a better one of the same kind."""
+        self.fixes.remove(fix)
+
+
+def add_to_fixes(candidate: Candidate, fixes: list[Candidate]) -> None:
+    """Add a candidate. If it has tested a step of the diagnosis, it takes that step's place."""
+    for place, known in enumerate(fixes):
+        step = known.manual_step
+        if step is not None and not candidate.harm and candidate.edits[:1] == step.edits:
+            fixes[place] = replace(
+                candidate, advice=step, stated_kind=step.remedy, repairs_cause=known.repairs_cause
+            )
+            return
+    fixes.append(candidate)

@@ -1,0 +1,224 @@
+"""The loop of every solver: it tries sets of edits in turn, within the work limit.
+
+A solver is a proposer that has to simulate, as its next edits depend on how the last ones ended.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Sequence
+from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
+
+from kschedx.advice.candidate import Candidate
+from kschedx.advice.edits.added_nodes import AddNode
+from kschedx.advice.edits.corrections import CorrectNodeLabel
+from kschedx.advice.edits.edit import Edit, Edits, Step, kind_of
+from kschedx.advice.edits.host_network import ChangeHostPort, DropHostPort
+from kschedx.advice.edits.resources import LowerRequest
+from kschedx.advice.remedy_kinds import RemedyKind, Side
+from kschedx.advice.trials.fix_rule import DOES_NOT_HELP, NO_BETTER, NO_PLACE, FixRule
+from kschedx.advice.trials.places import would_be_shown
+from kschedx.advice.trials.review import Review
+from kschedx.base.record import Record, replace
+from kschedx.base.work import Allowance, SearchKind, Units, charge, stop_if_out_of_work
+from kschedx.model.cluster.ownership import Owner
+
+if TYPE_CHECKING:
+    from kschedx.replay.simulate.scenario import Scenario
+
+_PATIENCE_FOR_CLUSTER_FIX: Final = 3
+"""A search goes on that many times as long while it has no fix on the cluster's side."""
+
+
+class Trial(Record):
+    """A set of edits that the search for fixes tries out in a simulation."""
+
+    edits: Edits
+    depth: int = 0
+    """How often the search has added edits to the first set. `search` sets it."""
+    is_alternative: bool = False
+    """Whether a complete fix is known, so that a partial one is useless. `search` sets it."""
+    is_exact: bool = False
+    """Whether the amounts are as small as they should be, so that the search leaves them."""
+    model: Candidate | None = None
+    """The candidate with these edits, if scheduling one pod has shown that they are harmless."""
+
+    # The rest matters only if the edits are tested with the user's change.
+    owner: Owner | None = None
+    """The workload that the edits change, if it is not the one at risk."""
+    scenario: Scenario | None = None
+    """The change with the edits, if the remedy has made them, as for the flags of a drain."""
+    steps: tuple[Step, ...] = ()
+    """The instructions for those edits."""
+    is_for_one: bool = False
+    """Whether to leave out the other workloads that have the same cause."""
+
+
+T = TypeVar("T", bound=Trial)
+
+
+class Solver(Generic[T]):
+    """The base class of the solvers, such as that for a Pending pod. It serves one search."""
+
+    def trials(self) -> Iterable[T]:
+        """Yield the sets of edits to try, in order.
+
+        The search evaluates each set completely before it asks for the next one.
+        """
+        raise NotImplementedError
+
+    def replay(self, trial: T) -> Candidate | T | None:
+        """Replay the trial's edits, and return a fix if they work.
+
+        Otherwise, return an extended trial to replay next, or None to give up. The fix's `harm`
+        comes from the rules in `kschedx.advice.harm`.
+        """
+        raise NotImplementedError
+
+    def kind_of(self, edits: Edits) -> RemedyKind:
+        """Return the kind of fix that these edits would be."""
+        return kind_of(edits)
+
+    def is_first(self, fix: Candidate) -> bool:
+        """Return whether a fix will do as fix 1, so that later trials get little work."""
+        return fix.complete
+
+
+class SearchLimits(Record):
+    """Limits on the fixes that a search keeps."""
+
+    only_shown: bool = False
+    """Whether to skip the trials that could get no place on a card."""
+    with_details: bool = True
+    """False to also skip the trials that only --details would show."""
+    max_fixes: float = math.inf
+    max_per_kind: int | None = None
+    """Maximum number of fixes that consist of the same kinds of edits.
+
+    Setting it has two more effects. Fixes that are no better than an earlier one are dropped, and
+    only one harmful fix of each kind is kept.
+    """
+
+
+def search(
+    solver: Solver[T], limits: SearchLimits, review: Review, known: Sequence[Candidate] = ()
+) -> list[Candidate]:
+    """Replay the solver's trials in order, and return those that work, the harmful ones last.
+
+    `known` are those of an earlier search. They count toward the limits, and are not returned.
+    """
+    found, harmful = list(known), list[Candidate]()
+    for_card: list[Candidate] = []
+    with Allowance(SearchKind.FIXES) as allowance:
+        for trial in solver.trials():
+            proposed = Candidate(trial.edits, stated_kind=solver.kind_of(trial.edits))
+            is_solved = not known and any(each.complete for each in for_card)
+            with_details = limits.with_details or not is_solved
+            if not review.is_worth_simulating(proposed, found, with_details=with_details):
+                continue
+            result: Candidate | FixRule = NO_PLACE
+            if not limits.only_shown or would_be_shown(proposed.remedy_kind, for_card):
+                result = _replayed(
+                    solver, replace(trial, is_alternative=is_solved), limits, found, review
+                )
+            if isinstance(result, FixRule):
+                review.reject(proposed, result)
+            elif _is_redundant(result, kept := harmful if result.harm else found, limits):
+                review.reject(result, NO_BETTER)
+            else:
+                kept.append(result)
+                for_card = list(filter(review.would_show, found))
+            if sum(not each.is_partial for each in found) >= limits.max_fixes:
+                break
+            if not known and any(map(solver.is_first, found)):
+                sides = {each.remedy_kind.side for each in found if each.complete}
+                allowance.end_if_late(1 if Side.CLUSTER in sides else _PATIENCE_FOR_CLUSTER_FIX)
+    review.limit_hit |= allowance.ran_out
+    return [*found[len(known) :], *harmful]
+
+
+def _replayed(
+    solver: Solver[T], trial: T, limits: SearchLimits, found: Sequence[Candidate], review: Review
+) -> Candidate | FixRule:
+    """Replay a trial and its extensions. Return the one that works, or why none does."""
+    while not _is_pointless(trial.edits, found, limits):
+        stop_if_out_of_work()
+        charge(Units.FIX_TRIED)
+        result = solver.replay(trial)
+        review.replays += 1
+        if result is None or isinstance(result, Candidate):
+            return result or DOES_NOT_HELP
+        trial = replace(result, depth=trial.depth + 1, is_alternative=trial.is_alternative)
+    return NO_BETTER
+
+
+def _is_pointless(edits: Edits, fixes: Sequence[Candidate], limits: SearchLimits) -> bool:
+    """Return whether the edits need no replay, because they cannot improve on the fixes."""
+    return limits.max_per_kind is not None and (
+        _count_same_kind(edits, fixes) >= limits.max_per_kind
+        or any(_is_no_better(edits, fix) for fix in fixes)
+    )
+
+
+def _is_redundant(fix: Candidate, kept: Sequence[Candidate], limits: SearchLimits) -> bool:
+    """Return whether a replayed fix adds nothing to the fixes that are kept already."""
+    if limits.max_per_kind is None:
+        return any(set(other.edits) == set(fix.edits) for other in kept)
+    same_kind = _count_same_kind(fix.edits, kept)
+    if fix.harm:
+        return same_kind > 0
+    return same_kind >= limits.max_per_kind or any(_covers(other, fix) for other in kept)
+
+
+def _count_same_kind(edits: Edits, fixes: Sequence[Candidate]) -> int:
+    return [fix.codes for fix in fixes].count(tuple(edit.code for edit in edits))
+
+
+def _is_no_better(edits: Edits, fix: Candidate) -> bool:
+    """Return whether the edits cannot be better than a fix that was already found.
+
+    For example, they include all edits of the fix, or they lower the same request further.
+    """
+    if all(any(_includes(edit, one) for edit in edits) for one in fix.edits):
+        return True
+    if len(edits) == len(fix.edits) and any(_same_request(e, o) for e in edits for o in fix.edits):
+        return True
+    if {ChangeHostPort, DropHostPort} <= set(map(type, edits)) and ChangeHostPort.code in fix.codes:
+        return True  # changing one host port and removing another is no new idea
+    sizes = {(one.cpu_milli, one.memory_bytes) for one in fix.edits if isinstance(one, AddNode)}
+    nodes = (edit for edit in edits if sizes and isinstance(edit, AddNode))
+    return any(node.differences or (node.cpu_milli, node.memory_bytes) in sizes for node in nodes)
+
+
+def _same_request(edit: Edit, other: Edit) -> bool:
+    return (
+        isinstance(edit, LowerRequest)
+        and isinstance(other, LowerRequest)
+        and (edit.container, edit.resource) == (other.container, other.resource)
+    )
+
+
+def _includes(edit: Any, other: Any) -> bool:
+    """Return whether `edit` makes the same change as `other`, or lowers its request further."""
+    if isinstance(edit, CorrectNodeLabel) and isinstance(other, CorrectNodeLabel):
+        # It may be proposed both as a guess and for a typo.
+        return (edit.key, edit.new_key, edit.new_value) == (
+            other.key,
+            other.new_key,
+            other.new_value,
+        )
+    return bool(edit == other or (_same_request(edit, other) and edit.after <= other.after))
+
+
+def _covers(other: Candidate, fix: Candidate) -> bool:
+    """Return whether the earlier fix `other` makes `fix` unnecessary.
+
+    This requires that every node in `fix.nodes` is also in `other.nodes`. The two fixes must also
+    be alike: they loosen the same placement rules, or they evict the same pods with the same kinds
+    of edits, or they begin with the same edit and `fix` needs more others.
+    """
+    rules = [frozenset(edit.rule or edit for edit in each.edits) for each in (other, fix)]
+    same_victims = bool(fix.evicts) and other.evicts == fix.evicts and other.codes == fix.codes
+    is_longer = len(fix.edits) > len(other.edits) > 1 and fix.edits[0] == other.edits[0]
+    is_alike = rules[0] == rules[1] or same_victims or is_longer
+    return is_alike and set(fix.nodes) <= set(other.nodes)

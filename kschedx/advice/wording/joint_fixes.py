@@ -1,0 +1,28 @@
+"""The words of one fix that makes the same edit in several workloads."""
+
+from collections.abc import Sequence
+
+from kschedx.advice.fix import Fix
+from kschedx.base.record import replace
+from kschedx.base.words import few_names
+from kschedx.diagnosis.rows.row import Label, simulated
+
+
+def with_result_row(fix: Fix, result: str) -> Fix:
+    """Return the fix with what its simulation has shown for all workloads, and not the first."""
+    rows = (row for row in fix.notes if row.label is not Label.RESULT)
+    return replace(fix, notes=(simulated(result), *rows))
+
+
+def with_parts(fix: Fix, parts: Sequence[Fix], names: Sequence[str]) -> Fix:
+    """Return the fix with the steps, diffs and harm of its `parts` for the workloads in `names`."""
+    if not parts:
+        return fix
+    rows = (row for part in parts for row in part.notes if row.label is not Label.RESULT)
+    return replace(
+        fix,
+        title=f"{fix.action}, and likewise in {few_names(names)}",
+        steps=(*fix.steps, *(step for part in parts for step in part.steps)),
+        diffs=(*fix.diffs, *(diff for part in parts for diff in part.diffs)),
+        notes=tuple(dict.fromkeys((*fix.notes, *rows))),
+    )
