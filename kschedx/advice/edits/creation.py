@@ -11,8 +11,9 @@ from kschedx.base.words import few_names, join_names, noun_and_names
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.pod import Container, Pod
-from kschedx.model.api.quantity import Quantity
-from kschedx.model.api.workloads.workload import CHANGED_FIELDS, Templated
+from kschedx.model.api.quantity import Quantity, nano
+from kschedx.model.api.workloads.workload import CHANGED_FIELDS, Templated, Workload
+from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.printed_commands import (
     kubectl,
     patch_command,
@@ -126,6 +127,23 @@ class SetResources(PodEdit):
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_containers(self._set)
 
+    def for_workload(self, item: Workload, stored: Workload | None) -> Edit | None:
+        """Return the edit for another workload's containers that lack the field, or are named."""
+        named = dict(self.amounts)
+        usual = self.amounts[0][1]
+        containers = list(containers_of(item.template.spec))
+        amounts = []
+        for container in containers:
+            resources = container.resources
+            if self.resource not in getattr(resources, self.side):
+                # A limit must not be below the request.
+                request = resources.requests.get(self.resource, 0)
+                amounts.append((container.name, max(usual, request, key=nano)))
+            elif container.name in named or len(containers) == 1:
+                amounts.append((container.name, named.get(container.name, usual)))
+        own = replace(self, amounts=tuple(amounts))
+        return PodEdit.for_workload(own, item, stored)
+
     def _set(self, container: Container) -> Container:
         if (amount := dict(self.amounts).get(container.name)) is None:
             return container
@@ -153,11 +171,15 @@ class ProvideKeys(Edit):
     name: str
     keys: tuple[str, ...]
     exists: bool
+    is_in_change: bool = False
+    """Whether the user's change writes the object, so that its manifest must get the keys."""
 
     @property
     def message(self) -> str:
         keys = noun_and_names("key", self.keys) if self.keys else "keys that the app needs"
         item = f"{self.kind} {self.namespace}/{self.name}"
+        if self.is_in_change:
+            return f"add the {keys} to the manifest of {item}"
         return f"add the {keys} to {item}" if self.exists else f"create {item} with the {keys}"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
@@ -171,6 +193,8 @@ class ProvideKeys(Edit):
 
     @property
     def command(self) -> str:
+        if self.is_in_change:
+            return ""  # the object may not exist yet, and the change would undo a patch
         is_secret, place = self.kind == "Secret", (self.name, "-n", self.namespace)
         if self.exists:
             data = {"stringData" if is_secret else "data": dict.fromkeys(self.keys, "VALUE")}

@@ -257,7 +257,7 @@ class TriedFix(Record, dict=True):
         model = self.tried.trial.model
         if model and model.steps and model.edits == self._edits and not self._is_in_manifest:
             made = model.steps  # they have what to check first
-        if any(isinstance(edit, ProvideKeys) for edit in self._edits):
+        if any(isinstance(edit, ProvideKeys) and edit.command for edit in self._edits):
             made = (FILL_IN_VALUES, *made)
         return (*made, _MAKE_CHANGE, *steps(later, self._pod, self._cluster)) if later else made
 

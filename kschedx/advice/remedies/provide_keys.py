@@ -30,7 +30,9 @@ def for_missing_keys(goal: Goal) -> Iterator[Trial]:
             obstacle = world.cannot_start.get(live.pod.metadata.uid)
             if obstacle and obstacle.is_certain and (needed := obstacle.requirement):
                 address = needed.kind, live.pod.namespace, needed.name
-                edit = wanted.get(address) or ProvideKeys(*address, (), exists=bool(needed.key))
+                is_written = bool(needed.key) and address in goal.run.world.snapshot.rewritten
+                new = ProvideKeys(*address, (), exists=bool(needed.key), is_in_change=is_written)
+                edit = wanted.get(address, new)
                 keys = {*edit.keys, *_keys_needed(needed, live, world)}
                 wanted[address] = replace(edit, keys=tuple(sorted(keys)))
         if wanted == before:

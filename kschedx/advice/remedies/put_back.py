@@ -21,7 +21,7 @@ from kschedx.base.record import replace
 from kschedx.base.words import join_all
 from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
 from kschedx.model.api.quantity import MEMORY
-from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.api.workloads.workload import Rollable, Workload
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.operators import followers_of, operator_of_pod
 from kschedx.model.cluster.ownership import pods_of
@@ -99,8 +99,9 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
         result = _template_after(edits, item)
         if result in corrected:
             return  # the diagnosis has the same edit, in its own words
-        # The user has not asked whether to make the change at all.
-        if not (incident.is_foreseen and result == _comparable(earlier)):
+        # To put all of a change back is to roll it back, or not to make it.
+        has_other_way = incident.is_foreseen or isinstance(item, Rollable)
+        if not (has_other_way and result == _comparable(earlier)):
             yield Trial(edits, is_exact=True)
         if any(fix.complete and fix.edits == edits for fix in incident.fixes):
             return

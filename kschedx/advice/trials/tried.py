@@ -160,7 +160,7 @@ class Tried(Record, dict=True):
             origins = (origin_of(each) for each in self.risks if each.key == risk.key)
             return [each.refusal for each in origins if each.refusal]
         if next_pod := self.failing_next_pod:
-            refusal = next_pod.refusal
+            refusal = next_pod.any_refusal
         else:
             refusal = (self._world_after_deletions or self.world).refusal_of(self.owner)
         return [refusal] if refusal else []

@@ -140,6 +140,11 @@ class NextPod(Record, dict=True):
         snapshot = snapshot.without_object(PersistentVolumeClaim, *freed) if freed else snapshot
         return next(ephemeral_claim_refusals(pod, snapshot), None)
 
+    @property
+    def any_refusal(self) -> CreationRefusal | None:
+        """Why the API server would not create the pod, or what it needs; None if it would."""
+        return self.refusal or self.claim_refusal
+
     @cached_property
     def gets_node(self) -> bool | None:
         """Whether it gets a node, also by preemption or from an autoscaler; None if unknown."""
@@ -169,7 +174,7 @@ class NextPod(Record, dict=True):
     def fails(self) -> bool:
         """Whether it is certain that the pod would not run."""
         cannot_start = self.lack is not None and self.lack.is_certain
-        is_refused = self.refusal is not None or self.claim_refusal is not None
+        is_refused = self.any_refusal is not None
         return is_refused or cannot_start or self.gets_node is False
 
     def evidence(self) -> Evidence:

@@ -25,6 +25,7 @@ from kschedx.model.api.workloads.job import CronJob, Job
 from kschedx.model.api.workloads.workload import Workload, runs_on_schedule, runs_to_completion
 from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.pod_creation import CreationRefusal
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.quotas import JOBS, QuotaRefusal, job_refusal
 from kschedx.model.cluster.references import ObjectName
@@ -114,8 +115,8 @@ class NextRun(NextPod):
         return job_refusal(quotas, existing)
 
     @property
-    def fails(self) -> bool:
-        return self.job_refusal is not None or super().fails
+    def any_refusal(self) -> CreationRefusal | None:
+        return self.job_refusal or super().any_refusal
 
     def why(self) -> Summary:
         if (refusal := self.job_refusal) is None:
@@ -294,7 +295,7 @@ def _refusal_beside_all_jobs(run: NextRun) -> QuotaRefusal | None:
     if not run.world.snapshot.in_namespace(ResourceQuota, run.cron_job.namespace):
         return None
     crowded = replace(run, keeps_all_jobs=True)
-    if run.job_refusal or run.refusal or run.claim_refusal:
+    if run.any_refusal:
         return None
-    refusal = crowded.job_refusal or crowded.refusal or crowded.claim_refusal
+    refusal = crowded.any_refusal
     return refusal if isinstance(refusal, QuotaRefusal) else None

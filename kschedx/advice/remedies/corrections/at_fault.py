@@ -1,7 +1,7 @@
 """AtFault: the objects and fields that the facts of a risk or a doubt point at."""
 
 from collections.abc import Iterator, Mapping
-from typing import Any
+from typing import Any, Final
 
 from kschedx.advice.remedies.corrections.change_parts import ChangePart
 from kschedx.base.record import Record, cached_property
@@ -15,6 +15,8 @@ from kschedx.model.cluster.pod_creation import SecurityRefusal
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.start_obstacles import StartObstacle
 from kschedx.model.snapshot.files.field_path import Where
+
+RETENTION_POLICY: Final = "persistentVolumeClaimRetentionPolicy"
 
 
 class AtFault(Record, dict=True):
@@ -56,7 +58,7 @@ class AtFault(Record, dict=True):
 
     def has_part(self, part: ChangePart) -> bool:
         """Return whether a part writes a field at fault, or another object that is involved."""
-        if "persistentVolumeClaimRetentionPolicy" in part.path:
+        if RETENTION_POLICY in part.path:
             return self.issue.code is RiskCode.DATA_LOSS
         if not self.has_object(part.name):
             return False

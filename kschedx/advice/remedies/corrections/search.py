@@ -6,6 +6,7 @@ from typing import Final
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.rollback import CorrectChange, KeepObject, TakeBack
+from kschedx.advice.remedies.corrections.at_fault import RETENTION_POLICY
 from kschedx.advice.remedies.corrections.blame import LASTING, Blame, CorrectableChange, is_gone
 from kschedx.advice.remedies.corrections.change_parts import ChangePart, path_of
 from kschedx.advice.remedies.corrections.corrected import Corrected
@@ -164,7 +165,10 @@ class _Search(Record):
             return part.is_typo
         if change.wrong_names(part):
             return not part.is_addition
-        if self.blame.at_fault.is_forbidden and part.name in issue.objects:
+        at_fault = self.blame.at_fault
+        is_forbidden = at_fault.is_forbidden and part.name in issue.objects
+        loses_data = issue.code is RiskCode.DATA_LOSS and at_fault.has_part(part)
+        if is_forbidden or (loses_data and RETENTION_POLICY in part.path):
             return True
         return bool(MAY_BE_REFUSED.search(dotted(part.path))) or self._stops_start(issue)
 
