@@ -18,7 +18,6 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.advice.trials.search import Trial
 from kschedx.changes.risks.risk import RiskCode
-from kschedx.changes.safety.runs import script_in
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.ownership import ordinal
@@ -129,7 +128,8 @@ def _stuck_pod_edits(stuck: StuckRollout) -> Iterator[Edits]:
 
 def _outdated_pod(goal: Goal, stuck: StuckRollout) -> Iterator[Proposal]:
     """Yield the deletion of a pod that keeps the template of an earlier line of the script."""
-    script, live = script_in(goal.run), stuck.worst.stuck_pod
+    script = goal.script
+    live = stuck.worst.stuck_pod
     if script and live and stuck.item.has_ordinals and live.created > 0 and live in stuck.worst.old:
         edit = RecreatePods((live.key,))
         yield Trial((edit,), scenario=script.scenario.followed_by_deletion(live.pod))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import chain
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.cloud_pools import kind_in
@@ -45,6 +45,9 @@ from kschedx.replay.simulate.controllers.templates import pod_from_template
 from kschedx.replay.simulate.effect_reader import pods_under
 from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.scenario import PlainChange, Scenario, Simulated
+
+if TYPE_CHECKING:
+    from kschedx.changes.deploy.simulated import SimulatedScript
 
 _CORRECTED: Final = (LimitRange, ResourceQuota)
 """The kinds of limits that a fix may correct after the script has written them."""
@@ -110,6 +113,11 @@ class Goal(Record, dict=True):
     def name(self) -> str:
         """The name of the workload at risk, as the user knows it."""
         return self.risk.workload.name if self.risk.workload else self.owner.name
+
+    @property
+    def script(self) -> SimulatedScript | None:
+        """The simulated script; None if the change is not one."""
+        return script_in(self.run)
 
     @property
     def blockers(self) -> Blockers | None:

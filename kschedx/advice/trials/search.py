@@ -91,6 +91,8 @@ class SearchLimits(Record):
     """Whether to skip the trials that could get no place on a card."""
     with_details: bool = True
     """False to also skip the trials that only --details would show."""
+    is_solved: bool = False
+    """Whether another search has found a complete fix for the card."""
     max_fixes: float = math.inf
     max_per_kind: int | None = None
     """Maximum number of fixes that consist of the same kinds of edits.
@@ -112,7 +114,8 @@ def search(
     with Allowance(SearchKind.FIXES) as allowance:
         for trial in solver.trials():
             proposed = Candidate(trial.edits, stated_kind=solver.kind_of(trial.edits))
-            is_solved = not known and any(each.complete for each in for_card)
+            has_complete_fix = limits.is_solved or any(each.complete for each in for_card)
+            is_solved = has_complete_fix and not known
             with_details = limits.with_details or not is_solved
             if not review.is_worth_simulating(proposed, found, with_details=with_details):
                 continue

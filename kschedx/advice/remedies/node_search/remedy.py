@@ -53,6 +53,9 @@ def hints_for(incident: Incident, found: Investigation) -> Hints:
     cloud_fails = evidence.scale_up is not None and evidence.scale_up.obstacle in _CANNOT_GROW
     has_repair = any(step.repairs_cause and step.changes for step in proposals.manual_steps)
     known_kinds = {fix.codes for fix in incident.fixes if fix.complete}
+    has_simulated_fix = any(
+        fix.complete and not fix.harm and incident.review.would_show(fix) for fix in incident.fixes
+    )
 
     def allows(edits: Edits) -> bool:
         is_known = tuple(edit.code for edit in edits) in known_kinds
@@ -64,6 +67,7 @@ def hints_for(incident: Incident, found: Investigation) -> Hints:
         never_met=evidence.never_met,
         cannot_grow=cloud_fails and not pool_fixes(evidence),
         has_other_fix=has_repair or has_pool_fix(evidence),
+        is_solved=has_simulated_fix,
         with_details=incident.wants_details,
         # A change is simulated with each result afterwards.
         outcomes=None if incident.is_tested_with_change else incident.outcomes,

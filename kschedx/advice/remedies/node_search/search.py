@@ -84,6 +84,8 @@ class Hints(Record):
     """Whether the pod's pools get no new node, for a reason that no known change mends."""
     has_other_fix: bool = False
     """Whether the caller has a fix already, such as a higher maximum of a pool."""
+    is_solved: bool = False
+    """Whether the card has a simulated fix for the whole problem already."""
     anywhere: bool = False
     """Whether a fix may put the pod into pools that it is not meant for."""
     with_details: bool = True
@@ -97,10 +99,12 @@ def solve_pod(
 ) -> list[Candidate]:
     """Return the edits with which a pod gets a node in a replay, each with its outcome."""
     solver = _PodSolver(attempt, cluster, scheduler, hints, review)
-    limits = SearchLimits(only_shown=True, with_details=hints.with_details, max_per_kind=1)
+    limits = SearchLimits(
+        only_shown=True, with_details=hints.with_details, max_per_kind=1, is_solved=hints.is_solved
+    )
     found = search(solver, limits, review)
     for_card = [each for each in found if not each.harm and review.would_show(each)]
-    if not any(each.complete for each in for_card):
+    if not (hints.is_solved or any(each.complete for each in for_card)):
         found = list(map(solver.with_all_harm, found))
     return found
 
