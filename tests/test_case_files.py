@@ -18,7 +18,7 @@ READERS = {
     case_files.IncidentCase: ("cases/test_incidents.py", "questions.py"),
     case_files.KueueCase: ("answers/test_admission.py", "questions.py"),
     case_files.UpgradeCase: ("replay/simulate/test_cases.py",),
-    case_files.Optimum: ("advice/test_moves.py",),
+    case_files.Optimum: ("advice/remedies/test_moves.py",),
     expected.Expected: ("cases/test_cases.py",),
     expected_autoscaler.Expected: ("cases/test_autoscaler.py",),
     expected_volcano.Expected: ("cases/test_volcano.py",),

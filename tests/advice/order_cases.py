@@ -1,7 +1,7 @@
 """Fixes and clusters for the tests of the order and the rules."""
 
+from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.manual import ManualStep
-from kschedx.advice.fix import Fix
 from kschedx.base.record import replace
 from kschedx.diagnosis.rows.outcomes import Dip
 from kschedx.model.cluster.references import ObjectName
@@ -13,7 +13,7 @@ DOWN = {"dips": (Dip("web", 2, 0),)}
 
 
 def option(kind, steps=1, **fields):
-    return Fix((ManualStep(kind.name, remedy=kind),) * steps, **fields)
+    return Candidate((ManualStep(kind.name, remedy=kind),) * steps, **fields)
 
 
 def in_part(placed):

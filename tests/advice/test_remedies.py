@@ -9,14 +9,12 @@ import pytest
 from kschedx.advice.edits.workloads import ReduceReplicas
 from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.meta import Object
-from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from tests.advice.found import fixes_for, progress, texts
 from tests.builders import budget, cluster, node, pod
 
 WEB = {"app": "web"}
 SPOT = {"key": "cloud.google.com/gke-spot", "value": "true", "effect": "NoSchedule"}
-TEAM = {"key": "a-team", "value": "db", "effect": "NoSchedule"}
 
 
 def owned_by(kind: str, name: str) -> dict[str, Any]:
@@ -44,48 +42,6 @@ def test_toleration_comes_after_a_node_if_the_pod_may_use_another() -> None:
 
     assert codes(*full, spot, wanted)[:2] == ["add-node", "add-toleration"]
     assert codes(spot, wanted) == ["add-toleration"]
-
-
-def test_spot_nodes_are_tolerated_before_those_of_a_team() -> None:
-    found = fixes_for(node("a", taints=[TEAM]), node("b", taints=[SPOT]), pod("wanted"))
-
-    assert found.items[0].message == "tolerate cloud.google.com/gke-spot=true:NoSchedule"
-
-
-@pytest.mark.parametrize("key", ["ingress-ready", "node-role.kubernetes.io/worker"])
-def test_only_node_gets_the_missing_label(key: str) -> None:
-    found = fixes_for(node("a"), pod("wanted", spec={"nodeSelector": {key: "true"}}))
-
-    assert found.items[0].message == f"label a {key}=true"
-
-
-def listening(name: str, port: int, *, host_network: bool = False, **more: Any) -> Pod:
-    containers = [{"name": "main", "ports": [{"containerPort": port, "hostPort": port}]}]
-    return pod(name, spec={"containers": containers, "hostNetwork": host_network}, **more)
-
-
-def test_another_host_port_is_free() -> None:
-    holders = listening("one", 80, node="a"), listening("two", 8080, node="a")
-    found = fixes_for(node("a"), *holders, listening("wanted", 80))
-
-    assert found.items[0].message == "change host port 80/TCP to 9080"
-
-
-def test_another_host_port_is_no_help_against_the_own_workload() -> None:
-    web = owned_by("ReplicaSet", "web")
-    pods = listening("one", 80, node="a", metadata=web), listening("wanted", 80, metadata=web)
-
-    assert "change-host-port" not in codes(node("a"), *pods)
-
-
-def test_port_on_the_host_network_changes_in_the_container_too() -> None:
-    wanted = listening("wanted", 9100, host_network=True)
-    (step,) = fixes_for(node("a"), listening("one", 9100, node="a"), wanted).items[0].steps
-
-    assert [(each["path"].rpartition("/")[2], each["value"]) for each in step.patch] == [
-        ("containerPort", 19100),
-        ("hostPort", 19100),
-    ]
 
 
 def test_request_of_a_vertical_pod_autoscaler_is_capped() -> None:
@@ -154,15 +110,3 @@ def test_new_node_says_how_many_all_waiting_pods_need() -> None:
     found = fixes_for(node("a"), pod("other", requests={"cpu": "4"}, node="a"), *waiting)
 
     assert progress(found.items[0]) == (2, 3, 3)
-
-
-def test_as_many_nodes_are_uncordoned_as_the_waiting_pods_need() -> None:
-    web = owned_by("ReplicaSet", "web")
-    waiting = (pod(name, requests={"cpu": "3"}, metadata=web) for name in ("wanted", "b"))
-    nodes = (node(name).with_cordon(unschedulable=True) for name in "abc")
-
-    first, *others = fixes_for(*nodes, *waiting).items
-
-    assert progress(first) == (0, 2, 2)
-    assert first.commands == ("kubectl uncordon a", "kubectl uncordon b")
-    assert [fix for fix in others if "uncordon" in fix.codes] == []

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from tests.questions import ask
-from tests.replay.simulate.clusters import budget, deployment, node, pod, spec
+from tests.replay.simulate.clusters import budget, deployment, node, spec
 from tests.screens import flat
 
 ZONE = "topology.kubernetes.io/zone"
@@ -58,15 +58,6 @@ def test_cron_job_gets_fixes_for_all_missing_keys(tmp_path: Path, keys: tuple[st
     assert "the keys A and B to Secret default/db" in text
     assert ("that Secret db has (login" in text) == (len(keys) == 2)
     assert "c2VjcmV0" not in text
-
-
-@pytest.mark.parametrize("asked", ["a", "b"])
-def test_each_value_of_a_lost_label_gets_its_own_node(tmp_path: Path, asked: str) -> None:
-    pods = [pod(name, "1", nodeSelector={"tier": name}) for name in "ab"]
-
-    text = screen(tmp_path, [node("n1"), node("n2"), *pods], "why", f"default/{asked}")
-
-    assert "1. Label n1 with tier=a, and label n2 with tier=b" in text
 
 
 def test_higher_quota_comes_with_a_node_if_the_nodes_are_full_too(tmp_path: Path) -> None:

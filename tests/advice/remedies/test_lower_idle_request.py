@@ -5,6 +5,7 @@ import json
 import pytest
 
 from kschedx.model.snapshot.files.yaml_values import read_value
+from tests.advice.cards import Card
 from tests.questions import ask
 from tests.screens import Screen
 
@@ -298,3 +299,19 @@ def test_row_for_the_whole_pod_is_not_added_to_its_containers(idle):
     rows.append(rows[0] | {"name": ""})
 
     assert "docs/wiki uses 20m of" in Screen.of(idle.text()).rows["In use"]
+
+
+def test_idle_neighbour_makes_room_for_a_restart():
+    restart = "kubectl rollout restart deployment/web -n shop"
+
+    answer = ask("try", "-f", "example:idle", "-o", "json", restart)
+
+    fix = Card.of(answer.out).fix("lower-other-request")
+    assert fix.action == "Lower the cpu request of Deployment docs/wiki from 2500m to 500m"
+    assert fix.is_complete
+
+
+def test_drain_that_lacks_room_has_the_row():
+    screen = Screen.of(ask("simulate-drain", "apps-2", "-f", "example:idle").out)
+
+    assert "Deployment docs/wiki uses 20m of its 2500m" in screen.rows["In use"]

@@ -8,6 +8,8 @@ import shlex
 
 import pytest
 
+from tests.advice.cards import in_why_and_try, of_new_workload
+from tests.advice.objects import quota
 from tests.questions import ask
 from tests.replay.simulate.clusters import deployment, node
 
@@ -102,3 +104,15 @@ def test_rollout_is_reported_by_its_newest_replica_set_and_without_its_surge(tmp
         True,
         False,
     )
+
+
+@in_why_and_try
+@pytest.mark.parametrize("neighbours", [["api"], []])
+def test_limit_range_is_for_a_namespace_in_which_others_lack_the_amounts_too(command, neighbours):
+    running = [each for name in neighbours for each in deployment(name, "1", "n1")]
+    others = [node("n1", "8"), quota({"limits.cpu": "20"}), *running]
+
+    card = of_new_workload(command, others, deployment("web", "1", ""), is_refused=True)
+
+    assert ("create-limit-range" in card.offered) is bool(neighbours)
+    assert "set-resources" in card.offered

@@ -1,6 +1,7 @@
 """The fixes of a drain that gets stuck have no needless step, and explain a long duration."""
 
 from kschedx.answers.drain import DrainPlan, simulate_drain
+from tests.advice.cards import tried
 from tests.replay.simulate.clusters import (
     budget,
     choice,
@@ -44,3 +45,18 @@ def test_a_fix_says_where_its_minutes_come_from():
 
     assert 300 <= first.outcome.drain.seconds < 360
     assert any(row.label == "Note" and "grace period of 5m" in row.text for row in first.rows)
+
+
+def test_replica_is_added_for_a_budget_that_allows_no_eviction():
+    web = [*deployment("web", "1", "n1"), budget("web", "web", minAvailable=1)]
+
+    card = tried([node("n1"), node("n2"), *web], "kubectl drain n1")
+
+    assert card.shown[0].is_complete
+    assert "--disable-eviction" not in " ".join(fix.text for fix in card.shown)
+
+
+def test_drain_that_no_budget_blocks_gets_no_fix():
+    web = [*deployment("web", "1", "n1", "n2"), budget("web", "web", minAvailable=1)]
+
+    assert tried([node("n1"), node("n2"), *web], "kubectl drain n1").fixes == []

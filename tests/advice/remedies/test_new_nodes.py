@@ -1,5 +1,6 @@
 """A fix only adds nodes that can exist, and only raises limits that a user can raise."""
 
+import re
 from collections.abc import Mapping
 from typing import Any
 
@@ -12,8 +13,12 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim
 from kschedx.model.cluster.new_nodes import per_node_labels
+from tests.advice.cards import in_why_and_try, of_new_workload, why
 from tests.advice.found import fixes_for, fixes_for_pod, texts
 from tests.builders import cluster, node, pod, setup, snapshot
+from tests.replay.simulate import clusters
+from tests.replay.simulate.clusters import deployment, stateful_set
+from tests.replay.simulate.drains import with_volumes
 
 ZONE = "topology.kubernetes.io/zone"
 SPOT = "kubernetes.azure.com/scalesetpriority"
@@ -174,19 +179,6 @@ def test_larger_node_has_a_round_size(requests: Mapping[str, str], expected: lis
     assert [message.partition("but with ")[2] for message in found] == expected
 
 
-@pytest.mark.parametrize(
-    ("labels", "expected"),
-    [({}, True), (GKE, False), ({"eks.amazonaws.com/nodegroup": "main"}, False)],
-)
-def test_max_pods_is_not_raised_where_addresses_are_the_limit(
-    labels: Mapping[str, str], *, expected: bool
-) -> None:
-    host = node("a", labels=labels, allocatable={"pods": "1"})
-    found = fixes_for(host, pod("other", node="a"), pod("wanted"))
-
-    assert (("raise-max-pods",) in [fix.codes for fix in found.items]) is expected
-
-
 WEB = {"app": "web"}
 SPREAD = {
     "maxSkew": 1,
@@ -258,3 +250,40 @@ def test_no_new_pool_gets_the_name_of_one_that_exists() -> None:
         return new_nodes(general, tainted, pod("wanted", spec={"nodeSelector": {key: pool}}))
 
     assert (len(added("db")), len(added("cache"))) == (0, 1)
+
+
+POOL = "eks.amazonaws.com/nodegroup"
+
+
+@in_why_and_try
+def test_full_pool_gets_a_node(command):
+    others = [clusters.node("n1", labels={POOL: "apps"}), *deployment("other", "4", "n1")]
+
+    card = of_new_workload(command, others, deployment("web", "3", ""))
+
+    assert "to pool apps" in card.fix("add-node").action
+
+
+def databases_in_lost_zone():
+    """Return two StatefulSets that select a pool which has no node in the zone of their volumes."""
+    places = {
+        "data-b": ("data", "eu-west-1b"),
+        "data-c": ("data", "eu-west-1c"),
+        "web-a": ("web", "eu-west-1a"),
+    }
+    items = [
+        clusters.node(name, labels={POOL: pool, ZONE: zone})
+        for name, (pool, zone) in places.items()
+    ]
+    for name in ("postgres", "redis"):
+        database = stateful_set(name, "1", "", nodeSelector={POOL: "data"})
+        items += with_volumes(database, ZONE, "eu-west-1a")
+    return items
+
+
+def test_selected_pool_gets_a_node_in_the_zone_of_the_volume():
+    first = why(databases_in_lost_zone(), "sts/postgres").shown[0]
+
+    assert re.search("to pool data .*in zone eu-west-1a", first.action)
+    assert "also schedules" in first.text
+    assert "nodeSelector" not in first.text

@@ -1,0 +1,63 @@
+"""A request of the pod is lowered, so that it fits a node, a quota or a LimitRange."""
+
+from kschedx.answers.upgrade import simulate_upgrade
+from kschedx.changes.scenarios.rollout.change import with_requests
+from tests.advice.cards import applied, in_why_and_try, of_new_workload, why
+from tests.advice.objects import limit_range
+from tests.replay.simulate.clusters import (
+    choice,
+    cluster,
+    daemon_set,
+    deployment,
+    node,
+    options,
+    workload,
+)
+from tests.replay.simulate.stuck_restarts import TWO_NODES, fix_with
+
+
+def test_a_daemon_sets_request_is_lowered_until_it_fits_the_fullest_node() -> None:
+    others = deployment("a", "1800m", "n1"), deployment("b", "2200m", "n2")
+    snapshot = cluster(*TWO_NODES, daemon_set("web", "1", "n1", "n2"), *others)
+    bigger = with_requests(workload(snapshot, "web"), "c", {"cpu": "2500m"})
+
+    fix = fix_with(simulate_upgrade(snapshot, [bigger], choice(), options()), "lower-request")
+
+    assert (fix.codes, fix.complete) == (("lower-request",), True)
+    assert "DaemonSet web from 2500m to 1800m" in fix.action
+
+
+@in_why_and_try
+def test_request_that_no_node_could_hold_is_lowered(command):
+    recreated = deployment("web", "6", "", workload_spec={"strategy": {"type": "Recreate"}})
+
+    card = of_new_workload(command, [node("n1")], recreated)
+
+    assert "from 6 to 4" in card.fix("lower-request").action
+
+
+def test_deep_cut_of_a_request_that_a_node_could_hold_is_a_detail():
+    card = why([node("n1"), *deployment("db", "2", "n1"), *deployment("web", "3", "")])
+
+    assert card.detail("lower-request").rule == "request-can-be-met"
+
+
+def test_request_far_above_a_limit_range_goes_back_to_that_of_the_running_pods():
+    bounds = limit_range(default={"cpu": "1"}, max={"cpu": "1"})
+    items = [node("a"), bounds, *deployment("web", "700m", "a")]
+
+    first = applied(items, deployment("web", "3", "a")[0], command="check").shown[0]
+
+    assert (first.codes, "+ cpu: 700m" in first.text) == ("lower-request", True)
+
+
+@in_why_and_try
+def test_lower_request_leaves_room_for_the_next_rollout(command):
+    """Four pods of 1 cpu would fit, but a rollout starts a fifth before it stops one."""
+    one_more = {"strategy": {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}}
+    web = deployment("web", "1050m", "n1", "n1", "n1", "", workload_spec=one_more)
+
+    fix = of_new_workload(command, [node("n1")], web).fix("lower-request")
+
+    assert "from 1050m to 800m" in fix.action
+    assert "room for the next rollout" in fix.text

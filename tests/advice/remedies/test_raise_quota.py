@@ -1,0 +1,53 @@
+"""A ResourceQuota is raised, for all workloads that wait for it."""
+
+from tests.advice.cards import applied, in_why_and_try, of_new_workload, why
+from tests.advice.objects import quota
+from tests.replay.simulate.clusters import deployment, node
+
+NODE = node("n1", "32")
+RECREATE = {"workload_spec": {"strategy": {"type": "Recreate"}}}
+
+
+def without_pods(name, replicas, **more):
+    return deployment(name, "1", *[""] * replicas, **more)[:2]
+
+
+@in_why_and_try
+def test_quota_is_raised_to_what_the_replicas_need(command):
+    web = without_pods("web", 3, **RECREATE)
+
+    card = of_new_workload(command, [NODE, quota({"requests.cpu": "500m"})], web)
+
+    assert card.fix("raise-quota").action.endswith("to 3000m")
+
+
+@in_why_and_try
+def test_quota_has_room_for_the_surge_of_the_next_rollout(command):
+    card = of_new_workload(command, [NODE, quota({"requests.cpu": "500m"})], without_pods("web", 3))
+
+    assert card.fix("raise-quota").action.endswith("to 4000m")
+
+
+@in_why_and_try
+def test_quota_also_covers_another_workload_that_waits_for_it(command):
+    others = [NODE, quota({"requests.cpu": "500m"}), *without_pods("api", 2, **RECREATE)]
+
+    fix = of_new_workload(command, others, without_pods("web", 3, **RECREATE)).fix("raise-quota")
+
+    assert fix.action.endswith("to 5000m")
+    assert fix.is_complete
+
+
+def test_quota_that_only_requires_a_limit_is_not_raised():
+    card = why([NODE, quota({"limits.cpu": "20"}), *without_pods("web", 3)])
+
+    assert card.shown
+    assert "raise-quota" not in card.mentioned
+
+
+def test_quota_covers_all_workloads_of_a_change():
+    web, api = without_pods("web", 3, **RECREATE), without_pods("api", 2, **RECREATE)
+
+    fix = applied([NODE, quota({"requests.cpu": "500m"})], web[0], api[0]).fix("raise-quota")
+
+    assert (fix.action.endswith("to 5000m"), fix.is_complete) == (True, True)

@@ -1,0 +1,32 @@
+"""A cordoned node is opened again, if the pod then fits it."""
+
+import re
+
+from tests.advice.cards import in_why_and_try, of_new_workload, why
+from tests.advice.objects import cordoned_node
+from tests.replay.simulate.clusters import deployment, node
+
+
+@in_why_and_try
+def test_cordoned_node_with_room_is_uncordoned(command):
+    card = of_new_workload(command, [cordoned_node("n1")], deployment("web", "1", ""))
+
+    assert card.shown[0].codes == "uncordon"
+    assert "kubectl uncordon n1" in card.shown[0].text
+
+
+def test_as_many_nodes_are_uncordoned_as_the_waiting_pods_need():
+    card = why([*map(cordoned_node, "abc"), *deployment("web", "3", "", "")])
+
+    (fix,) = (fix for fix in card.fixes if "uncordon" in fix.codes)
+    assert (fix, fix.is_complete) == (card.shown[0], True)
+    assert re.findall(r"kubectl uncordon (\w+)", fix.text) == ["a", "b"]
+
+
+def test_node_that_is_too_small_stays_cordoned():
+    full = [node("n2"), *deployment("other", "4", "n2")]
+
+    card = why([cordoned_node("n1", "100m"), *full, *deployment("web", "3", "")])
+
+    assert card.shown
+    assert "uncordon" not in card.offered

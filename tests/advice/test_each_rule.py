@@ -1,0 +1,236 @@
+"""Each named rule keeps a fix off a card, and that fix comes back if the rule is removed."""
+
+from collections.abc import Callable
+from typing import NamedTuple
+from unittest import mock
+
+import pytest
+
+from kschedx.advice import pipeline
+from kschedx.advice.candidate import Candidate
+from kschedx.advice.cut import order_and_cut
+from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.edits.move_price import Price
+from kschedx.advice.edits.moves import MovePod
+from kschedx.advice.edits.nodes import LabelNode, Uncordon
+from kschedx.advice.edits.priority import RaisePriority
+from kschedx.advice.edits.workloads import SetStrategy
+from kschedx.advice.fix import Fixes
+from kschedx.advice.pipeline import ManualProblem, advise
+from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.rules import FIX_RULES
+from kschedx.advice.trials.facts import ProblemFacts
+from kschedx.base.record import replace
+from tests import builders
+from tests.advice.cards import of_cell, of_release, why
+from tests.advice.order_cases import option
+from tests.changes.safety.changes import CHANGES
+from tests.questions import FIXTURES, QUESTIONS, ask, shared_reading
+from tests.replay.simulate.clusters import deployment, node
+
+CARD, DETAILS, WARNINGS = "on the card", "in the details", "in the warnings"
+SEARCH = "kschedx.advice.trials.search"
+NODE_SEARCH = "kschedx.advice.remedies.node_search.search"
+
+
+class Case(NamedTuple):
+    question: Callable[[], object]
+    loser: str
+    """The codes of the edits of the fix that loses by the rule."""
+    place_without_rule: str = CARD
+
+
+def recorded(name, *options):
+    return lambda: ask(*QUESTIONS[name], "-o", "json", *options)
+
+
+def cell(command, name):
+    return lambda: of_cell(command, name)
+
+
+def change(name):
+    return lambda: CHANGES[name].answer("-o", "json")
+
+
+def pasted(name):
+    return lambda: ask("why", "-f", str(FIXTURES / "pasted" / name), "-o", "json")
+
+
+def beside_new_node(*candidates, **facts):
+    """Return a problem that has these candidates, and a harmless one that reaches the goal."""
+    known = [*candidates, option(RemedyKind.GROW_POOL)]
+    return lambda: advise(ManualProblem(known, ProblemFacts(**facts)))
+
+
+def new_selector_of_full_nodes():
+    others = [node("n1"), node("n2", labels={"disk": "ssd"}), *deployment("db", "4", "n2")]
+    new = deployment("web", "1", "", nodeSelector={"disk": "ssd"})
+    of_release("why", others, deployment("web", "1", "n1"), new)
+
+
+def full_cluster_of_51_nodes():
+    names = [f"n{number}" for number in range(51)]
+    why([*map(node, names), *deployment("db", "3", *names), *deployment("web", "1100m", "")])
+
+
+class RacyProblem(ManualProblem):
+    """A problem whose strategy fails in another order of events."""
+
+    def holds(self, candidate, place):
+        return candidate.edits != STRATEGY.edits
+
+
+STRATEGY = Candidate((SetStrategy("default/web", 0, 1),))
+HIGHER_LIMIT = replace(option(RemedyKind.RAISE_LIMIT), repairs_cause=True)
+CHAIN = (
+    MovePod("default/on-b", "b", "c", Price.HARMLESS),
+    MovePod("default/on-a", "a", "b", Price.HARMLESS),
+)
+LOOK = Candidate.of_manual_step(ManualStep("Look at the pods", changes=False))
+
+CASES = {
+    "suits-the-cause": Case(recorded("reports/no-network-plugin"), "add-node"),
+    "up-to-autoscaler": Case(recorded("autoscaler/resource-that-no-type-has"), "add-node"),
+    "repair-first": Case(recorded("reports/disk-pressure-on-microk8s"), "add-node"),
+    "not-in-template": Case(recorded("incidents/load-balancer-holds-port"), "change-host-port"),
+    "safeguard": Case(cell("why", "new-taint.statefulset"), "remove-taint", DETAILS),
+    "innocent-revision": Case(cell("why", "renamed-pool.deployment"), "undo-rollout"),
+    "any-revision": Case(recorded("cases/v15-claim-for-one-pod-held-by-an-equal"), "undo-rollout"),
+    "request-is-in-use": Case(
+        cell("try", "idle-neighbour.surging-daemonset"), "lower-request", DETAILS
+    ),
+    "set-by-kueue": Case(
+        recorded("kueue/12-admitted-without-nodes"), "drop-node-selector", DETAILS
+    ),
+    "assumed-cluster": Case(
+        beside_new_node(Candidate((Uncordon("n1"),)), is_cluster_assumed=True), "uncordon"
+    ),
+    "priority-not-called-for": Case(
+        beside_new_node(
+            Candidate((RaisePriority(1, ""),)), pod=builders.pod(), cluster=builders.cluster()
+        ),
+        "raise-priority",
+    ),
+    "priority-moves-outage": Case(recorded("cases/a03-each-node-another-cause"), "raise-priority"),
+    "priority-outbids": Case(recorded("reports/preempted-by-urgent-job"), "raise-priority"),
+    "reserved-nodes": Case(recorded("reports/node-cordoned-for-scale-down"), "label-node"),
+    "request-can-be-met": Case(recorded("cases/r16-request-of-the-whole-pod"), "lower-pod-request"),
+    "rule-can-be-met": Case(
+        recorded("reports/pinned-to-tainted-control-plane"), "drop-node-selector"
+    ),
+    "stops-another-workload": Case(recorded("reports/preempted-in-a-full-zone"), "scale-down"),
+    "correction-works": Case(recorded("incidents/replicaset-alone"), "add-node"),
+    "pool-can-grow": Case(
+        beside_new_node(Candidate((LabelNode("n1", "pool", "egress"),)), HIGHER_LIMIT), "label-node"
+    ),
+    "label-of-other-nodes": Case(new_selector_of_full_nodes, "label-node"),
+    "chain-of-moves": Case(beside_new_node(Candidate(CHAIN)), MovePod.code),
+    "blocks-itself": Case(recorded("cases/p02-host-port-on-a-single-node"), "add-node"),
+    "limit-came-first": Case(cell("why", "over-limit-range.cronjob"), "raise-limit-range"),
+    "members-have-data": Case(recorded("reports/anti-affinity-on-minikube"), "reduce-replicas"),
+    "gives-up-the-workload": Case(
+        recorded("reports/host-port-held-by-platform-exporter"), "leave-host-network"
+    ),
+    "change-can-work": Case(cell("try", "new-selector.surging-daemonset"), "correct-value"),
+    "waiting-is-enough": Case(recorded("reports/preemption-waits-for-victim"), "add-node"),
+    "deep-cut": Case(recorded("cases/e04-nomination-that-no-longer-fits"), "lower-request"),
+    "destroys": Case(
+        recorded("cases/e06-nominated-node-tainted"), "remove-taint+end-deletion", WARNINGS
+    ),
+    "left-to-moves": Case(recorded("cases/r14-daemon-pod-of-equal-priority"), "delete-pods"),
+    "too-costly": Case(full_cluster_of_51_nodes, "raise-priority", DETAILS),
+    "does-not-help": Case(recorded("cases/a07-topology-key-that-no-node-has"), "add-node"),
+    "answers-the-verdict": Case(change("database-before-tools"), "restart-elsewhere"),
+    "whole": Case(cell("try", "lower-quota.cronjob"), "lower-request"),
+    "not-provable": Case(pasted("affinity-1.34.txt"), "add-node"),
+    "unknown-field": Case(pasted("anti-affinity-1.34.txt"), "add-node"),
+    "undone-by-helm": Case(
+        beside_new_node(replace(STRATEGY, is_undone_by_helm=True)), "set-strategy"
+    ),
+    "other-order": Case(lambda: advise(RacyProblem([STRATEGY])), "set-strategy"),
+    "respects-a-choice": Case(cell("try", "harmless.recreate"), "start-new-pods-first"),
+    "keeps-the-purpose": Case(change("key-that-a-new-secret-lacks"), "provide-keys"),
+    "copies-what-works": Case(
+        recorded("cases/n01-label-and-taint-renamed"), "label-node", WARNINGS
+    ),
+    "same-result": Case(cell("why", "lost-toleration.recreate"), "put-fields-back"),
+    "corrected-in-change": Case(cell("try", "selector-typo.cronjob"), "correct-node-label"),
+    "answers-a-refusal": Case(
+        lambda: advise(ManualProblem([LOOK], ProblemFacts(is_refusal=True))), "manual-step"
+    ),
+    "needless-edit": Case(
+        recorded("reports/surge-pod-anti-affinity-on-one-node"), "prefer-anti-affinity+set-strategy"
+    ),
+    "last-resort": Case(recorded("reports/cordoned-node-then-preemption"), "uncordon"),
+    "no-better": Case(recorded("cases/r02-affinity-to-a-node-without-slots"), "drop-pod-affinity"),
+    "no-place": Case(recorded("cases/d09-extended-resource-without-a-class"), "add-node"),
+    "longer-search": Case(recorded("cases/a03-each-node-another-cause", "--all-fixes"), "add-node"),
+}
+
+
+def _cut_without_other_orders(candidates, review, _holds):
+    return order_and_cut(candidates, review, lambda *_: True)
+
+
+def _accept_every_trial(solver, trial, *_):
+    return Candidate(trial.edits)
+
+
+REMOVALS = {
+    "deep-cut": {f"{NODE_SEARCH}.DEEP_CUT": None},
+    "destroys": {f"{NODE_SEARCH}.DESTROYS": None},
+    "left-to-moves": {f"{NODE_SEARCH}.LEFT_TO_MOVES": None},
+    "too-costly": {f"{NODE_SEARCH}.MAX_NODES": 1000},
+    "does-not-help": {f"{SEARCH}._replayed": _accept_every_trial},
+    "other-order": {"kschedx.advice.pipeline.order_and_cut": _cut_without_other_orders},
+    "no-better": {
+        f"{SEARCH}._is_pointless": lambda *_: False,
+        f"{SEARCH}._is_redundant": lambda *_: False,
+    },
+    "no-place": {"kschedx.advice.cut.MAX_SHOWN": 9, "kschedx.advice.cut.MAX_PER_SIDE": 9},
+    "longer-search": {"kschedx.advice.pipeline.LONGER_SEARCH": ""},
+}
+"""How to remove the rules that a search or the cut applies. FIX_RULES only has their names."""
+
+
+def fixes_behind(question):
+    """Return the result of each `advise` that runs for a question."""
+    results = []
+
+    def record(**fields):
+        results.append(Fixes(**fields))
+        return results[-1]
+
+    with mock.patch.object(pipeline, "Fixes", record), shared_reading():
+        question()
+    return results
+
+
+def places_of(codes, results):
+    """Return where the fixes with these codes of edits are."""
+    places = set()
+    for fixes in results:
+        for fix in (*fixes.items, *fixes.avoid):
+            if "+".join(dict.fromkeys(fix.codes)) == codes:
+                places.add(WARNINGS if fix.harm else DETAILS if fix.rule else CARD)
+    return places
+
+
+@pytest.mark.parametrize("rule", CASES)
+def test_fix_loses_by_the_rule_and_returns_without_it(rule, monkeypatch):
+    case = CASES[rule]
+
+    with_rule = fixes_behind(case.question)
+    other_rules = tuple(each for each in FIX_RULES if each.name != rule)
+    monkeypatch.setattr(pipeline, "FIX_RULES", other_rules)
+    for target, value in REMOVALS.get(rule, {}).items():
+        monkeypatch.setattr(target, value)
+    without_rule = fixes_behind(case.question)
+
+    assert rule in {loser.rule for fixes in with_rule for loser in (*fixes.items, *fixes.rejected)}
+    assert case.place_without_rule not in places_of(case.loser, with_rule)
+    assert case.place_without_rule in places_of(case.loser, without_rule)
+
+
+def test_each_rule_has_a_case():
+    assert list(CASES) == [rule.name for rule in FIX_RULES]
