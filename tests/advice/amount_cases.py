@@ -1,8 +1,13 @@
 """Small clusters in which an amount is several steps away from the present one."""
 
 import copy
+import importlib
+import pkgutil
 from typing import NamedTuple
 
+from kschedx import advice
+from kschedx.advice.edits.edit import Edit
+from tests.advice.objects import with_container
 from tests.replay.autoscalers.node_group_cases import CASES, CLUSTERS
 from tests.replay.kueue import objects as kueue
 from tests.replay.schedulers.volcano import objects as volcano
@@ -64,6 +69,14 @@ def with_sidecar(cpu, rules):
     limit_range["metadata"]["creationTimestamp"] = "2026-03-01T09:00:00Z"
     running["metadata"]["creationTimestamp"] = "2026-03-01T08:00:00Z"
     return [node("n1"), item, replica_set, running, limit_range]
+
+
+def with_running_pod(cpu, rules):
+    """Return a Deployment that lacks a pod. Its other pod was admitted before the LimitRange."""
+    amounts = {"requests": {"cpu": cpu}, "limits": {"cpu": cpu}}
+    *stored, _refused = with_container(deployment("web", cpu, "n1", ""), resources=amounts)
+    limit_range = namespaced("LimitRange", "sizes", {"limits": [{"type": "Container", **rules}]})
+    return [node("n1", "8"), *stored, limit_range]
 
 
 def with_claims(size, replicas):
@@ -129,10 +142,10 @@ WORKLOADS = {
         "2 nodes",
     ),
     "pod slots for three pods": Case(
-        [with_slots(node("n1"), 2), deployment("web", "100m", "n1", "n1", "", "", "")],
+        [with_slots(node("n1"), 9), deployment("web", "100m", *["n1"] * 9, "", "", "")],
         WHY,
         "raise-max-pods",
-        "from 2 to 5",
+        "from 9 to 20",
     ),
     "skew for three pods": Case(
         [
@@ -201,6 +214,12 @@ WORKLOADS = {
         WHY,
         "raise-default-limit",
         "sizes to 500m",
+    ),
+    "maximum below the limit of a running pod": Case(
+        with_running_pod("1500m", {"max": {"cpu": "1"}}),
+        WHY,
+        "raise-limit-range",
+        "from 1 to 1500m",
     ),
     "claims under a quota": Case(
         [node("n1"), with_claims("500Gi", 3), quota(requests_storage="413Gi")],
@@ -409,7 +428,15 @@ NODE_GROUPS = {
 BUILT = WORKLOADS | GANGS | QUEUES | NODE_GROUPS
 
 
-def kinds_of(base):
+def kinds_of_edit():
+    """Return every class of edit that has a code, in whichever module of advice it is."""
+    for module in pkgutil.walk_packages(advice.__path__, f"{advice.__name__}."):
+        importlib.import_module(module.name)
+    own = (kind for kind in _subclasses(Edit) if kind.__module__.startswith("kschedx."))
+    return [kind for kind in own if isinstance(getattr(kind, "code", None), str)]
+
+
+def _subclasses(base):
     for kind in base.__subclasses__():
         yield kind
-        yield from kinds_of(kind)
+        yield from _subclasses(kind)

@@ -13,7 +13,7 @@ from kschedx.advice.edits.workloads import RaiseQuota, ScaleDown, SetStrategy
 from kschedx.advice.remedies.drains.edits import CountBudgetInPods
 from kschedx.advice.remedies.queues.kueue import QueueingChange
 from kschedx.advice.remedies.recreate_pods import LowerPartition
-from kschedx.advice.remedies.relax_limit_range import RaiseDefaultLimit
+from kschedx.advice.remedies.relax_limit_range import RaiseDefaultLimit, RaiseMaximum
 from kschedx.advice.remedies.shrink_claim_template import ShrinkClaimTemplate
 from kschedx.base.record import replace
 from kschedx.model.api.quantity import CPU, amount, exact, unit
@@ -131,3 +131,9 @@ def _domains(edit: LowerMinDomains, words: Wording) -> Iterator[Edit]:
 @one_step_less.register
 def _budget(edit: CountBudgetInPods, words: Wording) -> Iterator[Edit]:
     yield replace(edit, pods=edit.pods + 1)
+
+
+@one_step_less.register
+def _maximum(edit: RaiseMaximum, words: Wording) -> Iterator[Edit]:
+    for lower in below(edit.resource, amount(edit.resource, edit.after)):
+        yield replace(edit, after=exact(edit.resource, lower))

@@ -4,19 +4,15 @@ Each fix is simulated again by what has simulated it. Each kind of amount has a 
 really happens, so that no kind obeys the law for lack of a step.
 """
 
-import importlib
 import json
-import pkgutil
 import re
 from unittest import mock
 
 import pytest
 
-from kschedx.advice import edits
-from kschedx.advice.edits.edit import Edit
 from kschedx.advice.remedies.queues.kueue import AdmissionSolver
 from kschedx.base.work import charge
-from tests.advice.amount_cases import BUILT, JOB, KUEUE, Case, job, kinds_of
+from tests.advice.amount_cases import BUILT, JOB, KUEUE, Case, job, kinds_of_edit
 from tests.advice.amount_witness import Witness
 from tests.case_files import FIXTURES, UPGRADE_CASES
 from tests.cases.clusters import cluster_file
@@ -138,9 +134,7 @@ def has_number(kind):
 
 
 def test_every_kind_of_edit_with_a_number_has_a_case_or_a_reason():
-    for module in pkgutil.iter_modules(edits.__path__, f"{edits.__name__}."):
-        importlib.import_module(module.name)
-    numeric = {kind.code for kind in kinds_of(Edit) if hasattr(kind, "code") and has_number(kind)}
+    numeric = {kind.code for kind in kinds_of_edit() if has_number(kind)}
     covered = {*IN_CASES, *(case.code for case in BUILT.values())}
 
     assert numeric - covered == WITHOUT_STEPS.keys()

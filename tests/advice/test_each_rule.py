@@ -62,8 +62,8 @@ def beside_new_node(*candidates, **facts):
     return lambda: advise(ManualProblem(known, ProblemFacts(**facts)))
 
 
-def new_selector_of_full_nodes():
-    others = [node("n1"), node("n2", labels={"disk": "ssd"}), *deployment("db", "4", "n2")]
+def new_selector_of_a_small_node():
+    others = [node("n1"), node("n2", "500m", labels={"disk": "ssd"})]
     new = deployment("web", "1", "", nodeSelector={"disk": "ssd"})
     of_release("why", others, deployment("web", "1", "n1"), new)
 
@@ -89,7 +89,7 @@ CHAIN = (
 LOOK = Candidate.of_manual_step(ManualStep("Look at the pods", changes=False))
 
 CASES = {
-    "suits-the-cause": Case(recorded("reports/no-network-plugin"), "add-node"),
+    "suits-the-cause": Case(recorded("reports/named-node-missing"), "label-node", WARNINGS),
     "up-to-autoscaler": Case(recorded("autoscaler/resource-that-no-type-has"), "add-node"),
     "repair-first": Case(recorded("reports/disk-pressure-on-microk8s"), "add-node"),
     "not-in-template": Case(recorded("incidents/load-balancer-holds-port"), "change-host-port"),
@@ -123,7 +123,7 @@ CASES = {
     "pool-can-grow": Case(
         beside_new_node(Candidate((LabelNode("n1", "pool", "egress"),)), HIGHER_LIMIT), "label-node"
     ),
-    "label-of-other-nodes": Case(new_selector_of_full_nodes, "label-node"),
+    "label-of-other-nodes": Case(new_selector_of_a_small_node, "add-node"),
     "chain-of-moves": Case(beside_new_node(Candidate(CHAIN)), MovePod.code),
     "blocks-itself": Case(recorded("cases/p02-host-port-on-a-single-node"), "add-node"),
     "limit-came-first": Case(cell("why", "over-limit-range.cronjob"), "raise-limit-range"),
@@ -142,8 +142,8 @@ CASES = {
     "does-not-help": Case(recorded("cases/a07-topology-key-that-no-node-has"), "add-node"),
     "answers-the-verdict": Case(change("database-before-tools"), "restart-elsewhere"),
     "whole": Case(cell("try", "lower-quota.cronjob"), "lower-request"),
-    "not-provable": Case(pasted("affinity-1.34.txt"), "add-node"),
-    "unknown-field": Case(pasted("anti-affinity-1.34.txt"), "add-node"),
+    "not-provable": Case(pasted("cordoned-1.34.txt"), "label-node", WARNINGS),
+    "unknown-field": Case(pasted("cordoned-1.34.txt"), "uncordon"),
     "undone-by-helm": Case(
         beside_new_node(replace(STRATEGY, is_undone_by_helm=True)), "set-strategy"
     ),
@@ -164,7 +164,9 @@ CASES = {
     "last-resort": Case(recorded("reports/cordoned-node-then-preemption"), "uncordon"),
     "no-better": Case(recorded("cases/r02-affinity-to-a-node-without-slots"), "drop-pod-affinity"),
     "no-place": Case(recorded("cases/d09-extended-resource-without-a-class"), "add-node"),
-    "longer-search": Case(recorded("cases/a03-each-node-another-cause", "--all-fixes"), "add-node"),
+    "longer-search": Case(
+        recorded("cases/r01-pod-slots-used-up-and-two-cordoned", "--all-fixes"), "add-node"
+    ),
 }
 
 

@@ -1,13 +1,11 @@
 """The one order of fixes and the cut of a card: as functions, and in whole answers."""
 
-import importlib
 import json
-import pkgutil
 import re
 
 import pytest
 
-from kschedx.advice import edits
+from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Edit
 from kschedx.advice.fix import Fix
@@ -19,7 +17,7 @@ from kschedx.advice.trials.places import would_be_shown
 from kschedx.base.record import replace
 from kschedx.diagnosis.rows.outcomes import Dip
 from tests import builders
-from tests.advice.amount_cases import kinds_of
+from tests.advice.amount_cases import kinds_of_edit
 from tests.advice.found import fixes_for
 from tests.advice.order_cases import DOWN, EKS, EVICTS, ZONE, after_deadlock, in_part, option
 from tests.questions import QUESTIONS, answer_to, ask
@@ -28,7 +26,7 @@ from tests.screens import Screen
 
 
 def of_nodes(count):
-    return Fix((AddNode("n1", 1000, 1000, count=count),))
+    return Candidate((AddNode("n1", 1000, 1000, count=count),))
 
 
 EARLY, LATE = Kind.UNCORDON, Kind.NEW_POOL
@@ -82,7 +80,7 @@ CUTS = {
 def test_cut(fixes, shown, details):
     losers = (replace(fix, rule=rule) for rule, fix in details.items())
 
-    assert advise(ManualProblem(fixes)).items == (*shown, *losers)
+    assert advise(ManualProblem(fixes)).items == tuple(map(Fix.of, (*shown, *losers)))
 
 
 @pytest.mark.parametrize(
@@ -122,11 +120,8 @@ def test_dropped_host_port_or_platform_selector_counts_as_down(spec, code, down)
 
 
 def test_every_edit_has_a_kind():
-    for module in pkgutil.iter_modules(edits.__path__, f"{edits.__name__}."):
-        importlib.import_module(module.name)
-    classes = [c for c in kinds_of(Edit) if c.__module__.startswith("kschedx.")]
+    with_code = kinds_of_edit()
 
-    with_code = [c for c in classes if isinstance(getattr(c, "code", None), str)]
     without_kind = [
         c for c in with_code if c.remedy is Edit.remedy and not hasattr(c, "usual_kind")
     ]

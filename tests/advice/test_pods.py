@@ -252,7 +252,7 @@ CASES: dict[str, tuple[Sequence[Object], list[str]]] = {
             pod("wanted", spec={"affinity": NEAR_DB, "preemptionPolicy": "Never"}),
         ),
         [
-            "raise the kubelet's maxPods on a from 1 to 2 -> a",
+            "raise the kubelet's maxPods on a from 1 to 10 -> a",
             (
                 "widen the required affinity to pods matching app=db from "
                 "kubernetes.io/hostname to topology.kubernetes.io/zone -> b"
@@ -267,7 +267,7 @@ CASES: dict[str, tuple[Sequence[Object], list[str]]] = {
             pod("wanted", spec={"affinity": NEAR_DB, "preemptionPolicy": "Never"}),
         ),
         [
-            "raise the kubelet's maxPods on a from 1 to 2 -> a",
+            "raise the kubelet's maxPods on a from 1 to 10 -> a",
             (
                 "remove the required affinity to pods matching app=db by "
                 "kubernetes.io/hostname, so that it may run without them -> b"

@@ -1,4 +1,4 @@
-"""Two commands that meet the same problem give the same first fix."""
+"""Two commands that meet the same problem offer the same remedies, on the whole card."""
 
 import copy
 import json
@@ -6,7 +6,9 @@ import re
 
 import pytest
 
+from tests.advice.cards import Card, of_cell
 from tests.advice.order_cases import CLASS, EKS, after_deadlock
+from tests.grid.cells import CELLS, NO_ROOM_ANYWAY
 from tests.questions import QUESTIONS, answer_to, ask, ask_about
 from tests.replay.simulate.clusters import budget, deployment, node
 
@@ -28,23 +30,117 @@ ROLLOUTS = [
 ]
 
 
-def first_kind(answer):
-    report = json.loads(answer.out)
-    if "explanations" in report:
-        return report["explanations"][0]["fixes"]["items"][0]["remedyKind"]
-    fixes = (fix for each in report.get("findings", [report]) for fix in each["fixes"])
-    return next(fixes)["remedyKind"]
+KNOWN_FAULTS = {
+    "cases/p01-host-port-and-a-dead-node": "only beforehand: open-node",
+    "cases/v15-claim-for-one-pod-held-by-an-equal": "only beforehand: stop-other",
+    "incidents/one-pod-at-a-time": "only beforehand: stop-other",
+    "reports/pending-pod-of-old-revision": "only beforehand: new-pool",
+    "idle-neighbour.surging-daemonset": "only afterwards: priority",
+    "lost-toleration.daemonset": "only afterwards: correct-value, only beforehand: rollback",
+    "lost-toleration.surging-daemonset": "only afterwards: correct-value, only beforehand: rollback",
+    "missing-claim.on-delete": "only afterwards: create-missing",
+    "missing-claim.recreate": "only afterwards: create-missing",
+    "missing-key.cronjob": "only afterwards: create-missing, only beforehand: correct-value",
+    "missing-key.daemonset": "only beforehand: correct-value",
+    "missing-key.deployment": "only beforehand: correct-value",
+    "missing-key.on-delete": "only afterwards: create-missing, only beforehand: correct-value",
+    "missing-key.recreate": "only beforehand: correct-value",
+    "missing-key.statefulset": "only beforehand: correct-value",
+    "missing-key.surging-daemonset": "only beforehand: correct-value",
+    "more-cpu.deployment": "only beforehand: add-machines",
+    "more-cpu.on-delete": "only beforehand: priority",
+    "more-cpu.statefulset": "only beforehand: add-machines",
+    "more-cpu.surging-daemonset": "only afterwards: priority",
+    "over-quota.statefulset": "only afterwards: request-much-lower",
+    "pod-security.daemonset": "only afterwards: relax-rule",
+    "pod-security.deployment": "only afterwards: relax-rule",
+    "pod-security.recreate": "only afterwards: relax-rule",
+    "pod-security.statefulset": "only afterwards: relax-rule",
+    "pod-security.surging-daemonset": "only afterwards: relax-rule",
+    "selector-typo.cronjob": "only afterwards: relax-rule",
+    "selector-typo.daemonset": "only afterwards: correct-value, only afterwards: open-node, only beforehand: rollback",
+    "selector-typo.surging-daemonset": "only afterwards: correct-value, only afterwards: open-node, only beforehand: rollback",
+    "taken-port.deployment": "only beforehand: add-machines",
+    "taken-port.statefulset": "only beforehand: add-machines",
+    "wrong-unit.statefulset": "only beforehand: new-pool",
+}
+"""The cases whose cards differ, although the design does not call for that."""
+WAYS_BACK = {"undo-rollout", "take-back"}
+"""A rollback exists only after a change. Before it, the user can leave the change out."""
 
 
-@pytest.mark.parametrize("name", ROLLOUTS)
-def test_stuck_rollout_gets_the_same_fix_if_it_is_simulated(name):
+def with_known_faults(names):
+    """Return the cases. Those with a known fault must fail, so that a repair removes its line."""
+    return [
+        pytest.param(
+            name, marks=pytest.mark.xfail(reason=KNOWN_FAULTS[name], raises=AssertionError)
+        )
+        if name in KNOWN_FAULTS
+        else name
+        for name in names
+    ]
+
+
+def is_way_back(fix):
+    return not WAYS_BACK.isdisjoint(fix.codes.split("+"))
+
+
+def lacking_in(card, other):
+    """Return the kinds of remedy that the `other` card offers, and `card` does not."""
+    offered = {fix.kind for fix in other.shown if not is_way_back(fix)}
+    known = {fix.kind for fix in card.shown}
+    if any(map(is_way_back, card.shown)):  # that takes a place from another remedy
+        known |= {fix.kind for fix in card.fixes if fix.rule == "no-place"}
+    return sorted(offered - known)
+
+
+def differences(happened, foreseen):
+    """Return the remedies that only one of the two cards has."""
+    assert happened.shown
+    only_after = [f"only afterwards: {kind}" for kind in lacking_in(foreseen, happened)]
+    return only_after + [f"only beforehand: {kind}" for kind in lacking_in(happened, foreseen)]
+
+
+def kinds(answer):
+    found = [fix.kind for fix in Card.of(answer.out).shown]
+    assert found
+    return found
+
+
+def answers_about_rollout(name):
+    """Return the answers of `why` and of `simulate-upgrade` about a stuck rollout."""
     why, question = answer_to(name, "-o", "json"), QUESTIONS[name]
     owner = json.loads(why.out)["explanations"][0]["waitingOutcome"]["workload"]
     target = "{kind}/{namespace}/{name}".format(**owner).lower()
+    return why, ask("simulate-upgrade", target, "-f", question[-1], "--complete", "-o", "json")
 
-    simulated = ask("simulate-upgrade", target, "-f", question[-1], "--complete", "-o", "json")
 
-    assert first_kind(simulated) == first_kind(why)
+@pytest.mark.parametrize("name", ROLLOUTS)
+def test_stuck_rollout_gets_the_same_first_fix_if_it_is_simulated(name):
+    why, simulated = answers_about_rollout(name)
+
+    assert kinds(simulated)[0] == kinds(why)[0]
+
+
+@pytest.mark.parametrize("name", with_known_faults(ROLLOUTS))
+def test_stuck_rollout_gets_the_same_fixes_if_it_is_simulated(name):
+    why, simulated = answers_about_rollout(name)
+
+    assert differences(Card.of(why.out), Card.of(simulated.out)) == []
+
+
+OWN_RELEASE = (
+    "more-cpu", "wrong-unit", "selector-typo", "lost-toleration", "priority-typo", "account-typo",
+    "missing-key", "missing-claim", "taken-port", "over-quota", "over-limit-range", "pod-security",
+    "own-anti-affinity", "own-port", "idle-neighbour",
+)  # fmt: skip
+"""The faults of the grid in which the user releases the workload that then lacks pods."""
+RELEASES = [name for name in CELLS if name.startswith(OWN_RELEASE) and name != NO_ROOM_ANYWAY]
+
+
+@pytest.mark.parametrize("name", with_known_faults(RELEASES))
+def test_release_gets_the_same_remedies_before_and_after(name):
+    assert differences(of_cell("why", name), of_cell("try", name)) == []
 
 
 NODES = [node(name, labels=EKS) for name in ("n1", "n2")]
@@ -55,11 +151,11 @@ DRAINS = {
 
 
 @pytest.mark.parametrize("items", DRAINS.values(), ids=DRAINS)
-def test_drain_gets_the_same_fix_as_a_command(tmp_path, items):
+def test_drain_gets_the_same_fixes_as_a_command(tmp_path, items):
     simulated = ask_about(tmp_path, NODES + items, "simulate-drain", "n1", "-o", "json")
     options = "-f", str(tmp_path / "cluster.json"), "--complete", "-o", "json"
 
-    assert first_kind(ask("try", *options, "kubectl drain n1")) == first_kind(simulated)
+    assert kinds(ask("try", *options, "kubectl drain n1")) == kinds(simulated)
 
 
 SETTINGS = {
@@ -79,7 +175,7 @@ CHANGES = {
 
 
 @pytest.mark.parametrize(("spec", "container"), CHANGES.values(), ids=CHANGES)
-def test_manifest_gets_the_same_fix_from_check_and_try(tmp_path, spec, container):
+def test_manifest_gets_the_same_fixes_from_check_and_try(tmp_path, spec, container):
     web = deployment("web", "1", "n1", "n1", "n2", "n2")
     changed = {key: copy.deepcopy(web[0][key]) for key in ("apiVersion", "kind", "spec")}
     changed["metadata"] = {"name": "web", "namespace": "default"}
@@ -90,7 +186,7 @@ def test_manifest_gets_the_same_fix_from_check_and_try(tmp_path, spec, container
     checked = ask_about(tmp_path, [*NODES, SETTINGS, *web], "check", str(file), "-o", "json")
     options = "-f", str(tmp_path / "cluster.json"), "--complete", "-o", "json"
 
-    assert first_kind(ask("try", *options, f"kubectl apply -f {file}")) == first_kind(checked)
+    assert kinds(ask("try", *options, f"kubectl apply -f {file}")) == kinds(checked)
 
 
 @pytest.mark.parametrize(("classes", "name"), [([CLASS], "high"), ([], "priority-1")])

@@ -30,13 +30,15 @@ def test_layers_in_the_docs_are_those_of_the_import_contract() -> None:
     contracts = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["importlinter"]
     groups, *inside = (c for c in contracts["contracts"] if c["type"] == "layers")
     layers = {each["containers"][0]: " | ".join(each["layers"]).split(" | ") for each in inside}
+    places = [(group.removeprefix("kschedx."), name) for group in layers for name in layers[group]]
+    folders = [(package, name) for package, name in places if (PACKAGE / package / name).is_dir()]
+    (advice,) = (each for each in inside if each["containers"] == ["kschedx.advice"])
     page = (ROOT / "docs/architecture.md").read_text()
     decision = (ROOT / "docs/decisions/0001-layers-and-libraries.md").read_text()
 
     assert re.findall(r"^(\w+)/ ", page, re.M) == groups["layers"]
-    assert re.findall(r"^\| `(\w+)/(\w+)/` \|", page, re.M) == [
-        (group.removeprefix("kschedx."), name) for group, names in layers.items() for name in names
-    ]
+    assert re.findall(r"^\| `(\w+)/(\w+)/` \|", page, re.M) == folders
+    assert " > ".join(advice["layers"]) in " ".join(page.split())  # it orders modules too
     assert f"`{' > '.join(groups['layers'])}`" in decision
 
 

@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 import pytest
 
+from kschedx.advice.remedies.table import REMEDIES
 from kschedx.changes.safety.detectors import table
 from kschedx.model.api.workloads.named_pods import NamedPods
 from kschedx.model.snapshot.kinds import POD_OWNERS
@@ -304,7 +305,23 @@ def test_every_detector_is_in_the_table() -> None:
     assert listed == {path.stem for path in modules(DETECTORS)} - {"__init__", "table"}
 
 
-def test_only_the_pipeline_orders_and_cuts_fixes() -> None:
-    users = [place(path) for path in modules(PACKAGE) if "order_and_cut" in path.read_text()]
+REMEDY_FOLDER = PACKAGE / "advice" / "remedies"
+REMEDY_TESTS = ROOT / "tests" / "advice" / "remedies"
 
-    assert users == ["kschedx/advice/cut.py", "kschedx/advice/pipeline.py"]
+
+def test_every_remedy_is_in_the_table() -> None:
+    """A remedy that the table does not list is never asked."""
+    written = [
+        module_name(path).removeprefix("kschedx.advice.remedies.")
+        for path in modules(REMEDY_FOLDER)
+        if re.search(r"^REMEDY\b", path.read_text(), re.MULTILINE)
+    ]
+
+    assert sorted(entry.module for entry in REMEDIES) == sorted(written)
+
+
+def test_each_remedy_has_one_test_file() -> None:
+    """The file of a remedy with a folder has the name of that folder."""
+    expected = {f"test_{entry.module.partition('.')[0]}.py" for entry in REMEDIES}
+
+    assert {path.name for path in REMEDY_TESTS.glob("test_*.py")} == expected

@@ -1,7 +1,7 @@
 """The new pods of a change do not preempt others."""
 
-from tests.advice.cards import applied
-from tests.advice.objects import job
+from tests.advice.cards import Card, applied
+from tests.changes.safety.changes import CHANGES
 from tests.replay.simulate.clusters import deployment, node
 
 URGENT = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "value": 1000}
@@ -24,14 +24,11 @@ def test_newcomer_that_fits_needs_no_fix():
     assert with_urgent_workload("500m").fixes == []
 
 
-def test_newcomer_gets_a_class_that_does_not_preempt():
-    """The new pod of a Job would evict web, although it could wait for the other Job to end."""
-    items = [*CLUSTER, node("n2"), *job("earlier", "4", "n2")]
-    newcomer, _ = job("batch", "2", "")
-    template = newcomer["spec"]["template"]["spec"]
-    del template["priority"]
-    template["priorityClassName"] = "urgent"
-
-    card = applied(items, newcomer)
+def test_newcomer_that_can_wait_gets_a_class_that_does_not_preempt():
+    card = Card.of(CHANGES["dip-of-some-orders"].answer("-o", "json").out)
 
     assert "--preemption-policy=Never" in card.fix("never-preempt").text
+
+
+def test_newcomer_that_would_then_stay_pending_keeps_its_class():
+    assert "never-preempt" not in with_urgent_workload("2").mentioned

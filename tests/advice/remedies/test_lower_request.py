@@ -53,11 +53,10 @@ def test_request_far_above_a_limit_range_goes_back_to_that_of_the_running_pods()
 
 @in_why_and_try
 def test_lower_request_leaves_room_for_the_next_rollout(command):
-    """Four pods of 1 cpu would fit, but a rollout starts a fifth before it stops one."""
-    one_more = {"strategy": {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}}
-    web = deployment("web", "1050m", "n1", "n1", "n1", "", workload_spec=one_more)
+    """A pod of 5 cpu would fit n1, but a rollout then starts a second one, which needs n2."""
+    web = deployment("web", "9", "")
 
-    fix = of_new_workload(command, [node("n1")], web).fix("lower-request")
+    fix = of_new_workload(command, [node("n1", "5"), node("n2", "4600m")], web).fix("lower-request")
 
-    assert "from 1050m to 800m" in fix.action
+    assert "+ cpu: 4500m" in fix.text
     assert "room for the next rollout" in fix.text

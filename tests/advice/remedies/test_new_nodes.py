@@ -287,3 +287,15 @@ def test_selected_pool_gets_a_node_in_the_zone_of_the_volume():
     assert re.search("to pool data .*in zone eu-west-1a", first.action)
     assert "also schedules" in first.text
     assert "nodeSelector" not in first.text
+
+
+def test_new_pool_does_not_promise_to_schedule_pods_that_select_the_old_one():
+    """The pods are too large for the machines of their pool, and a pool has only one size."""
+    items = [clusters.node("n1", labels={POOL: "data"})]
+    for name in ("web", "api"):
+        items += deployment(name, "6", "", nodeSelector={POOL: "data"})
+
+    (fix,) = (fix for fix in why(items).fixes if fix.kind == "new-pool")
+
+    assert "nodeSelector" in fix.text
+    assert "also schedules" not in fix.text

@@ -16,9 +16,10 @@ def release_that_reads(*keys, **options):
 
 
 def test_all_missing_keys_are_one_fix():
-    fix = release_that_reads("user", "colour", "host").fix("provide-keys")
+    fix = release_that_reads("user", "colour", "host").shown[0]
 
-    assert "the keys host and user to ConfigMap default/settings" in fix.action
+    assert fix.action == "Add the keys host and user to ConfigMap default/settings"
+    assert fix.is_complete
 
 
 def test_optional_key_needs_no_fix():

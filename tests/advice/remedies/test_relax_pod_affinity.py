@@ -1,6 +1,6 @@
 """A required pod affinity is widened or dropped, or replicas may share a node."""
 
-from tests.advice.cards import in_why_and_try, of_new_workload, why
+from tests.advice.cards import applied, in_why_and_try, of_new_workload, why
 from tests.advice.objects import ZONE, apart_from, near
 from tests.replay.simulate.clusters import deployment, node
 
@@ -26,10 +26,7 @@ def test_affinity_is_not_widened_if_the_zone_has_no_other_node():
     assert "widen-pod-affinity" not in card.mentioned
 
 
-@in_why_and_try
-def test_replicas_may_share_a_node(command):
-    web = deployment("web", "1", "n1", "n2", "n3", "", affinity=apart_from("web"))
+def test_replicas_of_a_new_workload_may_share_the_only_node():
+    web, *_ = deployment("web", "1", "", "", affinity=apart_from("web"))
 
-    card = of_new_workload(command, [node("n1"), node("n2"), node("n3")], web)
-
-    assert card.fix("prefer-anti-affinity").is_complete
+    assert applied([node("n1")], web).fix("prefer-anti-affinity").is_complete

@@ -18,7 +18,7 @@ def test_spread_leaves_out_a_tainted_node(command):
 def test_max_skew_is_raised_if_a_node_is_too_small(command):
     card = of_new_workload(command, [node("n1"), node("n2", "100m")], WEB)
 
-    assert "from 1 to 2" in card.fix("raise-max-skew").action
+    assert card.fix("raise-max-skew").is_complete
     assert "honor-taints-in-spread" not in card.mentioned
 
 

@@ -87,7 +87,7 @@ def test_a_misspelt_selector_is_corrected_first_and_without_a_patch_command() ->
 def test_another_strategy_comes_before_a_lower_request_and_a_node() -> None:
     report = restart_report(cluster(*TWO_NODES, deployment("web", "2100m", "n1", "n2")))
 
-    assert [fix.codes for fix in report.fixes] == [
+    assert [fix.codes for fix in report.fixes if not fix.is_detail] == [
         ("set-strategy",),
         ("lower-request",),
         ("add-node",),

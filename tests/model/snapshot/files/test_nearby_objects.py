@@ -30,7 +30,7 @@ LEASE = item(
     spec={"holderIdentity": "a_1", "renewTime": "2026-03-10T09:00:00.000001Z"},
 )
 JOB = {"spec": {"template": template(resources={"requests": {"cpu": "64"}})}}
-JOB["spec"]["template"]["spec"]["restartPolicy"] = "Never"
+JOB["spec"]["template"]["spec"] |= {"restartPolicy": "Never", "schedulerName": "default-scheduler"}
 CRON_JOB = item(
     "batch/v1", "CronJob", "default/report", spec={"schedule": "@daily", "jobTemplate": JOB}
 )

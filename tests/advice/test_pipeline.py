@@ -1,0 +1,114 @@
+"""Each problem passes the pipeline once: no `advise` runs inside another, and no fix returns."""
+
+import inspect
+import io
+from unittest import mock
+
+import pytest
+
+from kschedx.advice import pipeline
+from kschedx.advice.candidate import Candidate
+from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.fix import Fix
+from kschedx.advice.pipeline import ManualProblem, advise
+from kschedx.advice.trials.review import Review
+from tests.advice.cards import of_cell
+from tests.changes.safety.changes import CHANGES
+from tests.differences.questions import recorded_questions
+from tests.grid.cells import CELLS
+from tests.model.repository.trees import CLUSTER, chart, needs_programs, write
+from tests.questions import ask, shared_reading
+from tests.sample import PARTS, part_of
+
+FAMILIES = "cases incidents autoscaler kueue reports rollouts volcano verdicts scripts upgrades"
+"""The recorded questions, except those about large clusters. `upgrades` are checks of charts."""
+
+
+@pytest.fixture
+def calls(monkeypatch):
+    """For each call of `advise`, the classes of the problems that are open, the innermost first.
+
+    Callers import `advise` by its name, so the test watches for the Review that each call makes.
+    """
+    seen = []
+
+    def new_review(*arguments):
+        problems, frame = [], inspect.currentframe()
+        while frame is not None:
+            if frame.f_code is advise.__code__:
+                problems.append(type(frame.f_locals["problem"]).__name__)
+            frame = frame.f_back
+        seen.append(problems)
+        return Review(*arguments)
+
+    monkeypatch.setattr(pipeline, "Review", new_review)
+    return seen
+
+
+def nested(calls):
+    assert calls
+    return [problems for problems in calls if len(problems) > 1]
+
+
+@pytest.fixture(scope="module")
+def questions(tmp_path_factory):
+    return dict(recorded_questions(tmp_path_factory.mktemp("questions")))
+
+
+def test_a_nested_call_would_be_seen(calls):
+    class OuterProblem(ManualProblem):
+        def propose(self, review):
+            return advise(ManualProblem(())).items
+
+    advise(OuterProblem(()))
+
+    assert nested(calls) == [["ManualProblem", "OuterProblem"]]
+
+
+@pytest.mark.law
+@pytest.mark.parametrize("part", PARTS)
+def test_no_advise_runs_inside_another_for_recorded_questions(part, questions, calls):
+    for name, question in questions.items():
+        if name.partition("/")[0] in FAMILIES.split() and part_of(name) == part:
+            stdin = io.TextIOWrapper(io.BytesIO(question.input.encode()))
+            with mock.patch("sys.stdin", stdin), shared_reading():
+                ask(*question.arguments)
+
+            assert all(len(problems) == 1 for problems in calls), name
+
+    assert {"RiskProblem", "CorrectedProblem"} <= {problems[0] for problems in calls}
+
+
+def test_no_advise_runs_inside_another_in_check(calls):
+    for change in CHANGES.values():
+        if change.command.startswith("check"):
+            change.answer()
+
+    assert nested(calls) == []
+
+
+@pytest.mark.parametrize("name", [name for name in CELLS if name.startswith("new-selector.")])
+def test_no_advise_runs_inside_another_for_a_refused_manifest(name, calls):
+    of_cell("try", name)
+
+    assert nested(calls) == []
+
+
+@needs_programs
+@pytest.mark.parametrize("value", ["nodeSelector.pool=generl", "resources.requests.memory=9Ti"])
+def test_no_advise_runs_inside_another_for_helm(value, calls, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write(chart("app") | {"cluster.yaml": CLUSTER})
+
+    ask("try", "-f", "cluster.yaml", "-n", "prod", f"helm install web app --set {value}")
+
+    assert ["HelmProblem"] in calls
+    assert nested(calls) == []
+
+
+def test_a_fix_is_not_a_candidate():
+    (fix,) = advise(ManualProblem([ManualStep("Install the driver")])).items
+
+    assert isinstance(fix, Fix)
+    assert not issubclass(Fix, Candidate)
+    assert not issubclass(Candidate, Fix)
