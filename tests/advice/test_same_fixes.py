@@ -31,40 +31,43 @@ ROLLOUTS = [
 
 
 KNOWN_FAULTS = {
-    "cases/p01-host-port-and-a-dead-node": "only beforehand: open-node",
-    "cases/v15-claim-for-one-pod-held-by-an-equal": "only beforehand: stop-other",
-    "incidents/one-pod-at-a-time": "only beforehand: stop-other",
-    "reports/pending-pod-of-old-revision": "only beforehand: new-pool",
-    "idle-neighbour.surging-daemonset": "only afterwards: priority",
-    "lost-toleration.daemonset": "only afterwards: correct-value, only beforehand: rollback",
-    "lost-toleration.surging-daemonset": "only afterwards: correct-value, only beforehand: rollback",
-    "missing-claim.on-delete": "only afterwards: create-missing",
-    "missing-claim.recreate": "only afterwards: create-missing",
-    "missing-key.cronjob": "only afterwards: create-missing, only beforehand: correct-value",
-    "missing-key.daemonset": "only beforehand: correct-value",
-    "missing-key.deployment": "only beforehand: correct-value",
-    "missing-key.on-delete": "only afterwards: create-missing, only beforehand: correct-value",
-    "missing-key.recreate": "only beforehand: correct-value",
-    "missing-key.statefulset": "only beforehand: correct-value",
-    "missing-key.surging-daemonset": "only beforehand: correct-value",
-    "more-cpu.deployment": "only beforehand: add-machines",
-    "more-cpu.on-delete": "only beforehand: priority",
-    "more-cpu.statefulset": "only beforehand: add-machines",
-    "more-cpu.surging-daemonset": "only afterwards: priority",
-    "over-quota.statefulset": "only afterwards: request-much-lower",
-    "pod-security.daemonset": "only afterwards: relax-rule",
-    "pod-security.deployment": "only afterwards: relax-rule",
-    "pod-security.recreate": "only afterwards: relax-rule",
-    "pod-security.statefulset": "only afterwards: relax-rule",
-    "pod-security.surging-daemonset": "only afterwards: relax-rule",
-    "selector-typo.cronjob": "only afterwards: relax-rule",
-    "selector-typo.daemonset": "only afterwards: correct-value, only afterwards: open-node, only beforehand: rollback",
-    "selector-typo.surging-daemonset": "only afterwards: correct-value, only afterwards: open-node, only beforehand: rollback",
-    "taken-port.deployment": "only beforehand: add-machines",
-    "taken-port.statefulset": "only beforehand: add-machines",
-    "wrong-unit.statefulset": "only beforehand: new-pool",
+    "cases/p01-host-port-and-a-dead-node": "before: open-node",
+    "cases/v15-claim-for-one-pod-held-by-an-equal": "before: stop-other",
+    "incidents/one-pod-at-a-time": "before: stop-other",
+    "reports/pending-pod-of-old-revision": "before: new-pool",
+    "idle-neighbour.surging-daemonset": "after: priority",
+    "lost-toleration.daemonset": "after: correct-value; before: rollback",
+    "lost-toleration.surging-daemonset": "after: correct-value; before: rollback",
+    "missing-claim.on-delete": "after: create-missing",
+    "missing-claim.recreate": "after: create-missing",
+    "missing-key.cronjob": "after: create-missing; before: correct-value",
+    "missing-key.daemonset": "before: correct-value",
+    "missing-key.deployment": "before: correct-value",
+    "missing-key.on-delete": "after: create-missing; before: correct-value",
+    "missing-key.recreate": "before: correct-value",
+    "missing-key.statefulset": "before: correct-value",
+    "missing-key.surging-daemonset": "before: correct-value",
+    "more-cpu.deployment": "before: add-machines",
+    "more-cpu.on-delete": "before: priority",
+    "more-cpu.statefulset": "before: add-machines",
+    "more-cpu.surging-daemonset": "after: priority",
+    "over-quota.statefulset": "after: request-much-lower",
+    "pod-security.daemonset": "after: relax-rule",
+    "pod-security.deployment": "after: relax-rule",
+    "pod-security.recreate": "after: relax-rule",
+    "pod-security.statefulset": "after: relax-rule",
+    "pod-security.surging-daemonset": "after: relax-rule",
+    "selector-typo.cronjob": "after: relax-rule",
+    "selector-typo.daemonset": "after: correct-value, open-node; before: rollback",
+    "selector-typo.surging-daemonset": "after: correct-value, open-node; before: rollback",
+    "taken-port.deployment": "before: add-machines",
+    "taken-port.statefulset": "before: add-machines",
+    "wrong-unit.statefulset": "before: new-pool",
 }
-"""The cases whose cards differ, although the design does not call for that."""
+"""The cases whose cards differ in a way that the design does not call for.
+
+Each has the remedies that are offered only after the problem has happened, or only before.
+"""
 WAYS_BACK = {"undo-rollout", "take-back"}
 """A rollback exists only after a change. Before it, the user can leave the change out."""
 
@@ -97,8 +100,8 @@ def lacking_in(card, other):
 def differences(happened, foreseen):
     """Return the remedies that only one of the two cards has."""
     assert happened.shown
-    only_after = [f"only afterwards: {kind}" for kind in lacking_in(foreseen, happened)]
-    return only_after + [f"only beforehand: {kind}" for kind in lacking_in(happened, foreseen)]
+    only_after = [f"only after: {kind}" for kind in lacking_in(foreseen, happened)]
+    return only_after + [f"only before: {kind}" for kind in lacking_in(happened, foreseen)]
 
 
 def kinds(answer):

@@ -31,7 +31,7 @@ def test_layers_in_the_docs_are_those_of_the_import_contract() -> None:
     groups, *inside = (c for c in contracts["contracts"] if c["type"] == "layers")
     layers = {each["containers"][0]: " | ".join(each["layers"]).split(" | ") for each in inside}
     places = [(group.removeprefix("kschedx."), name) for group in layers for name in layers[group]]
-    folders = [(package, name) for package, name in places if (PACKAGE / package / name).is_dir()]
+    folders = [place for place in places if PACKAGE.joinpath(*place, "__init__.py").exists()]
     (advice,) = (each for each in inside if each["containers"] == ["kschedx.advice"])
     page = (ROOT / "docs/architecture.md").read_text()
     decision = (ROOT / "docs/decisions/0001-layers-and-libraries.md").read_text()

@@ -22,3 +22,11 @@ def test_taint_that_resembles_no_toleration_is_left_alone():
 
     assert card.shown
     assert "correct-taint" not in card.mentioned
+
+
+def test_taint_is_corrected_together_with_another_cause():
+    web = deployment("web", "1", "", nodeSelector={"disk": "ssd"}, **TOLERATES_GPU)
+
+    card = why([tainted_node("n1", "nvidia.com/gup"), *web])
+
+    assert card.fix("correct-taint+label-node").is_complete

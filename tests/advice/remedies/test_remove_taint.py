@@ -25,3 +25,12 @@ def test_taint_of_an_unhealthy_node_stays():
     unhealthy = tainted_node("n1", "node.kubernetes.io/disk-pressure")
 
     assert "remove-taint" not in why([unhealthy, *deployment("web", "1", "")]).mentioned
+
+
+def test_taint_is_removed_together_with_another_cause():
+    closed = tainted_node("n1", "team")
+    closed["spec"]["unschedulable"] = True
+
+    card = why([closed, *deployment("web", "1", "")])
+
+    assert card.fix("uncordon+remove-taint").is_complete

@@ -37,3 +37,12 @@ def test_taint_of_an_unhealthy_node_is_not_tolerated():
 
     assert card.shown
     assert "add-toleration" not in card.mentioned
+
+
+def test_taint_is_tolerated_together_with_another_cause():
+    closed = tainted_node("n1", "team")
+    closed["spec"]["unschedulable"] = True
+
+    card = why([closed, *deployment("web", "1", "")])
+
+    assert card.fix("uncordon+add-toleration").is_complete

@@ -30,3 +30,11 @@ def test_node_that_is_too_small_stays_cordoned():
 
     assert card.shown
     assert "uncordon" not in card.offered
+
+
+def test_cordon_is_lifted_together_with_another_cause():
+    web = deployment("web", "1", "", nodeSelector={"disk": "ssd"})
+
+    card = why([cordoned_node("n1"), *web])
+
+    assert card.fix("uncordon+label-node").is_complete
