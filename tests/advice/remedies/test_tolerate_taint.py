@@ -2,7 +2,7 @@
 
 from tests.advice.cards import in_why_and_try, of_new_workload, tried, why
 from tests.advice.objects import tainted_node
-from tests.replay.simulate.clusters import deployment, node
+from tests.replay.simulate.clusters import daemon_set, deployment, node
 
 SPOT = "cloud.google.com/gke-spot"
 
@@ -46,3 +46,11 @@ def test_taint_is_tolerated_together_with_another_cause():
     card = why([closed, *deployment("web", "1", "")])
 
     assert card.fix("uncordon+add-toleration").is_complete
+
+
+def test_daemon_set_tolerates_the_taint_that_would_evict_its_pod():
+    items = [node("n1"), *daemon_set("agent", "1", "n1")]
+
+    card = tried(items, "kubectl taint nodes n1 team=db:NoExecute")
+
+    assert card.fix("add-toleration").is_complete
