@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.advice.candidate import Candidate
-from kschedx.advice.edits.edit import Edit
+from kschedx.advice.edits.edit import Edit, PodEdit
 from kschedx.advice.edits.nodes import LabelNodes, NodeEdit
 from kschedx.advice.edits.other_request import LowerOtherRequest
 from kschedx.advice.edits.priority import RaisePriority
@@ -20,6 +20,7 @@ from kschedx.advice.trials.culprit import (
     takes_back,
 )
 from kschedx.advice.trials.facts import ProblemFacts
+from kschedx.model.api.pod import Pod
 from kschedx.replay.simulate.effect import BARE_POD
 
 _NEVER_PASSED: Final = (
@@ -41,7 +42,7 @@ def _own_correction(one: Candidate, other: Candidate, problem: ProblemFacts) -> 
     """If the pod's new template is to blame, undoing it comes before changing nodes or others."""
     single = problem.culprit.single if problem.culprit else None
     is_of_revision = single and single.is_own and single.revision and takes_back(one, problem)
-    is_of_change = problem.before_change is not None and all(map(_puts_back, one.edits))
+    is_of_change = all(_edits_only_change(edit, problem) for edit in one.edits)
     if not (is_of_revision or is_of_change):
         return False
     changes_nodes = any(isinstance(edit, NodeEdit | LabelNodes) for edit in other.edits)
@@ -49,8 +50,12 @@ def _own_correction(one: Candidate, other: Candidate, problem: ProblemFacts) -> 
     return disturbs or changes_nodes or other.remedy_kind in _BUYS_MACHINES
 
 
-def _puts_back(edit: Edit) -> bool:
-    return edit.puts_back or (isinstance(edit, LowerRequest) and bool(edit.as_in))
+def _edits_only_change(edit: Edit, problem: ProblemFacts) -> bool:
+    """Return whether an edit touches nothing but what the user's change writes into a template."""
+    if problem.before_change is None or not isinstance(edit, PodEdit):
+        return False
+    earlier = Pod(spec=problem.before_change.spec)
+    return edit.apply_to_pod(earlier) == earlier
 
 
 def _priority(one: Candidate, _: Candidate, problem: ProblemFacts) -> bool:

@@ -32,8 +32,6 @@ ROLLOUTS = [
 
 KNOWN_FAULTS = {
     "cases/p01-host-port-and-a-dead-node": "before: open-node",
-    "cases/v15-claim-for-one-pod-held-by-an-equal": "before: stop-other",
-    "incidents/one-pod-at-a-time": "before: stop-other",
     "reports/pending-pod-of-old-revision": "before: new-pool",
     "idle-neighbour.surging-daemonset": "after: priority",
     "lost-toleration.daemonset": "after: correct-value; before: rollback",

@@ -27,12 +27,13 @@ from kschedx.advice.remedies.table import remedies
 from kschedx.advice.trials.amounts import fitted, lasting
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.fix_rule import DEEP_CUT, NO_PLACE
-from kschedx.advice.trials.goal import Goal, changed_nodes
+from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.advice.trials.outcomes import Outcomes
 from kschedx.advice.trials.places import would_be_shown
 from kschedx.advice.trials.request_limits import limit_rows
 from kschedx.advice.trials.review import Review
+from kschedx.advice.trials.risk_of_change import changed_nodes
 from kschedx.advice.trials.search import SearchLimits, Solver, Trial, search
 from kschedx.base.record import cached_property, replace
 from kschedx.base.work import Allowance, SearchKind
@@ -266,16 +267,20 @@ def _search_remedies(goal: Goal, review: Review) -> list[Candidate]:
     return [each for each in found if each.harm or not each.replayed or each.edits in kept]
 
 
-def _beside_simulated_fix(found: Iterable[Candidate], facts: ProblemFacts) -> Iterator[Candidate]:
-    """Yield the candidates, with only those manual steps that a simulated fix leaves room for."""
+def _beside_simulated_fix(found: Sequence[Candidate], facts: ProblemFacts) -> Iterator[Candidate]:
+    """Yield the candidates, with only those manual steps that the simulated fixes leave open."""
+    simulated_kinds = {each.remedy_kind for each in found if each.complete and not each.harm}
     for candidate in found:
         step = candidate.manual_step
         if step is None:
             yield candidate
-        elif not step.in_template:  # the remedies have tested the edits of the template
+        elif step.in_template or step.remedy in simulated_kinds:
+            continue  # a remedy has tested such an edit, and has its amounts
+        elif not facts.waits_for_old_pods:
+            yield candidate
+        elif step.remedy.is_repair:
             # The diagnosis has not tested whether the rollout is only in its own way.
-            is_proved = candidate.repairs_cause and not facts.waits_for_old_pods
-            yield replace(candidate, repairs_cause=is_proved)
+            yield replace(candidate, repairs_cause=False)
 
 
 def _for_refused_pods(goal: Goal, review: Review) -> Iterator[Candidate]:

@@ -127,7 +127,9 @@ class PodIncident(Incident):
         return waiting is not None and fix.outcome.ready > waiting.ready
 
     def _keep(self, candidate: Candidate) -> None:
-        if all(candidate.edits != fix.edits for fix in self.fixes):
+        # To undo the culprit's change is harmless, even if the same edit does harm otherwise.
+        alike = (fix for fix in self.fixes if bool(fix.harm) == bool(candidate.harm))
+        if all(candidate.edits != fix.edits for fix in alike):
             add_to_fixes(with_note_on_pool(candidate, self._evidence.scale_up), self.fixes)
 
 

@@ -4,8 +4,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.advice.fix import Fix
-from kschedx.advice.trials.goal import Goal
-from kschedx.advice.trials.tried import Tried
+from kschedx.advice.trials.goal import Goal, Tried
 from kschedx.advice.wording.joint_fixes import with_parts, with_result_row
 from kschedx.base.record import replace
 from kschedx.base.words import agree, few_names, format_count

@@ -28,10 +28,9 @@ from kschedx.advice.prices import with_price
 from kschedx.advice.problems.same_cause import for_all
 from kschedx.advice.remedies.drains.node_steps import with_node_steps
 from kschedx.advice.repetition import Occasion, Repetition
-from kschedx.advice.trials.goal import Goal
+from kschedx.advice.trials.goal import Goal, Tried
 from kschedx.advice.trials.next_drain import repeat_drain
 from kschedx.advice.trials.next_rollout import repeat_rollout
-from kschedx.advice.trials.tried import Tried
 from kschedx.advice.wording.fixes import worded, wording_for
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import agree, few_names, format_count, join_names
@@ -46,6 +45,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload, strategy_of
 from kschedx.model.cluster.ownership import is_custom_workload, template_owner
 from kschedx.model.cluster.printed_commands import kubectl
+from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.template_differences import TemplateDifferences
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.repository.plain_values import ABSENT, fields_of, value_in
@@ -259,7 +259,10 @@ class TriedFix(Record, dict=True):
             made = model.steps  # they have what to check first
         if any(isinstance(edit, ProvideKeys) and edit.command for edit in self._edits):
             made = (FILL_IN_VALUES, *made)
-        return (*made, _MAKE_CHANGE, *steps(later, self._pod, self._cluster)) if later else made
+        later_steps = steps(later, self._pod, self._cluster)
+        if all(_is_in_applied_manifest(step, self.tried.goal) for step in later_steps):
+            return *made, *(replace(step, command="") for step in later_steps)
+        return *made, _MAKE_CHANGE, *later_steps
 
     def _steps_before_drain(self) -> tuple[Step, ...]:
         tried, cluster = self.tried, self.tried.goal.cluster
@@ -329,6 +332,16 @@ def _is_undone_by_change(fix: Candidate, goal: Goal) -> bool:
         if step.target
         and write.name.parts == (step.target.kind, step.target.namespace, step.target.name)
     )
+
+
+def _is_in_applied_manifest(step: Step, goal: Goal) -> bool:
+    """Return whether the script applies a manifest of the step's object, to be edited."""
+    target = step.target
+    if target is None or goal.script is None:
+        return False
+    name = ObjectName(target.kind, target.namespace, target.name)
+    writes = (write for end in goal.script.ends for write in end.request.sent)
+    return any(write.name == name and write.named and write.named.manifest for write in writes)
 
 
 def _writes_field(write: Write, patch: Sequence[Operation]) -> bool:

@@ -16,7 +16,12 @@ from kschedx.advice.trials.review import Review
 from kschedx.advice.wording.fixes import worded, wording_for
 from kschedx.base.record import cached_property, replace
 from kschedx.diagnosis.explain.diagnoses.workloads.refusals import Refused
-from kschedx.diagnosis.explain.diagnoses.workloads.states import PodsNotReady, Suspended, subject_of
+from kschedx.diagnosis.explain.diagnoses.workloads.states import (
+    PodsNotReady,
+    SelectsNoNode,
+    Suspended,
+    subject_of,
+)
 from kschedx.diagnosis.explain.investigation import Investigation
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.job import CronJob, Job
@@ -92,6 +97,9 @@ class WorkloadProblem(Problem):
             solved, words = solver.solve(review, self.found), solver.words(new=False)
             found = [in_context(each, words) for each in solved]
             may_roll_back = isinstance(diagnosis, Refused)
+        elif isinstance(diagnosis, SelectsNoNode):
+            found = manual
+            may_roll_back = True
         else:
             return manual
         if may_roll_back and isinstance(item, Rollable) and (undo := self._rollback(item, manual)):

@@ -8,7 +8,8 @@ from kschedx.advice.edits.edit import Cost, Edit, Edits, PodEdit, Step, Wording
 from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.trials.goal import Goal, changed_nodes
+from kschedx.advice.trials.goal import Goal
+from kschedx.advice.trials.risk_of_change import changed_nodes
 from kschedx.changes.risks.risk import RiskCode
 from kschedx.changes.safety.runs import drain_in
 from kschedx.model.api.meta import LabelSelector, ObjectMeta

@@ -47,7 +47,8 @@ from kschedx.model.cluster.ownership import pods_of, template_owner
 from kschedx.model.cluster.pod_creation import CreationRefusal, ResourceRefusal
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.quotas import QuotaRefusal, quota_use
-from kschedx.model.cluster.use import HEADROOM, ContainerUse
+from kschedx.model.cluster.use import HEADROOM, ContainerUse, was_oom_killed
+from kschedx.model.cluster.views import ClusterView
 from kschedx.model.cluster.workload_progress import living, outdated
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import key_of
@@ -127,6 +128,16 @@ def _for_refusal(refusal: CreationRefusal, item: Workload, admission: Admission)
             cut = LowerRequest(resource, before, after, container.name)
             is_deep = after * 2 < before
             yield _as_in_running_pods(cut, pods_of(admission.snapshot, item)) if is_deep else cut
+
+
+def was_too_little(cut: LowerRequest, pod: Pod, cluster: ClusterView) -> bool:
+    """Return whether the workload's pods show that the cut's earlier amount was not enough."""
+    use = ContainerUse.of(pod, cut.container, cut.resource, cluster)
+    if use is not None and HEADROOM * use.highest > cut.after:
+        return True
+    item = template_owner(pod, cluster.snapshot)
+    pods = pods_of(cluster.snapshot, item) if item and cut.resource == MEMORY else ()
+    return any(was_oom_killed(each, cut.container) for each in pods)
 
 
 def pods_in_rollout(item: Workload, admission: Admission) -> int:

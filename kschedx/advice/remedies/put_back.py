@@ -12,6 +12,7 @@ from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edit, Edits, PodEdit, Wording, apply_to_workload
 from kschedx.advice.edits.resources import LowerRequest, request_of
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
+from kschedx.advice.remedies.lower_request import was_too_little
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.facts import ProblemFacts
@@ -20,13 +21,11 @@ from kschedx.advice.trials.search import Trial
 from kschedx.base.record import replace
 from kschedx.base.words import join_all
 from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
-from kschedx.model.api.quantity import MEMORY
 from kschedx.model.api.workloads.workload import Rollable, Workload
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.operators import followers_of, operator_of_pod
-from kschedx.model.cluster.ownership import pods_of
-from kschedx.model.cluster.use import HEADROOM, ContainerUse, was_oom_killed
 from kschedx.model.snapshot.admission.unread_fields import as_written
+from kschedx.replay.schedulers.kube.configuration import DEFAULT_SCHEDULER
 
 _FIELDS: Final = {
     "node_selector": "nodeSelector",
@@ -84,7 +83,7 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
     if item is None or earlier is None or not earlier.spec.containers:
         return
     spec = item.template.spec
-    changed = [name for name in _FIELDS if getattr(spec, name) != getattr(earlier.spec, name)]
+    changed = [name for name in _FIELDS if _value(spec, name) != _value(earlier.spec, name)]
     cuts = tuple(_earlier_requests(spec, earlier.spec, incident))
     choices: list[Edits] = [(PutFieldsBack((name,), earlier.spec),) for name in changed]
     choices += [(cut,) for cut in cuts]
@@ -107,6 +106,12 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
             return
 
 
+def _value(spec: PodSpec, name: str) -> object:
+    """Return a field of the spec. A manifest may leave out the scheduler that a server fills in."""
+    value = getattr(spec, name)
+    return "" if (name, value) == ("scheduler_name", DEFAULT_SCHEDULER) else value
+
+
 def _earlier_requests(
     spec: PodSpec, earlier: PodSpec, incident: Incident
 ) -> Iterator[LowerRequest]:
@@ -117,27 +122,19 @@ def _earlier_requests(
         for resource in sorted(container.resources.requests):
             now = request_of(spec, container.name, resource)
             before = request_of(earlier, container.name, resource)
-            if 0 < before < now and not _was_too_little(container.name, resource, before, incident):
-                yield LowerRequest(
-                    resource,
-                    now,
-                    before,
-                    container.name,
-                    as_in="it requested before the change",
-                    followers=followers_of(pod, container.name, snapshot),
-                    keeps_limit=bool(operator_of_pod(pod, snapshot)),
-                )
-
-
-def _was_too_little(container: str, resource: str, request: int, incident: Incident) -> bool:
-    """Return whether the pods show that a request was raised for a reason."""
-    cluster = incident.cluster
-    use = ContainerUse.of(incident.pod, container, resource, cluster)
-    if use is not None and HEADROOM * use.highest > request:
-        return True
-    item = incident.workload
-    pods = pods_of(cluster.snapshot, item) if item and resource == MEMORY else ()
-    return any(was_oom_killed(pod, container) for pod in pods)
+            if not 0 < before < now:
+                continue
+            cut = LowerRequest(
+                resource,
+                now,
+                before,
+                container.name,
+                as_in="it requested before the change",
+                followers=followers_of(pod, container.name, snapshot),
+                keeps_limit=bool(operator_of_pod(pod, snapshot)),
+            )
+            if not was_too_little(cut, pod, incident.cluster):
+                yield cut
 
 
 def _edits_pod(edits: Edits) -> bool:

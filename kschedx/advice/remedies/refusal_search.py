@@ -32,16 +32,17 @@ from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.advice.remedies.lower_request import lower_without_surge
 from kschedx.advice.remedies.node_search.edit_sets import is_fixable
 from kschedx.advice.remedies.node_search.search import Hints, solve_pod
+from kschedx.advice.remedies.raise_quota import missing_pods
 from kschedx.advice.remedies.stop_old_pod_first import leaner_strategies
 from kschedx.advice.remedies.table import remedies
 from kschedx.advice.remedies.take_back_culprit import edits_to_take_back
+from kschedx.advice.remedies.waiting_for_quota import full_quotas, waiting_for_quotas
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.amounts import fitted, least
-from kschedx.advice.trials.goal import Goal
+from kschedx.advice.trials.goal import Goal, Tried
 from kschedx.advice.trials.outcomes import with_new_nodes
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import SearchLimits, Solver, Trial, search
-from kschedx.advice.trials.tried import Tried
 from kschedx.advice.wording.fixes import wording_for
 from kschedx.base.record import replace
 from kschedx.base.words import agree, few_names, format_count
@@ -56,16 +57,13 @@ from kschedx.diagnosis.rows.row import Label, Row, simulated
 from kschedx.model.api.core import Namespace, ServiceAccount
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.scheduling import PriorityClass
-from kschedx.model.api.workloads.daemonset import DaemonSet
-from kschedx.model.api.workloads.deployment import Deployment
-from kschedx.model.api.workloads.job import Job
-from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import Rollable, Workload
 from kschedx.model.cluster.named_objects import NAMED, NO_SERVICE_ACCOUNT
 from kschedx.model.cluster.ownership import Owner, pods_of
 from kschedx.model.cluster.pod_creation import CreationRefusal
-from kschedx.model.cluster.quotas import QuotaRefusal, next_quota_refusals
-from kschedx.model.cluster.workload import WorkloadState, has_failure_on_record, state_of
+from kschedx.model.cluster.quotas import QuotaRefusal, counted_resource, next_quota_refusals
+from kschedx.model.cluster.round_amounts import round_up
+from kschedx.model.cluster.workload import WorkloadState, has_failure_on_record
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -134,7 +132,9 @@ class RefusalSolver(Solver[_Trial]):
         self._backs_off = has_failure_on_record(snapshot, item) and not item.runs_to_completion
         self._has_own_answer = goal is None
         """Whether the fixes are the whole answer, and no change adds its own."""
-        self._competitors = () if goal else _waiting_for_same_quota(item, snapshot, plane)
+        quotas = [] if goal else [each.quota for each in full_quotas(item, snapshot, plane)]
+        self._competitors = waiting_for_quotas(quotas, item, snapshot, plane)
+        """The other workloads that wait for the same quota, and so are in the simulation too."""
         self._goal = goal or (self._own_goal(snapshot) if self._simulates else None)
         self._rolls = self._goal is not None and self._goal.rollout is not None
         self._advice: Sequence[ManualStep] = ()
@@ -188,8 +188,9 @@ class RefusalSolver(Solver[_Trial]):
         self._advice = Proposals(found).manual_steps if found else ()
         searched = search(self, SearchLimits(max_per_kind=1), review)
         tested = [self._with_later_effects(each) for each in searched if not each.harm]
-        if not any(each.repairs_cause and review.would_show(each) for each in tested):
-            kept = [step for step in self._advice if step.removes_cause or not tested]
+        shown = list(filter(review.would_show, tested))
+        if not any(each.repairs_cause for each in shown):
+            kept = [step for step in self._advice if step.removes_cause or not shown]
             tested += map(Candidate.of_manual_step, kept)
         return [*tested, *(each for each in searched if each.harm)]
 
@@ -232,6 +233,8 @@ class RefusalSolver(Solver[_Trial]):
             edits = tuple(
                 replace(e, for_rollout=0) if isinstance(e, RaiseQuota) else e for e in edits
             )
+        if not self._has_own_answer:
+            edits = tuple(map(self._with_room_for_bystanders, edits))
         fix = self._with_all_victims(self._tested(edits or trial.edits))
         self._has_lower_request |= LowerRequest.code in fix.codes
         if not set(fix.codes) <= {edit.code for edit in first}:
@@ -240,6 +243,26 @@ class RefusalSolver(Solver[_Trial]):
         return replace(
             fix, stated_kind=kind if kind.is_repair else None, repairs_cause=kind.is_repair
         )
+
+    def _with_room_for_bystanders(self, edit: Edit) -> Edit:
+        """Raise a quota further, for the workloads outside the change that wait for it already.
+
+        The simulation of a change leaves their controllers alone, but they may take the room first.
+        """
+        if not isinstance(edit, RaiseQuota) or self._goal is None:
+            return edit
+        snapshot = self._goal.cluster.snapshot
+        admission = Admission(snapshot, self._plane.server)
+        needed = 0
+        for other in waiting_for_quotas([edit.quota], self._item, snapshot, self._plane):
+            if Owner.of(other) in self._goal.run.world.subjects:
+                continue
+            for refusal in full_quotas(other, snapshot, self._plane):
+                if (refusal.quota, refusal.resource) == (edit.quota, edit.resource):
+                    needed += refusal.need * missing_pods(refusal, other, admission)
+        if not needed:
+            return edit
+        return replace(edit, after=round_up(counted_resource(edit.resource), edit.after + needed))
 
     def _with_later_effects(self, fix: Candidate) -> Candidate:
         if self._goal is not None and self._has_own_answer:
@@ -403,26 +426,6 @@ class RefusalSolver(Solver[_Trial]):
             step = "the higher quota" if isinstance(first[0], RaiseQuota) else "the first step"
             left = f"{format_count(count, 'pod')} still {agree(count, 'fits', 'fit')} no node"
             yield Row(Label.NOTE, f"with {step} alone, {left}", is_replayed=True)
-
-
-def _waiting_for_same_quota(
-    item: Workload, snapshot: Snapshot, plane: ControlPlane
-) -> tuple[Workload, ...]:
-    """Return the other workloads whose next pods are refused by a quota that refuses `item` too."""
-    if not snapshot.in_namespace(ResourceQuota, item.namespace):
-        return ()
-
-    def full_quotas(workload: Workload) -> set[str]:
-        refusals = state_of(snapshot, workload, plane.server).not_created
-        return {each.quota for each in refusals if isinstance(each, QuotaRefusal) and each.need}
-
-    own_quotas = full_quotas(item)
-    if not own_quotas:
-        return ()
-    kinds = (Deployment, StatefulSet, DaemonSet, Job)
-    near = (each for kind in kinds for each in snapshot.in_namespace(kind, item.namespace).values())
-    others = (each for each in near if Owner.of(each) != Owner.of(item))
-    return tuple(each for each in others if not own_quotas.isdisjoint(full_quotas(each)))
 
 
 def _is_real(edit: Edit, nodes: Container[str]) -> bool:

@@ -4,68 +4,68 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import partial
-from itertools import chain
-from typing import TYPE_CHECKING, Any, Final
+from itertools import takewhile
+from typing import TYPE_CHECKING, Any
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.cloud_pools import kind_in
-from kschedx.advice.edits.drains import BeforeDrain
-from kschedx.advice.edits.edit import Edit, Edits, apply_all, apply_to_workload
+from kschedx.advice.edits.drains import BeforeDrain, RestartElsewhere
+from kschedx.advice.edits.edit import Edits, apply_all, apply_to_workload
+from kschedx.advice.edits.moves import held_pods, moved_pods
 from kschedx.advice.edits.resources import LowerAmount, LowerRequest
 from kschedx.advice.harm import harm
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.places import MAX_SHOWN
+from kschedx.advice.trials.risk_of_change import LIMIT_KINDS, RiskOfChange
 from kschedx.advice.trials.search import Trial
-from kschedx.advice.trials.tried import Tried
 from kschedx.base.record import Record, cached_property, field, replace
-from kschedx.changes.risks.risk import Risk, RiskCode
+from kschedx.base.words import few_names
+from kschedx.base.work import Allowance, SearchKind, extra_work_limit
+from kschedx.changes.risks.risk import Risk, RiskCode, origin_of
+from kschedx.changes.safety.detectors.availability import preemptors_of, workload_risks
 from kschedx.changes.safety.detectors.stuck import stuck_workload
+from kschedx.changes.safety.detectors.table import assess_one_order
+from kschedx.changes.safety.next_pod import NextPod
 from kschedx.changes.safety.result import AssessmentOptions, ChangeResult
-from kschedx.changes.safety.runs import drain_in, script_in
-from kschedx.changes.scenarios.drain.analysis import DrainAnalysis
-from kschedx.changes.scenarios.drain.variants import Blockers
-from kschedx.changes.scenarios.pending_pod import with_autoscaler
-from kschedx.changes.scenarios.rollout.report import FailedEdits
+from kschedx.changes.safety.runs import drain_in, rollouts_in, script_in
+from kschedx.changes.scenarios.drain.damage import outcome_of
+from kschedx.changes.scenarios.drain.description import describe
+from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
+from kschedx.changes.scenarios.drain.report import DrainOutcome, DrainRun
+from kschedx.changes.scenarios.failure import SimulatedFailure
+from kschedx.changes.scenarios.missing_pods import why_undecided
+from kschedx.changes.scenarios.pending_pod import evidence_of, with_autoscaler
+from kschedx.changes.scenarios.rollout.description import workload_outcome
+from kschedx.changes.scenarios.rollout.report import FailedEdits, RolloutOutcome
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.investigation import Investigation, investigate
 from kschedx.diagnosis.explain.rejections.funnel import Stage
-from kschedx.model.api.meta import Object
-from kschedx.model.api.node import Node
-from kschedx.model.api.pod import Pod
-from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.workloads.job import CronJob
-from kschedx.model.api.workloads.workload import Rollable, Workload
-from kschedx.model.cluster.operators import operator_of_pod
 from kschedx.model.cluster.ownership import Owner
-from kschedx.model.cluster.views import ClusterView
+from kschedx.model.cluster.pod_creation import CreationRefusal
+from kschedx.model.cluster.quotas import QuotaRefusal
+from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.change import Apply, Change, Cordon, Settle
 from kschedx.replay.simulate.conditions import Conditions
-from kschedx.replay.simulate.controllers.templates import pod_from_template
+from kschedx.replay.simulate.effect import worst_of_each
 from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.end_state import read_outcome, with_moves
+from kschedx.replay.simulate.experiment import next_rollout
+from kschedx.replay.simulate.initial_state import InitialState
+from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Choices
+from kschedx.replay.simulate.outcome import Outcome, Stop
 from kschedx.replay.simulate.scenario import PlainChange, Scenario, Simulated
+from kschedx.replay.simulate.world import World
 
 if TYPE_CHECKING:
-    from kschedx.changes.deploy.simulated import SimulatedScript
-
-_CORRECTED: Final = (LimitRange, ResourceQuota)
-"""The kinds of limits that a fix may correct after the script has written them."""
+    pass
 
 
-class Goal(Record, dict=True):
+class Goal(RiskOfChange):
     """The problem of removing one risk. Its lists are filled in by the search."""
 
-    risk: Risk
-    run: Simulated
-    """The whole change, in an order of events that has the risk."""
-    options: AssessmentOptions
-    known: Sequence[Risk] = ()
-    """All risks that the change has without a fix."""
-    rollout: StuckRollout | None = None
-    """The stuck rollout, if that is the risk."""
-    drain: DrainAnalysis | None = None
-    """The stuck drain, likewise."""
     result: ChangeResult | None = None
     """The assessment of `run`, if it is at hand."""
     orders: Sequence[Choices] = ()
@@ -91,84 +91,6 @@ class Goal(Record, dict=True):
         """Return the goal that a rollout completes."""
         risk = stuck_workload(stuck.worst.owner)
         return cls(risk, stuck.worst, AssessmentOptions(looks_ahead=False), rollout=stuck)
-
-    @cached_property
-    def owner(self) -> Owner:
-        """The workload at risk. For a webhook's outage, it is that of the webhook."""
-        world, risk = self.run.world, self.risk
-        if self.blockers is not None:
-            live = self.blockers.stuck.blocked[0].pod
-        elif risk.workload is not None:
-            return risk.effect.owner if risk.effect else Owner(*risk.workload.parts)
-        else:
-            lost = (
-                w for w in world.initial.webhooks if w.webhook.name in world.webhooks.interrupted
-            )
-            live = world.initial.store.pods[
-                next(chain(lost, world.webhooks.without_endpoint())).pods[0]
-            ]
-        return world.store.workload_of(live) or Owner.of(live.pod)
-
-    @property
-    def name(self) -> str:
-        """The name of the workload at risk, as the user knows it."""
-        return self.risk.workload.name if self.risk.workload else self.owner.name
-
-    @property
-    def script(self) -> SimulatedScript | None:
-        """The simulated script; None if the change is not one."""
-        return script_in(self.run)
-
-    @property
-    def blockers(self) -> Blockers | None:
-        return self.drain.blockers if self.drain else None
-
-    @property
-    def cluster(self) -> ClusterView:
-        """The cluster before the change."""
-        return self.run.scenario.cluster
-
-    def item(self, owner: Owner | None = None) -> Workload | None:
-        """Return a workload as the change leaves it. For a CronJob, that is its next Job."""
-        owner = owner or self.owner
-        if cron_job := self.cron_job(owner):
-            return cron_job.next_run()
-        return self.run.world.store.workloads.get(owner)
-
-    def stored(self, owner: Owner | None = None) -> Workload | None:
-        """Return a workload as it is before the change; None if the change creates it."""
-        owner = owner or self.owner
-        if owner.kind == CronJob.kind_name:
-            earlier = self.cluster.snapshot.get(CronJob, f"{owner.namespace}/{owner.name}")
-            return earlier.next_run() if earlier else None
-        run = self.rollout.worst if self.rollout else self.run
-        return run.world.initial.store.workloads.get(owner)
-
-    def cron_job(self, owner: Owner) -> CronJob | None:
-        """Return the CronJob that `owner` names, as the change leaves it; None for other kinds."""
-        if owner.kind != CronJob.kind_name:
-            return None
-        return self.run.world.snapshot.get(CronJob, f"{owner.namespace}/{owner.name}")
-
-    def pod(self, owner: Owner | None = None) -> Pod:
-        """Return a pod of a workload: a new one if the change writes it, or else one of today."""
-        owner = owner or self.owner
-        world = self.run.world
-        if cron_job := self.cron_job(owner):
-            # The steps must name the CronJob, since the Job of its next run has a made-up name.
-            return pod_from_template(cron_job.template, cron_job, cron_job.name, {}, "")
-        pods = pods_under(owner, world.initial.store) or pods_under(owner, world.store)
-        item = self.item(owner)
-        is_new = owner in world.subjects or not pods or operator_of_pod(pods[0].pod, world.snapshot)
-        if item is not None and is_new:
-            return pod_from_template(item.template, item, item.name, {}, "")
-        return pods[0].pod if pods else Pod()
-
-    @property
-    def has_editable_template(self) -> bool:
-        """Whether the workload at risk can get another template, before the change or in it."""
-        is_written = self.owner in self.run.world.subjects
-        return is_written or isinstance(self.item(), Rollable) or bool(self.cron_job(self.owner))
 
     @cached_property
     def investigation(self) -> Investigation | None:
@@ -259,24 +181,10 @@ class Goal(Record, dict=True):
         edited = apply_all(later, self.pod(), end)[1].snapshot
         items = [
             edited.all(kind)[key]
-            for kind in _CORRECTED
+            for kind in LIMIT_KINDS
             for key in end.snapshot.changed_keys(kind, edited)
         ]
         return script.scenario.followed_by(items)
-
-    @cached_property
-    def written_limits(self) -> list[Object]:
-        """The quotas and the like that the script writes, as it leaves them."""
-        before, now = self.cluster.snapshot, self.run.world.snapshot
-        items = (
-            now.get(kind, key) for kind in _CORRECTED for key in before.changed_keys(kind, now)
-        )
-        return [item for item in items if item and item.namespace == self.owner.namespace]
-
-    def must_follow(self, edit: Edit) -> bool:
-        """Return whether an edit can be made only after the script, which writes its object."""
-        is_of_limit = edit.edits_kind in _CORRECTED
-        return is_of_limit and any(type(item) is edit.edits_kind for item in self.written_limits)
 
     def is_as_good(self, trial: Trial, edits: Edits) -> bool:
         """Return whether other edits reach the goal as far and as cheaply as the fix."""
@@ -325,18 +233,275 @@ class Goal(Record, dict=True):
         return kind_in(trial.edits, self.cluster)
 
 
-def changed_nodes(goal: Goal) -> set[str]:
-    """Return the nodes that the change closes or removes. A fix must not count on them."""
-    drain, now = drain_in(goal.run), goal.run.world.snapshot
-    before = goal.cluster.snapshot
-    changed = set(drain.maintenance.nodes if drain else ())
-    for name in before.changed_keys(Node, now):
-        old, new = before.get(Node, name), now.get(Node, name)
-        if (
-            old is None
-            or new is None
-            or old.spec != new.spec
-            or old.labels.items() - new.labels.items()
-        ):
-            changed.add(name)
-    return changed
+class Tried(Record, dict=True):
+    """The change with the edits of one fix, in one order of events."""
+
+    goal: Goal
+    trial: Trial
+    part: Simulated
+    """The run of the fix's scenario, which may be one part of a script."""
+    preparation: Simulated | None = None
+    """The rollouts that the edits start before the change."""
+    same_run: Tried | None = None
+    """The same simulation, for the goal of another workload. It has the assessment already."""
+
+    @cached_property
+    def run(self) -> Simulated:
+        return self.part.scenario.whole(self.part)
+
+    @property
+    def owner(self) -> Owner:
+        return self.trial.owner or self.goal.owner
+
+    @cached_property
+    def rollout(self) -> StuckRollout | None:
+        """The run of the rollout that the goal is to complete; None for any other goal."""
+        if self.goal.rollout is None or not self.trial.edits:
+            return self.goal.rollout
+        found = rollouts_in(self.run).get(self.goal.owner)
+        return StuckRollout(found) if found else None
+
+    @cached_property
+    def drain(self) -> SimulatedMaintenance | None:
+        return drain_in(self.part)
+
+    @cached_property
+    def result(self) -> ChangeResult:
+        if self.same_run is not None:
+            return self.same_run.result
+        if self.goal.result is not None and not self.trial.edits:
+            return self.goal.result
+        return assess_one_order(self.run, self.goal.options)
+
+    @cached_property
+    def risks(self) -> Sequence[Risk]:
+        """The risks of the change and of the rollout before it."""
+        risks = self.result.assessment.risks
+        if self.preparation is None:
+            return risks
+        return (*workload_risks(self.preparation.world, self.preparation.effects), *risks)
+
+    @property
+    def defeats_change(self) -> bool:
+        """Whether the fix gets a command refused, which would remove any risk of it."""
+        if self.goal.drain or not script_in(self.run):
+            return False  # these reach their goal only if they are carried out
+        refused = {risk.key for risk in self.risks if risk.code is RiskCode.REFUSED}
+        return not refused <= {risk.key for risk in self.goal.known}
+
+    @cached_property
+    def completes(self) -> dict[Owner, bool]:
+        """Whether each rollout of the change completes."""
+        return {owner: each.succeeds for owner, each in rollouts_in(self.run).items()}
+
+    @cached_property
+    def unfinished(self) -> list[Owner]:
+        """The workloads whose rollouts get stuck, and did not without the edits."""
+        stuck = {owner for owner, completes in self.completes.items() if not completes}
+        stuck -= {owner for owner, each in rollouts_in(self.goal.run).items() if not each.succeeds}
+        return sorted(stuck.union(self.drain.unfinished if self.drain else ()))
+
+    @property
+    def world(self) -> World:
+        """The state in which the stuck part of the change ends, or else the whole."""
+        return self.rollout.worst.world if self.rollout else self.run.world
+
+    @cached_property
+    def others(self) -> list[Tried]:
+        """The same simulation for each workload with the same cause, with the edits that it got."""
+        own_edits = self.goal.edits_of_others(self.trial)
+        return [
+            Tried(
+                other,
+                Trial(own_edits.get(other.owner, self.trial.edits), model=self.trial.model),
+                self.part,
+                self.preparation,
+                same_run=self,
+            )
+            for other in self.goal.alike
+        ]
+
+    @cached_property
+    def still_failing(self) -> list[Tried]:
+        """Those of `others` whose workloads keep the risk."""
+        return [other for other in self.others if not other.reaches_own_goal]
+
+    @property
+    def first_failing(self) -> Tried:
+        """This simulation, as seen by the first workload that keeps the risk."""
+        if self.reaches_own_goal and self.still_failing and not self.trial.is_for_one:
+            return self.still_failing[0]
+        return self
+
+    @property
+    def refusals(self) -> Sequence[CreationRefusal]:
+        """What keeps the workload from creating a pod in the end."""
+        if self.rollout is not None:
+            return self.rollout.run.refusals
+        risk = self.goal.risk
+        if risk.code is RiskCode.NO_ROLLOUT and origin_of(risk).refusal:
+            origins = (origin_of(each) for each in self.risks if each.key == risk.key)
+            return [each.refusal for each in origins if each.refusal]
+        if next_pod := self.failing_next_pod:
+            refusal = next_pod.any_refusal
+        else:
+            refusal = (self._world_after_deletions or self.world).refusal_of(self.owner)
+        return [refusal] if refusal else []
+
+    @property
+    def quota_refusals(self) -> list[QuotaRefusal]:
+        """The full quotas that stop any workload which the change writes, or puts at risk."""
+        world = self.run.world
+        owners = (each for owner in world.subjects for each in world.store.with_replica_sets(owner))
+        refusals = [*map(world.blocked.reasons.get, sorted(owners)), *self.first_failing.refusals]
+        return [each for each in refusals if isinstance(each, QuotaRefusal) and each.need]
+
+    @property
+    def failing_next_pod(self) -> NextPod | None:
+        """The replacement of a pod or the next run of a CronJob that fails, if that is the risk."""
+        if self.goal.risk.code is not RiskCode.NO_RESTART:
+            return None
+        if self.owner.kind == CronJob.kind_name:
+            runs = self.result.next_runs
+            return runs.failing.get(ObjectName(*self.owner)) if runs else None
+        restarts = self.result.restarts
+        return restarts.failing.get(self.owner) if restarts else None
+
+    @property
+    def _world_after_deletions(self) -> World | None:
+        """The state in which a workload with OnDelete gets stuck, if that is the risk."""
+        if self.goal.risk.code is not RiskCode.NO_RESTART:
+            return None
+        replacements = self.result.replacements
+        return replacements.result.world if self.owner in replacements.failing else None
+
+    def pending_pods(self, owners: Sequence[Owner]) -> list[LivePod]:
+        """Return the new pods of these workloads that have no node in the end."""
+        world = self.run.world
+        pods = (live for owner in owners for live in pods_under(owner, world.store))
+        return [
+            live
+            for live in pods
+            if not (live.node or world.initial.has(live) or live.key in world.not_checked)
+        ]
+
+    def waiting_pod(self, owners: Sequence[Owner]) -> Evidence | None:
+        """Replay the pod of these workloads that needs a node next; None if none does."""
+        goal = self.goal
+        world = self.run.world
+        if later := self._world_after_deletions:
+            waiting = (live for live in later.store.pods_of_workload(self.owner) if not live.node)
+            return next((evidence_of(later, live) for live in waiting), None)
+        if goal.risk.code is RiskCode.NO_RESTART:
+            next_pod = self.failing_next_pod
+            return next_pod.evidence() if next_pod and next_pod.gets_node is False else None
+        if self.rollout is not None:
+            live = self.rollout.worst.stuck_pod
+            return evidence_of(self.rollout.worst.world, live) if live and not live.node else None
+
+        # A victim may fit nowhere else, or never come back. Room for the newcomer spares it too.
+        pods = self.pending_pods([*owners, *sorted(world.subjects)])
+        pods = pods or list(preemptors_of(goal.owner, world))
+        return evidence_of(world, pods[0]) if pods else None
+
+    @cached_property
+    def reaches_goal(self) -> bool:
+        """Whether the risk is gone for all workloads that the trial is for."""
+        return self.reaches_own_goal and (self.trial.is_for_one or not self.still_failing)
+
+    @cached_property
+    def reaches_own_goal(self) -> bool:
+        """Whether the goal's risk is gone, and is neither unknown nor replaced by a worse one."""
+        goal, run, risk = self.goal, self.run, self.goal.risk
+        is_prepared = self.preparation is None or self.preparation.succeeds
+        if goal.rollout is not None:
+            completes = self.rollout is not None and not self.rollout.run.outcome.stops
+            return completes and is_prepared
+        if goal.drain is not None:
+            return (
+                self.drain is not None
+                and self.drain.succeeds
+                and self.drain_run.outcome is DrainOutcome.COMPLETES
+            )
+        if not (is_prepared and (run.succeeds or isinstance(run, SimulatedFailure))):
+            return False
+        if why_undecided(run.world, goal.owner) or run.result.reader.effect(goal.owner).is_short:
+            return False
+        restarts = self.result.restarts if risk.code is RiskCode.NO_RESTART else None
+        if restarts and restarts.is_unknown(goal.owner):
+            return False
+        worse = (RiskCode.OUTAGE,) if risk.code is RiskCode.PREEMPTION else ()
+        return not any(
+            e.workload == risk.workload and e.code in (risk.code, *worse) for e in self.risks
+        )
+
+    @cached_property
+    def holds_in_all_orders(self) -> bool:
+        """Whether the fix reaches the goal in the other orders, while work is left."""
+        is_enough = extra_work_limit()
+        orders = takewhile(lambda _: not is_enough(), self.goal.orders)
+        runs = (self.part.scenario.simulate(order.repeat()) for order in orders)
+        return all(replace(self, part=run).reaches_goal for run in runs)
+
+    @cached_property
+    def next_rollout(self) -> Stop | None:
+        """What stops a later restart, if the edits let a stuck rollout complete."""
+        after = self.rollout
+        if after and self.trial.edits and after.run.outcome is RolloutOutcome.COMPLETES:
+            with Allowance(SearchKind.ROLLOUT_OF_FIX):
+                # The restart goes on in the same world, so all facts of its end are cached first.
+                _ = [(other.outcome, other.reaches_own_goal) for other in self.others]
+                _ = self.outcome, self.risks, self.unfinished, self.reaches_goal, after.pending
+                return next_rollout(after.worst.result, after.worst.item)
+        return None
+
+    def with_next_rollout(self, candidate: Candidate) -> Candidate:
+        if candidate.outcome is None or self.next_rollout is None:
+            return candidate
+        outcome = replace(candidate.outcome, next_rollout=self.next_rollout)
+        return replace(candidate, outcome=outcome)
+
+    @cached_property
+    def drain_run(self) -> DrainRun:
+        assert self.drain is not None
+        return describe(self.drain)
+
+    @cached_property
+    def outcome(self) -> Outcome:
+        """How far the edited workload gets, as the rows of a fix and its JSON tell it."""
+        before, edits = self.goal.run.world.initial, self.trial.edits
+        failing = []
+        if self.rollout is not None:
+            outcome = workload_outcome(self.rollout.worst, before)
+            outcome = replace(outcome, replaces_pods=outcome.replaces_pods or not outcome.waiting)
+            failing = before.unready.of(self.owner)
+        elif self.drain is not None and self.goal.drain is not None:
+            end_state = (
+                self.drain_run.end_state
+                if edits
+                else replace(self.goal.drain.end_state, completes=False)
+            )
+            outcome = outcome_of(self.drain, end_state, self.owner, before)
+            failing = _restarted_failing_pods(edits, before)
+        else:
+            outcome = read_outcome(self.run.world, self.owner, before)
+            is_written = self.preparation is not None or self.owner in self.run.world.subjects
+            effects = *self.run.effects, *(self.preparation.effects if self.preparation else ())
+            outcome = replace(
+                outcome,
+                replaces_pods=outcome.replaces_pods and is_written,
+                effects=worst_of_each(effects),
+                stop=None if self.reaches_goal else outcome.stop,
+            )
+        # The answer states the controller's assumptions once, for all fixes.
+        names = few_names([live.pod.name for live in failing])
+        outcome = replace(
+            outcome, assumptions=(f"the new pods become Ready, unlike {names}",) if names else ()
+        )
+        return with_moves(outcome, moved_pods(edits), before, held_pods(edits))
+
+
+def _restarted_failing_pods(edits: Edits, before: InitialState) -> list[LivePod]:
+    """Return the failing pods of the workloads that a fix restarts. Their fault may recur."""
+    owners = (edit.owner for edit in edits if isinstance(edit, RestartElsewhere))
+    return [live for owner in owners for live in before.unready.of(owner)]

@@ -447,8 +447,7 @@ class World:
         on_node = bool(live.node) and not live.terminal
         if not live.terminal:
             self._remove_from_cluster(live)
-        # count/pods includes a finished pod until it is deleted.
-        if not (live.terminal and live.terminating):
+        if not (live.terminal and live.terminating):  # count/pods includes a finished pod
             self._retry_blocked_controllers(live)
         self.notify_pod_changed(live)
         if on_node or live.pod.status.nominated_node_name:

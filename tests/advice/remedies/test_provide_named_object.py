@@ -32,7 +32,7 @@ def test_misspelt_service_account_is_corrected_first(command):
 def test_deleted_priority_class_gets_the_value_that_a_pod_still_has(command):
     older = pod("older", "1", on="n1", priorityClassName="high", priority=700)
 
-    card = of_refused(command, older, priorityClassName="high")
+    card = of_refused(command, older, priorityClassName="high", priority=None)
 
     assert "kubectl create priorityclass high --value=700" in card.fix("create-priority-class").text
 

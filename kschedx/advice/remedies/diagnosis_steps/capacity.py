@@ -30,6 +30,7 @@ from kschedx.advice.remedies.diagnosis_steps.own_spec import (
     with_lower_requests,
 )
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
+from kschedx.advice.remedies.lower_request import was_too_little
 from kschedx.advice.remedies.new_nodes.manual import (
     for_quota,
     for_unknown_maximum,
@@ -218,8 +219,12 @@ class PodTooLargeProposer(Proposer):
         found = self.diagnosis
         if (proven := found.proven_request(evidence)) is not None:
             # A request that nearly fits was meant, and an autoscaler may have a node for it.
-            if found.requested > 2 * found.usable or evidence.replay_autoscaler is None:
-                yield (_lower_request(proven, evidence),)
+            is_mistake = found.requested > 2 * found.usable or evidence.replay_autoscaler is None
+            cut = _lower_request(proven, evidence)
+            if is_mistake and not was_too_little(
+                cut, evidence.pod, evidence.before or evidence.cluster
+            ):
+                yield (cut,)
         elif requests := found.wrong_units(evidence):
             yield tuple(_lower_request(request, evidence) for request in requests)
 

@@ -6,9 +6,9 @@ from typing import Final
 
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.remedies.new_nodes.more_room import Ending, MoreRoom
-from kschedx.advice.trials.goal import Goal, changed_nodes
+from kschedx.advice.trials.goal import Goal, Tried
+from kschedx.advice.trials.risk_of_change import changed_nodes
 from kschedx.advice.trials.search import Trial
-from kschedx.advice.trials.tried import Tried
 from kschedx.changes.scenarios.pending_pod import pending_summary
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row

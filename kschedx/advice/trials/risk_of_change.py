@@ -1,0 +1,159 @@
+"""RiskOfChange: one risk of a simulated change, with the workload that it is about."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import chain
+from typing import TYPE_CHECKING, Final
+
+from kschedx.advice.edits.edit import Edit
+from kschedx.base.record import Record, cached_property
+from kschedx.changes.risks.risk import Risk
+from kschedx.changes.safety.result import AssessmentOptions
+from kschedx.changes.safety.runs import drain_in, script_in
+from kschedx.changes.scenarios.drain.variants import Blockers
+from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.policy import LimitRange, ResourceQuota
+from kschedx.model.api.workloads.job import CronJob
+from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.cluster.operators import operator_of_pod
+from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.views import ClusterView
+from kschedx.replay.simulate.controllers.templates import pod_from_template
+from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.scenario import Simulated
+
+if TYPE_CHECKING:
+    from kschedx.changes.deploy.simulated import SimulatedScript
+    from kschedx.changes.scenarios.drain.analysis import DrainAnalysis
+
+
+LIMIT_KINDS: Final = (LimitRange, ResourceQuota)
+"""The kinds of limits that a fix may correct after the script has written them."""
+
+
+class RiskOfChange(Record, dict=True):
+    """A risk, the simulation that shows it, and its workload before and after the change."""
+
+    risk: Risk
+    run: Simulated
+    """The whole change, in an order of events that has the risk."""
+    options: AssessmentOptions
+    known: Sequence[Risk] = ()
+    """All risks that the change has without a fix."""
+    rollout: StuckRollout | None = None
+    """The stuck rollout, if that is the risk."""
+    drain: DrainAnalysis | None = None
+    """The stuck drain, likewise."""
+
+    @cached_property
+    def owner(self) -> Owner:
+        """The workload at risk. For a webhook's outage, it is that of the webhook."""
+        world, risk = self.run.world, self.risk
+        if self.blockers is not None:
+            live = self.blockers.stuck.blocked[0].pod
+        elif risk.workload is not None:
+            return risk.effect.owner if risk.effect else Owner(*risk.workload.parts)
+        else:
+            lost = (
+                w for w in world.initial.webhooks if w.webhook.name in world.webhooks.interrupted
+            )
+            live = world.initial.store.pods[
+                next(chain(lost, world.webhooks.without_endpoint())).pods[0]
+            ]
+        return world.store.workload_of(live) or Owner.of(live.pod)
+
+    @property
+    def name(self) -> str:
+        """The name of the workload at risk, as the user knows it."""
+        return self.risk.workload.name if self.risk.workload else self.owner.name
+
+    @property
+    def script(self) -> SimulatedScript | None:
+        """The simulated script; None if the change is not one."""
+        return script_in(self.run)
+
+    @property
+    def blockers(self) -> Blockers | None:
+        return self.drain.blockers if self.drain else None
+
+    @property
+    def cluster(self) -> ClusterView:
+        """The cluster before the change."""
+        return self.run.scenario.cluster
+
+    def item(self, owner: Owner | None = None) -> Workload | None:
+        """Return a workload as the change leaves it. For a CronJob, that is its next Job."""
+        owner = owner or self.owner
+        if cron_job := self.cron_job(owner):
+            return cron_job.next_run()
+        return self.run.world.store.workloads.get(owner)
+
+    def stored(self, owner: Owner | None = None) -> Workload | None:
+        """Return a workload as it is before the change; None if the change creates it."""
+        owner = owner or self.owner
+        if owner.kind == CronJob.kind_name:
+            earlier = self.cluster.snapshot.get(CronJob, f"{owner.namespace}/{owner.name}")
+            return earlier.next_run() if earlier else None
+        run = self.rollout.worst if self.rollout else self.run
+        return run.world.initial.store.workloads.get(owner)
+
+    def cron_job(self, owner: Owner) -> CronJob | None:
+        """Return the CronJob that `owner` names, as the change leaves it; None for other kinds."""
+        if owner.kind != CronJob.kind_name:
+            return None
+        return self.run.world.snapshot.get(CronJob, f"{owner.namespace}/{owner.name}")
+
+    def pod(self, owner: Owner | None = None) -> Pod:
+        """Return a pod of a workload: a new one if the change writes it, or else one of today."""
+        owner = owner or self.owner
+        world = self.run.world
+        if cron_job := self.cron_job(owner):
+            # The steps must name the CronJob, since the Job of its next run has a made-up name.
+            return pod_from_template(cron_job.template, cron_job, cron_job.name, {}, "")
+        pods = pods_under(owner, world.initial.store) or pods_under(owner, world.store)
+        item = self.item(owner)
+        is_new = owner in world.subjects or not pods or operator_of_pod(pods[0].pod, world.snapshot)
+        if item is not None and is_new:
+            return pod_from_template(item.template, item, item.name, {}, "")
+        return pods[0].pod if pods else Pod()
+
+    @property
+    def has_editable_template(self) -> bool:
+        """Whether the workload at risk can get another template, before the change or in it."""
+        is_written = self.owner in self.run.world.subjects
+        return is_written or isinstance(self.item(), Rollable) or bool(self.cron_job(self.owner))
+
+    @cached_property
+    def written_limits(self) -> list[Object]:
+        """The quotas and the like that the script writes, as it leaves them."""
+        before, now = self.cluster.snapshot, self.run.world.snapshot
+        items = (
+            now.get(kind, key) for kind in LIMIT_KINDS for key in before.changed_keys(kind, now)
+        )
+        return [item for item in items if item and item.namespace == self.owner.namespace]
+
+    def must_follow(self, edit: Edit) -> bool:
+        """Return whether an edit can be made only after the script, which writes its object."""
+        is_of_limit = edit.edits_kind in LIMIT_KINDS
+        return is_of_limit and any(type(item) is edit.edits_kind for item in self.written_limits)
+
+
+def changed_nodes(goal: RiskOfChange) -> set[str]:
+    """Return the nodes that the change closes or removes. A fix must not count on them."""
+    drain, now = drain_in(goal.run), goal.run.world.snapshot
+    before = goal.cluster.snapshot
+    changed = set(drain.maintenance.nodes if drain else ())
+    for name in before.changed_keys(Node, now):
+        old, new = before.get(Node, name), now.get(Node, name)
+        if (
+            old is None
+            or new is None
+            or old.spec != new.spec
+            or old.labels.items() - new.labels.items()
+        ):
+            changed.add(name)
+    return changed
