@@ -19,6 +19,7 @@ from kschedx.base.words import agree
 _SET_NODES: Final = ManualStep(
     "Set --nodes, if your cluster has more nodes",
     result="the check assumes that many",
+    repairs_cause=True,  # the missing nodes are only an assumption
     remedy=RemedyKind.ADD_MACHINES,
 )
 

@@ -24,8 +24,8 @@ from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
 from kschedx.model.api.workloads.workload import Rollable, Workload
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.operators import followers_of, operator_of_pod
+from kschedx.model.ecosystem.schedulers import DEFAULT_NAME as DEFAULT_SCHEDULER
 from kschedx.model.snapshot.admission.unread_fields import as_written
-from kschedx.replay.schedulers.kube.configuration import DEFAULT_SCHEDULER
 
 _FIELDS: Final = {
     "node_selector": "nodeSelector",

@@ -10,6 +10,7 @@ from benchmarks.clusters.objects import write_list
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.resources import LowerRequest
+from kschedx.advice.problems.pod_incident import PodIncident
 from kschedx.advice.trials.outcomes import Outcomes
 from kschedx.base.overlay import MAX_COPIED
 from kschedx.model.api.quantity import CPU, amount
@@ -45,7 +46,11 @@ def lines_for_fixes(path, monkeypatch):
         fixes[fix.codes] = outcomes, fix.edits, pod
         return tested(outcomes, fix, pod, *more)
 
+    def record_of_remedy(incident, fix):
+        return record(incident.outcomes, fix, incident.pod)
+
     with monkeypatch.context() as patch:
+        patch.setattr(PodIncident, "tested", record_of_remedy)
         patch.setattr(Outcomes, "tested", record)
         for options in ([], ["--no-autoscaler", "--all-fixes"]):
             ask("why", "deploy/prod/payments", "-f", str(path), "--complete", *options)
