@@ -19,7 +19,7 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.statements import StatementKind
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.simulate.effect import Effect, harmed_in
-from kschedx.replay.simulate.outcome import Outcome
+from kschedx.replay.simulate.outcome import Outcome, StopCode
 
 
 class Losses(NamedTuple):
@@ -119,7 +119,7 @@ class FixFacts(Record):
     def reaches_goal(self) -> bool:
         if self.is_partial and self.remedy_kind is RemedyKind.WAIT:
             return False  # the simulation shows that time does not end it
-        return self.complete or self.repairs_cause
+        return self.complete or (self.repairs_cause and not self.fails_to_start)
 
     def losses(self, giving_back: Collection[ObjectName] = ()) -> Losses:
         """Return whom it harms. The workloads `giving_back` what they have taken lose nothing."""
@@ -187,7 +187,15 @@ class FixFacts(Record):
         It is false if the fix helps only in part or could not be fully checked.
         """
         reaches_goal = self.outcome is None or self.outcome.reaches_goal
-        return self.replayed and reaches_goal and not self.may_fall_short
+        return self.replayed and reaches_goal and not (self.may_fall_short or self.fails_to_start)
+
+    @property
+    def fails_to_start(self) -> bool:
+        """Whether the pods had nodes all along, and none is Ready after the fix either."""
+        outcome = self.outcome
+        if outcome is None or outcome.stop is None or outcome.waiting:
+            return False
+        return outcome.stop.code is StopCode.NOT_READY and not outcome.ready_after
 
     @published
     def lasts(self) -> bool | None:

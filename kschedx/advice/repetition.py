@@ -16,8 +16,6 @@ class Occasion(enum.Enum):
 
     ROLLOUT = enum.auto()
     DRAIN = enum.auto()
-    RETURN = enum.auto()
-    """During a rollout, a workload that the fix has moved away gets a new pod."""
     RELEASE = enum.auto()
     """The pods that the fix has held back return."""
 
@@ -58,8 +56,6 @@ def lasts_rows(repetition: Repetition | None, outcome: Outcome | None) -> Iterat
 def _relapse(found: Repetition) -> str:
     if found.occasion is Occasion.RELEASE:
         return "once its pods are back, they preempt others again, which then stay Pending"
-    if found.occasion is Occasion.RETURN:
-        return "in the next rollout, a new pod of the moved workload can take the room again"
     if found.stop is not None:
         gets = "gets" if found.is_certain else "can get"
         return f"the next rollout {gets} stuck, because a new pod {_FATES[found.stop.code]}"

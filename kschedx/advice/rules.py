@@ -46,6 +46,7 @@ from kschedx.advice.trials.fix_rule import (
     LESSER_RISK,
     NO_BETTER,
     NO_PLACE,
+    ONLY_MOVES,
     OTHER_ORDER,
     TOO_COSTLY,
     FixRule,
@@ -288,6 +289,7 @@ FIX_RULES: Final = (
     DEEP_CUT,
     DESTROYS,
     LEFT_TO_MOVES,
+    ONLY_MOVES,
     TOO_COSTLY,
     DOES_NOT_HELP,
     # Law 1: it answers the verdict.

@@ -1,5 +1,7 @@
 """Each named rule keeps a fix off a card, and that fix comes back if the rule is removed."""
 
+import gzip
+import json
 from collections.abc import Callable
 from typing import NamedTuple
 from unittest import mock
@@ -31,6 +33,7 @@ from tests.replay.simulate.clusters import deployment, node
 CARD, DETAILS, WARNINGS = "on the card", "in the details", "in the warnings"
 SEARCH = "kschedx.advice.trials.search"
 NODE_SEARCH = "kschedx.advice.remedies.node_search.search"
+IDLE_SEARCH = "kschedx.advice.remedies.lower_idle_request.search"
 
 
 class Case(NamedTuple):
@@ -66,6 +69,17 @@ def new_selector_of_a_small_node():
     others = [node("n1"), node("n2", "500m", labels={"disk": "ssd"})]
     new = deployment("web", "1", "", nodeSelector={"disk": "ssd"})
     of_release("why", others, deployment("web", "1", "n1"), new)
+
+
+def rollout_that_moves_a_neighbour():
+    """Only keycloak is known to be idle, and its rollout takes a pod to another node."""
+    items = json.loads(gzip.decompress((FIXTURES / "advice/idle-but-full.json.gz").read_bytes()))
+    measured = [
+        item
+        for item in items["items"]
+        if item["kind"] != "PodMetrics" or item["metadata"]["name"].startswith("keycloak")
+    ]
+    why(measured, "deploy/shop/search-api")
 
 
 def full_cluster_of_51_nodes():
@@ -138,6 +152,7 @@ CASES = {
         recorded("cases/e06-nominated-node-tainted"), "remove-taint+end-deletion", WARNINGS
     ),
     "left-to-moves": Case(recorded("cases/r14-daemon-pod-of-equal-priority"), "delete-pods"),
+    "only-moves-a-pod": Case(rollout_that_moves_a_neighbour, "lower-other-request"),
     "too-costly": Case(full_cluster_of_51_nodes, "raise-priority", DETAILS),
     "does-not-help": Case(recorded("cases/a07-topology-key-that-no-node-has"), "add-node"),
     "answers-the-verdict": Case(change("database-before-tools"), "restart-elsewhere"),
@@ -182,6 +197,7 @@ REMOVALS = {
     "deep-cut": {f"{NODE_SEARCH}.DEEP_CUT": None},
     "destroys": {f"{NODE_SEARCH}.DESTROYS": None},
     "left-to-moves": {f"{NODE_SEARCH}.LEFT_TO_MOVES": None},
+    "only-moves-a-pod": {f"{IDLE_SEARCH}.UnusedRoom._only_moves_a_pod": lambda *_: False},
     "too-costly": {f"{NODE_SEARCH}.MAX_NODES": 1000},
     "does-not-help": {f"{SEARCH}._replayed": _accept_every_trial},
     "other-order": {"kschedx.advice.pipeline.order_and_cut": _cut_without_other_orders},

@@ -21,6 +21,7 @@ from kschedx.changes.safety.facts import (
     ClaimUsedTwice,
     ForcedClaim,
     HookBeforeClaim,
+    KnownCorrection,
     LostNamespaces,
     MistypedValue,
     NeedsLaterWave,
@@ -217,14 +218,14 @@ def _select_all_revisions(facts: SelectsOldRevision, name: ObjectName) -> tuple[
 
 
 def _follow_pods(facts: ServiceLeftBehind, name: ObjectName) -> tuple[Candidate, ...]:
-    if name == facts.service:  # it is written, which would undo a patch
+    if name == facts.object:  # it is written, which would undo a patch
         return ()
     field = "targetPort" if facts.path[1] == "ports" else f"selector.{facts.path[-1]}"
     step = ManualStep(
-        f"Set {field} of {facts.service} to {facts.value}, right after the change",
+        f"Set {field} of {facts.object} to {facts.value}, right after the change",
         (Row(Label.HARM, "until then, it leads to no new pod, and afterwards to no old one"),),
         command=patch_command(
-            *facts.service.parts, [{"op": "replace", "path": facts.pointer, "value": facts.value}]
+            *facts.object.parts, [{"op": "replace", "path": facts.pointer, "value": facts.value}]
         ),
         result="it leads to the new pods",
         remedy=RemedyKind.CREATE_MISSING,
@@ -299,7 +300,9 @@ STEPS: Final[Mapping[type[RiskFacts], Callable[[Any, ObjectName], tuple[Candidat
     ServiceLeftBehind: _follow_pods,
     ReplicasReset: lambda facts, _: (Candidate.of_manual_step(step_against_reset(facts)),),
     ApplyConflict: _avoid_conflict,
-    MistypedValue: lambda *_: (),  # the search for corrections tests that value
+    # The search for corrections tests these two values.
+    MistypedValue: lambda *_: (),
+    KnownCorrection: lambda *_: (),
     UnknownRelease: lambda *_: manual_fixes(_NAME_RELEASE, "the API version is checked"),
     UnservedKind: _use_served_version,
 }

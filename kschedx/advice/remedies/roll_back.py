@@ -53,6 +53,8 @@ def rollback_fix(
     edits: Edits = (undo, RecreatePods((pod.key,))) if is_left else (undo,)
     fix = Candidate(edits)
     fix = outcomes.tested(fix, pod)
+    if fix.fails_to_start:
+        return fix  # a rollback is the first thing that people try, so they learn that it fails
     return fix if fix.outcome and fix.complete and not fix.outcome.left_pending else None
 
 

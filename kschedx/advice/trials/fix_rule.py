@@ -28,6 +28,9 @@ DOES_NOT_HELP: Final = FixRule(
 DEEP_CUT: Final = FixRule("deep-cut", "It leaves next to nothing of a request that can be met.")
 DESTROYS: Final = FixRule("destroys", "It destroys data, or what others rely on.")
 LEFT_TO_MOVES: Final = FixRule("left-to-moves", "A deleted pod may come back to the same node.")
+ONLY_MOVES: Final = FixRule(
+    "only-moves-a-pod", "It makes room only because its rollout moves a pod, which needs no edit."
+)
 TOO_COSTLY: Final = FixRule("too-costly", "In a large cluster, only --all-fixes simulates it.")
 NO_BETTER: Final = FixRule("no-better", "Another fix does the same, or is of the same kind.")
 OTHER_ORDER: Final = FixRule("other-order", "It fails if the events come in another order.")

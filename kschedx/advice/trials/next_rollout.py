@@ -7,26 +7,22 @@ from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.moves import HoldNewPods, HoldPods, MovePod, held_pods
 from kschedx.advice.edits.rollback import UndoRollout
 from kschedx.advice.repetition import Occasion, Repetition
-from kschedx.base.record import replace
 from kschedx.base.work import stop_if_out_of_work
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import as_rollable
-from kschedx.model.cluster.mutations.new_pod import replacement_of
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.revisions import with_restart_annotation
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.change import Change, Settle
 from kschedx.replay.simulate.conditions import Conditions
 from kschedx.replay.simulate.control_plane import ControlPlane
-from kschedx.replay.simulate.effect_reader import EffectReader, pods_under
+from kschedx.replay.simulate.effect_reader import EffectReader
 from kschedx.replay.simulate.end_state import read_outcome
 from kschedx.replay.simulate.experiment import LACKS
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.orders import Choices
-from kschedx.replay.simulate.outcome import StopCode
 from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.run import Result, run, snapshot_of
-from kschedx.replay.simulate.world import World
 
 _MAX_PODS: Final = 2000
 _MAX_REPLICAS: Final = 30
@@ -59,9 +55,11 @@ def repeat_rollout(
         effects = EffectReader(fixed.world, fixed.world.initial, set()).effects
         if any(each.is_harmed for each in effects):
             return Repetition(Occasion.RELEASE, lasts=False)
-    found = None if is_large else _restarted(edits, owner, fixed, plane)
-    # Which pods a returning one takes the room of is up to chance, so one run promises nothing.
-    return None if found and found.lasts and held_pods(edits) else found
+    found = None if is_large else _restarted(owner, fixed, plane)
+    # A moved or held pod may come back while a later rollout has freed the room. That is up to
+    # chance, so one good run promises nothing.
+    others_may_return = held_pods(edits) or any(isinstance(edit, MovePod) for edit in edits)
+    return None if found and found.lasts and others_may_return else found
 
 
 def _released(held: Sequence[str], before: Snapshot, fixed: Result, plane: ControlPlane) -> Result:
@@ -73,17 +71,13 @@ def _released(held: Sequence[str], before: Snapshot, fixed: Result, plane: Contr
     return run(plane, snapshot_of(fixed.world, pods), change)
 
 
-def _restarted(edits: Edits, owner: Owner, fixed: Result, plane: ControlPlane) -> Repetition | None:
+def _restarted(owner: Owner, fixed: Result, plane: ControlPlane) -> Repetition | None:
     item = as_rollable(fixed.world.store.workloads.get(owner))
     if item is None:
         return None
     again = with_restart_annotation(item, "again")
     rollout = Rollout(plane, fixed.snapshot, [again], deletes_old_pods=True)
     worst = read_outcome(rollout.simulate().world, owner)
-    if worst.stop is None and (arrivals := _returning(edits, owner, fixed.world)):
-        worst = read_outcome(replace(rollout, arrivals=arrivals).simulate().world, owner)
-        if worst.stop and worst.stop.code is StopCode.NO_NODE and not worst.not_checked:
-            return Repetition(Occasion.RETURN, lasts=False)
     if worst.not_checked:
         return None
     if worst.stop is None:
@@ -92,15 +86,3 @@ def _restarted(edits: Edits, owner: Owner, fixed: Result, plane: ControlPlane) -
         return None
     is_certain = not rollout.simulate(Choices(last=True)).succeeds
     return Repetition(Occasion.ROLLOUT, lasts=False, stop=worst.stop, is_certain=is_certain)
-
-
-def _returning(edits: Edits, owner: Owner, world: World) -> dict[str, Pod]:
-    """Return a new pod like a moved one, by the workload's pod that has got its room."""
-    own = {live.node: live.key for live in pods_under(owner, world.store)}
-    arrivals = {}
-    for move in (each for each in edits if isinstance(each, MovePod) and each.node in own):
-        new = replacement_of(world.initial.store.pods[move.pod].pod, world.snapshot)
-        name = f"{new.name}-next"
-        metadata = replace(new.metadata, name=name, uid=name, owner_references=())
-        arrivals[own[move.node]] = replace(new, metadata=metadata)
-    return arrivals

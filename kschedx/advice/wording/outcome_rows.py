@@ -97,6 +97,8 @@ def _achievement(outcome: Outcome, words: Wording, rollout: Rollout, where: str)
     if rolls and stop is not None and not (outcome.reaches_goal and outcome.waiting):
         if stop.code is StopCode.HELD:
             return f"{rollout.value} is held, as {stop.reason}"
+        if stop.code is StopCode.NOT_READY and rollout is Rollout.BACK and not outcome.ready:
+            return "it does not help: the pods of that revision are not Ready either"
         return f"{rollout.value} stops with {outcome.ready} of {outcome.wanted} new pods Ready"
     if outcome.reaches_goal and outcome.waiting and _are_missing(words):
         pods = agree(

@@ -160,13 +160,18 @@ class SelectsOldRevision(RiskFacts):
     key: str
 
 
-class ServiceLeftBehind(RiskFacts):
+class KnownCorrection(RiskFacts):
+    """A field of a written object, and the value with which the change would work as meant."""
+
+    object: ObjectName
+    path: tuple[str, ...]
+    value: str
+
+
+class ServiceLeftBehind(KnownCorrection):
     """A field of a Service, and the value that its pods now have in that place."""
 
-    service: ObjectName
-    path: tuple[str, ...]
     pointer: str
-    value: str
 
 
 class MissingKey(RiskFacts):

@@ -25,6 +25,7 @@ from kschedx.diagnosis.explain.remark import Causes
 from kschedx.diagnosis.explain.reported.agreement import Agreement, Replayed, compare
 from kschedx.diagnosis.explain.reported.gaps import Gap
 from kschedx.diagnosis.explain.reported.placement import Nomination, Placement
+from kschedx.diagnosis.explain.reported.recorded import RecordedMessage, recorded_message
 from kschedx.diagnosis.explain.resource_rules import with_resource
 from kschedx.diagnosis.explain.resources.requests import resource_request
 from kschedx.diagnosis.explain.resources.shortage import Shortage
@@ -36,6 +37,7 @@ from kschedx.diagnosis.explain.situation import (
 )
 from kschedx.model.api.event import Event
 from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.workload import Templated, Workload
@@ -43,6 +45,7 @@ from kschedx.model.cluster.events import events_of
 from kschedx.model.cluster.home import Home
 from kschedx.model.cluster.names import relative_name, workload_name
 from kschedx.model.cluster.needs import Need
+from kschedx.model.cluster.node_kinds import is_control_plane
 from kschedx.model.cluster.ownership import pods_of, template_of, template_owner
 from kschedx.model.cluster.start_progress import StartProgress
 from kschedx.model.cluster.template_differences import TemplateDifferences
@@ -304,6 +307,16 @@ class Evidence(Record, dict=True):
         if not self.replayed:
             return Replayed()
         return Replayed.of(self.attempt, has_what_if_changes=self.snapshot.has_what_if_changes)
+
+    @cached_property
+    def recorded(self) -> RecordedMessage | None:
+        """The real scheduler's message, with what the nodes in the input say about its reasons."""
+        recorded = recorded_message(self.pod)
+        if recorded is None:
+            return None
+        cordoned = [node for node in self.snapshot.all(Node).values() if node.spec.unschedulable]
+        only_control_plane = bool(cordoned) and all(map(is_control_plane, cordoned))
+        return replace(recorded, only_control_plane_is_cordoned=only_control_plane)
 
     @cached_property
     def agreement(self) -> Agreement:

@@ -18,6 +18,8 @@ INCIDENTAL_LABELS: Final = ("/os", "/arch", "/zone", "/region", "/instance-type"
 
 def is_control_plane(node: Node) -> bool:
     """Return whether the node has the label or the taint of the control plane."""
+    if node.labels.get("kubernetes.io/role") == "master":  # an older label, which kubectl reads too
+        return True
     return not node.labels.keys().isdisjoint(CONTROL_PLANE) or any(
         taint.key in CONTROL_PLANE for taint in node.spec.taints
     )

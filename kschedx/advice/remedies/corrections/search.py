@@ -28,7 +28,7 @@ from kschedx.changes.risks.risk import (
     RiskTopic,
     is_about_request,
 )
-from kschedx.changes.safety.facts import ServiceLeftBehind
+from kschedx.changes.safety.facts import KnownCorrection
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.field_paths import Path, field_at, is_item
 from kschedx.model.api.node import Node
@@ -214,11 +214,11 @@ class _Search(Record):
             yield [each for group in groups for each in group]
 
     def _counterparts(self) -> Iterator[list[Replacement]]:
-        """Yield the value with which another written object follows the change."""
+        """Yield the value with which a written field follows the rest of the change."""
         origin, result = self.blame.issue.origin, self.blame.change.result
-        if origin is None or not isinstance(facts := origin.facts, ServiceLeftBehind):
+        if origin is None or not isinstance(facts := origin.facts, KnownCorrection):
             return
-        name, path, value = facts.service, facts.path, facts.value
+        name, path, value = facts.object, facts.path, facts.value
         for write in (each for each in result.writes if each.name == name):
             line = next((c.end.command.line for c in result.commands if write in c.end.writes), 0)
             part = ChangePart(write, line, path, field_at(write.after, path))

@@ -201,13 +201,13 @@ def _few_rows(label: Label, texts: list[str]) -> Iterator[Row]:
 
 def _clause(replacements: Sequence[Replacement]) -> str:
     values = {(each.part.shown(each.part.new), each.value) for each in replacements}
-    if (
-        len({each.part.field for each in replacements}) > 1
-        and len(values) == 1
-        and all(pair := min(values))
-    ):
-        objects = few_names(list(dict.fromkeys(str(each.part.name) for each in replacements)))
-        return f"write {pair[1]} instead of {pair[0]} in {len(replacements)} fields of {objects}"
+    fields = {each.part.field for each in replacements}
+    if len(fields) > 1 and len(values) == 1:
+        wrong, right = min(values)
+        # A field that is only moved or renamed keeps its value.
+        if wrong and right and wrong != right:
+            objects = few_names(list(dict.fromkeys(str(each.part.name) for each in replacements)))
+            return f"write {right} instead of {wrong} in {len(replacements)} fields of {objects}"
     objects_by_clause: dict[str, dict[str, None]] = {}
     for each in replacements:
         objects_by_clause.setdefault(each.clause, {})[str(each.part.name)] = None

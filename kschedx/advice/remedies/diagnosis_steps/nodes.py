@@ -7,7 +7,7 @@ from kschedx.advice.commands.stopping import with_looser_budget, with_removal
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.corrections import CorrectNodeLabel, CorrectTaint, CorrectValue
 from kschedx.advice.edits.edit import Edit, Edits, PodEdit
-from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.edits.manual import ManualStep, RemoveOwnWorkload
 from kschedx.advice.edits.nodes import LabelNode, LabelNodes, RemoveTaint, Uncordon
 from kschedx.advice.edits.placement import AddToleration
 from kschedx.advice.kubectl import checks
@@ -186,7 +186,8 @@ class NamedNodeMissingProposer(Proposer):
             return
         if any(self.edits(evidence)):
             return
-        yield from self._removal(evidence)
+        if not _has_node_joined_since(evidence):
+            yield from self._removal(evidence)
         data = Row(Label.NOTE, "another node does not have the data that the pod keeps on that one")
         has_data = any(v.host_path or v.persistent_volume_claim for v in evidence.pod.spec.volumes)
         other = CorrectValue(
@@ -212,20 +213,31 @@ class NamedNodeMissingProposer(Proposer):
         check = checks.node_history(self.diagnosis.names[0])
         if operated is None:
             action = f"Remove {what}, {gone} and it was only needed there"
-            step = ManualStep(
+            step = RemoveOwnWorkload(
                 action, result=_NONE_PENDING, remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM
             ).with_check(check)
             return [with_removal(step, owner, evidence.snapshot)]
         procedure = Row(Label.NOTE, "follow the operator's procedure for a lost node")
         action = f"Remove {what} through its owner {operated}, {gone}"
         return [
-            ManualStep(
+            RemoveOwnWorkload(
                 action,
                 (procedure,),
                 result=_NONE_PENDING,
                 remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
             ).with_check(check)
         ]
+
+
+def _has_node_joined_since(evidence: Evidence) -> bool:
+    """Return whether a node is younger than the waiting pod, and so may replace its lost node."""
+    if evidence.waited is None:
+        return False
+    for view in evidence.cluster.nodes.values():
+        age = evidence.seconds_since(view.node.metadata.creation_timestamp)
+        if age is not None and age < evidence.waited:
+            return True
+    return False
 
 
 # What to try in place of a node's name or a label's value that the cluster does not have.

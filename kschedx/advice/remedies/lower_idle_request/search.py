@@ -15,7 +15,7 @@ from kschedx.advice.harm import harm
 from kschedx.advice.kubectl import checks
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.amounts import least
-from kschedx.advice.trials.fix_rule import DOES_NOT_HELP
+from kschedx.advice.trials.fix_rule import DOES_NOT_HELP, ONLY_MOVES
 from kschedx.advice.trials.incident import Incident
 from kschedx.advice.trials.outcomes import Outcomes
 from kschedx.base.record import Record, replace
@@ -145,10 +145,26 @@ class UnusedRoom(Record):
     def _fix(self, found: _Oversized) -> Candidate | None:
         with Allowance(SearchKind.FIXES):
             for deepest in self._ways(found):
-                if self._is_enough(edits := self._admitted(deepest)):
-                    return self._candidate(least(edits, self._is_enough), found)
+                edits = self._admitted(deepest)
+                if not self._is_enough(edits):
+                    continue
+                if self._only_moves_a_pod(edits):
+                    self.incident.review.reject(Candidate(edits), ONLY_MOVES)
+                    return None
+                return self._candidate(least(edits, self._is_enough), found)
             self.incident.review.reject(Candidate(deepest), DOES_NOT_HELP)
         return None
+
+    def _only_moves_a_pod(self, edits: Edits) -> bool:
+        """Return whether a neighbour's rollout makes the room even if it cuts next to nothing.
+
+        Its new pods then go to other nodes. The remedy that moves a pod does that without an edit.
+        """
+        edit = edits[0]
+        if not isinstance(edit, LowerOtherRequest):
+            return False
+        token_cut = replace(edit.cut, after=edit.cut.before - 1)
+        return self._is_enough((replace(edit, cut=token_cut),))
 
     def _admitted(self, deepest: Edits) -> Edits:
         """Return the deepest version that nothing refuses, such as the minimum of a LimitRange."""

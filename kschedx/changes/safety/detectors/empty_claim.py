@@ -6,6 +6,7 @@ from kschedx.changes.deploy.target import Target, image_repositories
 from kschedx.changes.risks.origin import RiskOrigin
 from kschedx.changes.risks.risk import Risk, RiskCode, RiskTopic
 from kschedx.changes.safety import suspects
+from kschedx.changes.safety.facts import KnownCorrection
 from kschedx.changes.safety.result import ChangeResult
 from kschedx.model.api.meta import Object
 from kschedx.model.api.storage import PersistentVolumeClaim
@@ -30,7 +31,8 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
                 name for name in has if name not in had and _is_empty(name, new, before, after)
             ]
             if left and (empty or _has_other_source(left[0], old, new)):
-                yield _risk(target.shown, left[0], empty[:1])
+                correction = _mount_of_old_claim(target, new, left, empty)
+                yield _risk(target.shown, left[0], empty[:1], correction)
                 break
 
 
@@ -74,7 +76,28 @@ def _has_other_source(claim: str, old: Rollable, new: Rollable) -> bool:
     return any(v.name in names and not v.persistent_volume_claim for v in new.template.spec.volumes)
 
 
-def _risk(name: ObjectName, left: str, empty: Sequence[str]) -> Risk:
+def _mount_of_old_claim(
+    target: Target, new: Rollable, left: Sequence[str], empty: Sequence[str]
+) -> KnownCorrection | None:
+    """Return the field with which a new workload would mount the claim of the one it replaces.
+
+    Return None for a stored workload, whose volume can get its earlier value back. Also return
+    None if several claims or pods leave it open which claim belongs where.
+    """
+    if target.before is not None or len(left) != 1 or len(empty) != 1 or new.desired_pods != 1:
+        return None
+    for volume in new.template.spec.volumes:
+        source = volume.persistent_volume_claim
+        if source is not None and source.claim_name == empty[0]:
+            volume_path = ("spec", "template", "spec", "volumes", f"[{volume.name}]")
+            path = (*volume_path, "persistentVolumeClaim", "claimName")
+            return KnownCorrection(target.shown, path, left[0])
+    return None
+
+
+def _risk(
+    name: ObjectName, left: str, empty: Sequence[str], correction: KnownCorrection | None
+) -> Risk:
     where = f"on the new, empty claim {empty[0]}" if empty else "without its claim"
     origin = RiskOrigin(
         name,
@@ -82,5 +105,6 @@ def _risk(name: ObjectName, left: str, empty: Sequence[str]) -> Risk:
         f"its data stays in claim {left}",
         suspects=tuple(suspects.claim_name(empty[0])) if empty else (),
         about="empty claim",
+        facts=correction,
     )
     return Risk.of(RiskCode.EMPTY_CLAIM, RiskTopic.OTHER, origin)

@@ -225,7 +225,7 @@ class _KeptService(Record, dict=True):
         if self._has_same_selector and is_enough and key in pod.labels:
             path, pointer = ("spec", "selector", key), f"/spec/selector/{escape_key(key)}"
             origin = replace(
-                origin, facts=ServiceLeftBehind(origin.object, path, pointer, pod.labels[key])
+                origin, facts=ServiceLeftBehind(origin.object, path, pod.labels[key], pointer)
             )
         return _risk(origin, workload, self.endpoints.change)
 
@@ -288,7 +288,7 @@ class _KeptService(Record, dict=True):
         if renamed := next((e for e in names if port_key(e, port.protocol) in ports), None):
             path = "spec", "ports", f"[{port.port}]", "targetPort"
             pointer = f"/spec/ports/{self.new.spec.ports.index(port)}/targetPort"
-            origin = replace(origin, facts=ServiceLeftBehind(name, path, pointer, renamed))
+            origin = replace(origin, facts=ServiceLeftBehind(name, path, renamed, pointer))
         return _risk(origin, workload, self.endpoints.change)
 
 

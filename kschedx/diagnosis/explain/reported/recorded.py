@@ -19,7 +19,9 @@ from kschedx.model.cluster.events import Reported
 from kschedx.model.cluster.ownership import workload_kind
 from kschedx.model.cluster.statements import Origin
 from kschedx.model.ecosystem.scheduler_advice import (
+    CORDON_REASON,
     FIRST_REASONS,
+    NOT_MEANT,
     PINNED_REASON,
     PRE_BIND_REASON,
     SELECTOR_REASON,
@@ -74,9 +76,14 @@ class RecordedMessage(Record):
     """The message's part about preemption, in plain words; may be empty."""
     is_daemon: Hidden[bool] = False
     """Whether the pod belongs to a DaemonSet, which ties it to one node by its node affinity."""
+    only_control_plane_is_cordoned: Hidden[bool] = False
+    """Whether the input has the cordoned nodes, and all of them belong to the control plane."""
 
     def rank(self, reason: RecordedReason) -> int:
         """Return how unlikely it is that the pod is meant for the nodes with this reason."""
+        is_cordon = re.search(CORDON_REASON, reason.text) is not None
+        if is_cordon and self.only_control_plane_is_cordoned and reason.nodes < self.node_count:
+            return NOT_MEANT
         return rank_of(reason.text, reason.nodes, self.node_count)
 
     @property

@@ -12,10 +12,11 @@ from kschedx.diagnosis.explain.diagnoses.scheduler.recorded_reasons import (
     beyond_every_node,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.reported.recorded import RecordedMessage, recorded_message
-from kschedx.model.api.node import Node
+from kschedx.diagnosis.explain.reported.recorded import RecordedMessage
+from kschedx.model.api.node import UNSCHEDULABLE, Node
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.ecosystem.scheduler_advice import (
+    CORDON_REASON,
     EXCLUDED,
     NOT_MEANT,
     OWN_NODES,
@@ -27,13 +28,15 @@ from kschedx.model.ecosystem.scheduler_advice import (
 from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.kinds import ALL, find_kind
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.engine.causes.cause import Cause
+from kschedx.replay.engine.causes.placement import NodeCordoned, UntoleratedTaint
 
 _MAX_STEPS: Final = 2
 
 
 def usual_steps(evidence: Evidence) -> Iterator[ManualStep]:
     """Yield what usually helps on the nodes that the pod is meant for, the likeliest first."""
-    recorded = recorded_message(evidence.pod)
+    recorded = evidence.recorded
     if recorded is None:
         return
     steps: dict[str, ManualStep] = {}
@@ -48,9 +51,30 @@ def usual_steps(evidence: Evidence) -> Iterator[ManualStep]:
         is_taint = rank == EXCLUDED and not re.search(SELECTOR_REASON, reason.text)
         is_beside = steps and (rank == NOT_MEANT or (is_taint and has_own_pool))
         is_met = steps and selected and re.search(SELECTOR_REASON, reason.text)
-        if not (is_beside or is_met) and (step := _step(reason.text, recorded, evidence)):
+        is_futile = re.search(CORDON_REASON, reason.text) and _fits_no_cordoned_node(evidence)
+        if is_beside or is_met or is_futile:
+            continue
+        if step := _step(reason.text, recorded, evidence):
             steps.setdefault(step.action, step)
     yield from list(steps.values())[:_MAX_STEPS]
+
+
+def _fits_no_cordoned_node(evidence: Evidence) -> bool:
+    """Return whether the input has cordoned nodes, and each rejects the pod for another cause too.
+
+    The scheduler's message has only the first cause for each node, so it hides the others.
+    """
+    cordoned = [node for node, _ in evidence.causes.on_nodes(NodeCordoned)]
+    for node in cordoned:
+        if all(map(_is_cordon, evidence.causes.by_node[node])):
+            return False
+    return bool(cordoned)
+
+
+def _is_cordon(cause: Cause) -> bool:
+    if isinstance(cause, UntoleratedTaint):
+        return cause.key == UNSCHEDULABLE.key
+    return isinstance(cause, NodeCordoned)
 
 
 def _step(reason: str, recorded: RecordedMessage, evidence: Evidence) -> ManualStep | None:

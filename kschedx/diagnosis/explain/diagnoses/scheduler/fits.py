@@ -74,7 +74,7 @@ class SchedulerDisagrees(Diagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         if evidence.situation is not Situation.FITS_NOW or evidence.snapshot.has_what_if_changes:
             return None
-        recorded = recorded_message(evidence.pod) if quoted_reason(evidence.pod) else None
+        recorded = evidence.recorded if quoted_reason(evidence.pod) else None
         if recorded is None or evidence.attempt.by_nomination or evidence.attempt.batch is not None:
             return None
         accounted = sum(reason.nodes for reason in recorded.reasons)
@@ -212,7 +212,7 @@ class SchedulerOutdated(Diagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         differs = SchedulerDisagrees.recognize(evidence)
-        recorded = None if differs is None else recorded_message(evidence.pod)
+        recorded = None if differs is None else evidence.recorded
         if differs is None or recorded is None or not recorded.node_count:
             return None
         nodes = [each.node for each in evidence.cluster.nodes.values()]
@@ -251,7 +251,7 @@ class SchedulerOutdated(Diagnosis):
             state = "Ready" if _CONDITIONS[self.taint] == "Ready" else "free of that condition"
             text = f"all nodes had been {state} for at least {long} when it last refused the pod"
         else:
-            recorded = recorded_message(evidence.pod)
+            recorded = evidence.recorded
             assert recorded is not None
             seen, count = format_count(recorded.node_count, "node"), len(evidence.cluster.nodes)
             yield Row(Label.REPORTED, f"only {seen}", source=recorded_origin(evidence))

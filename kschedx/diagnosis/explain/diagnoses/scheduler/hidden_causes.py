@@ -7,7 +7,6 @@ from typing import Final
 from kschedx.base.words import agree, few_names, format_count
 from kschedx.diagnosis.explain.diagnoses.scheduler.shown_states import ShownState, StateKind
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.reported.recorded import recorded_message
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.events import events_of
@@ -26,7 +25,7 @@ _STATIC_POD: Final = "kube-apiserver-"
 
 def replica_on_every_node(evidence: Evidence) -> Iterator[ShownState]:
     """Yield a state if the pod's anti-affinity excludes as many nodes as the scheduler counts."""
-    recorded, view = recorded_message(evidence.pod), evidence.attempt.pod
+    recorded, view = evidence.recorded, evidence.attempt.pod
     terms = [term for term in view.affinity.required_anti if term.topology_key == HOSTNAME]
     if recorded is None or not terms or evidence.cluster.nodes:
         return
@@ -72,7 +71,7 @@ def nodes_in_vain(evidence: Evidence) -> Iterator[ShownState]:
 
 def no_network_plugin(evidence: Evidence) -> Iterator[ShownState]:
     """Yield a state if no node is ready, while static pods run and no network plugin does."""
-    recorded, pods = recorded_message(evidence.pod), evidence.snapshot.all(Pod).values()
+    recorded, pods = evidence.recorded, evidence.snapshot.all(Pod).values()
     if recorded is None or not all(NOT_READY in reason.text for reason in recorded.reasons):
         return
     running = (pod.name for pod in pods if pod.status.phase == "Running")

@@ -78,14 +78,14 @@ class NotReplayed(Diagnosis):
 
     def known_reason(self, evidence: Evidence) -> str:
         """Return the state that the input shows, or else the scheduler's words; else nothing."""
-        shown, recorded = shown_state(evidence), recorded_message(evidence.pod)
+        shown, recorded = shown_state(evidence), evidence.recorded
         if shown and shown.reason:
             return shown.reason
         return f"its scheduler reports {recorded.summary}" if recorded and recorded.reasons else ""
 
     def translation(self, evidence: Evidence) -> Iterator[Row]:
         """Yield the reasons in plain words, and the fields and states that they are about."""
-        shown, recorded = shown_state(evidence), recorded_message(evidence.pod)
+        shown, recorded = shown_state(evidence), evidence.recorded
         is_replaced = shown is not None and shown.reason and shown.rows and not shown.keeps_message
         if recorded is not None and not is_replaced:
             yield from recorded.rows(_MAX_REASONS, recorded_origin(evidence))

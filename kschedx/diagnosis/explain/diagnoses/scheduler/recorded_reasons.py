@@ -46,7 +46,7 @@ def beyond_every_node(recorded: RecordedMessage, evidence: Evidence) -> list[str
 
 def recorded_preemption_rows(evidence: Evidence) -> Iterator[Row]:
     """Yield what the scheduler's message says about preemption."""
-    recorded = recorded_message(evidence.pod)
+    recorded = evidence.recorded
     if recorded and recorded.preemption and not evidence.pod.status.nominated_node_name:
         lacks_room = any(re.search(ROOM_REASON, reason.text) for reason in recorded.reasons)
         yield Row(

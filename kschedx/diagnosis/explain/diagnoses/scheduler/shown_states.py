@@ -89,7 +89,7 @@ def untried(evidence: Evidence) -> Iterator[ShownState]:
 
 def unready_nodes(evidence: Evidence) -> Iterator[ShownState]:
     """Yield the pod's own node, or those that a taint or their state rules out."""
-    pod, nodes, recorded = evidence.pod, evidence.cluster.nodes, recorded_message(evidence.pod)
+    pod, nodes, recorded = evidence.pod, evidence.cluster.nodes, evidence.recorded
     reasons = [reason.text for reason in recorded.reasons] if recorded else []
     is_hidden = any(re.search(r"taint\(s\)|had taints", reason) for reason in reasons)
     is_named = any(re.search("not.ready|unreachable", reason) for reason in reasons)
@@ -117,7 +117,7 @@ def unready_nodes(evidence: Evidence) -> Iterator[ShownState]:
 
 def selected_nodes(evidence: Evidence) -> Iterator[ShownState]:
     """Yield the taint of the nodes that meet the nodeSelector, if each of them has one."""
-    pod, recorded = evidence.pod, recorded_message(evidence.pod)
+    pod, recorded = evidence.pod, evidence.recorded
     wanted, selected = pod.spec.node_selector.items(), evidence.home.access.selected
     nodes = [n.node for n in evidence.cluster.nodes.values() if wanted and n.name in selected]
     taints = [untolerated_taints(node.spec.taints, pod.spec.tolerations) for node in nodes]
