@@ -6,7 +6,7 @@ import pytest
 
 from tests.advice.cards import applied, manifest_of, output_of, tried
 from tests.advice.objects import cron_job, with_container
-from tests.replay.simulate.clusters import deployment, node, stateful_set
+from tests.replay.simulate.clusters import daemon_set, deployment, node, stateful_set
 
 NODES = [node("n1", labels={"pool": "apps"}), node("n2", labels={"pool": "apps"})]
 NAMES = "api", "shop", "web"
@@ -82,3 +82,29 @@ def test_next_run_of_a_cron_job_gets_a_fix_against_a_new_taint():
     fix = card.fix("add-toleration")
     assert "CronJob default/report" in fix.action
     assert "-next-run" not in fix.text
+
+
+def test_request_of_a_new_init_container_is_lowered_in_all_workloads():
+    running = [each for name in NAMES for each in deployment(name, "100m", "n1")]
+    changed = []
+    for name in NAMES:
+        migrate = {"name": "migrate", "image": name, "resources": {"requests": {"cpu": "4100m"}}}
+        changed.append(deployment(name, "100m", "", initContainers=[migrate])[0])
+
+    card = applied([*NODES, node("n3"), node("n4"), *running], *changed)
+
+    assert "likewise in shop and web" in card.fix("lower-request").action
+
+
+def test_daemon_set_that_leaves_its_nodes_is_told_why():
+    items = daemon_set("agent", "100m", "n1", "n2")
+    match = {"key": "kubernetes.io/arch", "operator": "In", "values": ["arm64"]}
+    required = {"nodeSelectorTerms": [{"matchExpressions": [match]}]}
+    changed = manifest_of(items[0])
+    changed["spec"]["template"]["spec"]["affinity"] = {
+        "nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": required}
+    }
+
+    screen = output_of([*NODES, *items], "try", "kubectl apply -f change.json", manifests=[changed])
+
+    assert "excludes n1 (kubernetes.io/arch in (arm64))" in " ".join(screen.split())

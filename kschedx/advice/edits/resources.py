@@ -201,13 +201,14 @@ class LowerRequest(LowerAmount, PodEdit):
 
     def for_workload(self, item: Workload, stored: Workload | None) -> Edit | None:
         """Return the cut of the same container, or of the only one, in another workload."""
-        containers = item.template.spec.containers
-        if len(containers) > 1:
-            containers = tuple(each for each in containers if each.name == self.container)
-        if not containers:
-            return None
+        spec = item.template.spec
+        named = (each for each in containers_of(spec) if each.name == self.container)
+        container = next(named, None)
+        if container is None:
+            if len(spec.containers) != 1:
+                return None
+            container = spec.containers[0]
 
-        container = containers[0]
         before = amount(self.resource, container.resources.requests.get(self.resource, 0))
         after = self.after
         if self.as_in and stored is not None:  # the evidence is the other workload's own past

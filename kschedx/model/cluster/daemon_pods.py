@@ -18,7 +18,12 @@ from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.model.api.node import NO_EXECUTE, NO_SCHEDULE, TAINT_PREFIX, Node
 from kschedx.model.api.pod import Affinity, NodeAffinity, Pod, PodStatus, Toleration
 from kschedx.model.api.release import Release
-from kschedx.model.api.selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
+from kschedx.model.api.selectors import (
+    NodeSelector,
+    NodeSelectorRequirement,
+    NodeSelectorTerm,
+    show_node_term,
+)
 from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.new_pod import admit_pod
@@ -99,7 +104,11 @@ def why_excluded(item: Workload, node: NodeView) -> tuple[str, str] | None:
             return f"selects {key}={value}, and {node.name} has {found}", remedy
     if not RequiredNodeAffinity.of(Pod(spec=item.template.spec)).matches(node):
         remedy = f"Label {node.name}, or correct the node affinity of {name}"
-        return f"has a node affinity that excludes {node.name}", remedy
+        reason = f"has a node affinity that excludes {node.name}"
+        required = item.template.spec.required_nodes
+        if required and len(required.node_selector_terms) == 1:
+            reason += f" ({show_node_term(required.node_selector_terms[0])})"
+        return reason, remedy
     for taint in untolerated_taints(node.node.spec.taints, all_tolerations(item)):
         remedy = f"Let {name} tolerate the taint {taint.key}, or remove that taint"
         return f"does not tolerate the taint {taint} of {node.name}", remedy

@@ -244,14 +244,15 @@ class _Search(Record):
                 yield part
 
     def _with_alike(self, parts: Sequence[ChangePart]) -> list[ChangePart]:
-        """Add the same new values in other objects that are at risk."""
-        values = [(_general(part.path), part.new) for part in parts if part.path]
-        own = {part.name for part in parts}
-        others = (each for each in self._written_parts() if each.name not in own)
-        return [
-            *parts,
-            *(e for e in others if e.is_old_known and (_general(e.path), e.new) in values),
-        ]
+        """Add the parts that make the same change to other objects that are at risk."""
+        changed_objects = {part.name for part in parts}
+        alike = list(parts)
+        for other in self._written_parts():
+            if other.name in changed_objects or not other.is_old_known:
+                continue
+            if any(_is_same_change(part, other) for part in parts):
+                alike.append(other)
+        return alike
 
     def _tested(
         self, replacements: Sequence[Replacement], kind: type[CorrectChange] = CorrectChange
@@ -283,6 +284,17 @@ def _as_meant(part: ChangePart) -> Iterator[Replacement]:
                 yield Replacement(part, (replace(right, value=part.requoted),))
             else:
                 yield Replacement(part, (right, wrong))
+
+
+def _is_same_change(part: ChangePart, other: ChangePart) -> bool:
+    """Return whether two parts give one field the same value, or add the same list.
+
+    Added lists, such as init containers, differ between workloads in names and images.
+    """
+    if not part.path or _general(part.path) != _general(other.path):
+        return False
+    adds_list = part.is_addition and other.is_addition and isinstance(part.new, list)
+    return adds_list or part.new == other.new
 
 
 def _general(path: Path) -> Path:

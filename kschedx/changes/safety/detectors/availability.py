@@ -23,7 +23,7 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.workloads.workload import PodOwner, Rollable, Workload
 from kschedx.model.cluster.claims import exclusive_claims
 from kschedx.model.cluster.clock import format_rounded
-from kschedx.model.cluster.daemon_pods import target_node_of
+from kschedx.model.cluster.daemon_pods import target_node_of, why_excluded
 from kschedx.model.cluster.majority import lacks_majority
 from kschedx.model.cluster.ownership import Owner, workload_kind
 from kschedx.model.cluster.references import ObjectIdentity
@@ -277,11 +277,8 @@ class _Touched(Record, dict=True):
         elif item.one_per_node:
             if nodes := self._abandoned_nodes():
                 where = agree(len(nodes), nodes[0], f"{len(nodes)} nodes")
-                cause = (
-                    "it no longer selects or tolerates them"
-                    if nodes[1:]
-                    else "it no longer selects or tolerates that node"
-                )
+                exclusion = why_excluded(item, self.world.cluster.nodes[nodes[0]])
+                cause = f"it {exclusion[0]}" if exclusion else ""
                 if Disruption.TAINTED in effect.disruptions:
                     cause = "it does not tolerate the new taint"
                 yield self._risk(
