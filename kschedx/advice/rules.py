@@ -16,9 +16,9 @@ from kschedx.advice.fix import LONGER_SEARCH
 from kschedx.advice.order import corrects_mistake
 from kschedx.advice.remedies.diagnosis_steps import conditions
 from kschedx.advice.remedies.diagnosis_steps.unknown_fields import is_certain
-from kschedx.advice.remedies.fewer_replicas import drops_member
+from kschedx.advice.remedies.fewer_replicas import caps_busy_autoscaler, drops_member
 from kschedx.advice.remedies.label_node import spreads_label
-from kschedx.advice.remedies.lower_request import cuts_into_use, cuts_request
+from kschedx.advice.remedies.lower_request import cuts_into_use, cuts_request, cuts_unmeasured
 from kschedx.advice.remedies.moves.remedy import moves_in_chain
 from kschedx.advice.remedies.new_nodes.remedy import buys_machine_for_surge
 from kschedx.advice.remedies.put_back import has_plainer_twin
@@ -177,6 +177,16 @@ FIX_RULES: Final = (
         "request-is-in-use",
         "It leaves too little for what the pods use, or an autoscaler acts on that request.",
         cuts_into_use,
+    ),
+    _before_simulation(
+        "use-is-unknown",
+        "It lowers the request of running pods on a guess, as the metrics API has failed.",
+        cuts_unmeasured,
+    ),
+    _before_simulation(
+        "above-target",
+        "It lowers the maximum of an autoscaler whose pods are above its target.",
+        caps_busy_autoscaler,
     ),
     FixRule("set-by-kueue", "Kueue sets that nodeSelector.", conditions.changes_flavor),
     FixRule(

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from kschedx.advice.edits.drains import not_cordoned
 from kschedx.advice.problems.change_fixes import ChangeFixes
 from kschedx.advice.remedies.drains.manual import last_check
+from kschedx.answers.assessed_with_use import assess_with_use
 from kschedx.answers.change_fixes import fixes_of
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
@@ -67,17 +68,20 @@ def simulate_drain(
     Raises KschedxError for a node that is not in the snapshot.
     """
     nodes = tuple(dict.fromkeys(find_node(snapshot, name).name for name in nodes))
-    control_plane = control_plane_of(setup, snapshot)
-    maintenance = Maintenance(
-        control_plane,
-        snapshot,
-        tuple(nodes),
-        plan.options,
-        plan.replacement,
-        plan.timing,
-        on_progress=on_progress,
-    )
-    result = assess(maintenance)
+
+    def assess_in(cluster: Snapshot) -> ChangeResult:
+        maintenance = Maintenance(
+            control_plane_of(setup, cluster),
+            cluster,
+            tuple(nodes),
+            plan.options,
+            plan.replacement,
+            plan.timing,
+            on_progress=on_progress,
+        )
+        return assess(maintenance)
+
+    result = assess_with_use(assess_in, snapshot, setup)
     report = drain_report(result, setup, plan)
     if not plan.fixes:
         return report

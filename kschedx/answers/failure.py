@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from kschedx.answers.assessed_with_use import assess_with_use
 from kschedx.answers.change_fixes import fixes_of
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
@@ -57,10 +58,14 @@ def simulate_failure(
 ) -> FailureReport:
     """Simulate that these nodes fail at once. Raises KschedxError for one that does not exist."""
     nodes = tuple(dict.fromkeys(find_node(snapshot, name).name for name in names))
-    failure = failure_of_nodes(control_plane_of(setup, snapshot), snapshot, nodes, plan)
-    step, result = failure.step, assess(failure)
+
+    def assess_in(cluster: Snapshot) -> ChangeResult:
+        return assess(failure_of_nodes(control_plane_of(setup, cluster), cluster, nodes, plan))
+
+    result = assess_with_use(assess_in, snapshot, setup)
     run, effects, assessment = result.worst, result.effects, result.assessment
     assert isinstance(run, SimulatedFailure)
+    step = run.scenario.step
     report = FailureReport(
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,

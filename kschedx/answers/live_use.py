@@ -2,6 +2,7 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import zip_longest
 from typing import Final
 
 from kschedx.answers.setup import Setup
@@ -12,6 +13,7 @@ from kschedx.model.api.metrics import PodMetrics
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY
 from kschedx.model.cluster.names import top_workload
+from kschedx.model.cluster.use import running_replicas
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.live.metrics import MetricsQuery
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
@@ -36,6 +38,27 @@ def with_use_near(pods: Iterable[Pod], snapshot: Snapshot, setup: Setup) -> tupl
     return snapshot, replace(setup, known_cluster=cluster.with_snapshot(snapshot))
 
 
+def with_use_after(
+    waiting: Sequence[Pod], end: ClusterView, snapshot: Snapshot, setup: Setup
+) -> Snapshot:
+    """Add the use that concerns the pods for which a simulation ends without cpu or memory.
+
+    `end` is the cluster after the simulation. If nothing is added, `snapshot` itself is returned.
+    """
+    near = list(_pods_near(waiting, end, setup))
+    if not near:
+        return snapshot
+    # The metrics API knows only the real pods, which those of the simulation may have replaced.
+    real = (_real_pod(pod, end.snapshot, snapshot) for pod in near)
+    queries = queries_for(filter(None, real), setup.view_of(snapshot, setup.scheduler))
+    return _with_metrics(queries, snapshot, setup)
+
+
+def _real_pod(pod: Pod, end: Snapshot, snapshot: Snapshot) -> Pod | None:
+    """Return a pod of a simulation as the cluster has it, or else another one of its workload."""
+    return snapshot.get(Pod, pod.key) or next(iter(running_replicas(pod, end)), None)
+
+
 def with_use_to_save(snapshot: Snapshot, setup: Setup) -> Snapshot:
     """Add the use of all pods. In a large cluster, add what `why` would read."""
     pods = snapshot.all(Pod).values()
@@ -46,6 +69,8 @@ def with_use_to_save(snapshot: Snapshot, setup: Setup) -> Snapshot:
 
 def _with_metrics(queries: Sequence[MetricsQuery], snapshot: Snapshot, setup: Setup) -> Snapshot:
     items = setup.read_metrics(queries) if setup.read_metrics else ()
+    if items is None:
+        return replace(snapshot, unread=snapshot.unread | {PodMetrics.kind_name})
     if not items:
         return snapshot
     by_key = {key_of(item): item for item in items} | dict(snapshot.all(PodMetrics))  # of --with
@@ -60,11 +85,16 @@ def _pods_near(waiting: Sequence[Pod], cluster: ClusterView, setup: Setup) -> It
         if Ability.BATCH not in scheduler.abilities:  # it would schedule all pods once more
             alike[scheduler.equivalence_key(cluster.view(pod))].append(pod)
     replays = min(_MAX_REPLAYS, 1 + _MAX_REPLAYED_NODES // max(1, len(cluster.nodes)))
-    for pods in list(alike.values())[:replays]:
-        if nodes := _closest_nodes(pods[0], cluster, setup):
-            yield pods[0]
-            yield from (each.pod for name in nodes for each in cluster.nodes[name].pods)
-            yield from pods[1:]
+    groups = [
+        (pods, _closest_nodes(pods[0], cluster, setup)) for pods in list(alike.values())[:replays]
+    ]
+    lacking = [pods for pods, nodes in groups if nodes]
+    yield from (pods[0] for pods in lacking)
+    # The requests are limited, so each group gets its closest node before any gets its second.
+    by_rank = zip_longest(*(nodes for _, nodes in groups))
+    for name in dict.fromkeys(name for names in by_rank for name in names if name):
+        yield from (view.pod for view in cluster.nodes[name].pods)
+    yield from (pod for pods in lacking for pod in pods[1:])
 
 
 def _closest_nodes(pod: Pod, cluster: ClusterView, setup: Setup) -> list[str]:

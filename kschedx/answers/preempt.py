@@ -69,6 +69,10 @@ def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> Pree
         return queued
     pod = find_pod_named(snapshot, question.target, question.namespace)
     setup.scheduler_for(pod).require(Ability.PREEMPT)
+    if setup.read_metrics is not None:
+        from kschedx.answers.live_use import with_use_near
+
+        snapshot, setup = with_use_near([pod], snapshot, setup)
     trials = PriorityTrials(pod, AllReplays(snapshot, setup).of(pod), setup)
     assumed = _class_named(question.priority_class, pod, snapshot)
     attempt = trials.attempt(assumed)

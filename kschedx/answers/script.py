@@ -1,10 +1,12 @@
 """The answer of `try`: what a kubectl command, or a script of them, would do."""
 
 from collections.abc import Sequence
+from functools import partial
 from operator import attrgetter
 from typing import Final
 
 from kschedx.advice.problems.change_fixes import ChangeFixes
+from kschedx.answers.assessed_with_use import assess_with_use
 from kschedx.answers.drain import DrainPlan, drain_report, drain_with_fixes
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
@@ -50,8 +52,7 @@ def try_script(
     on_settled: OnSettled[ScriptReport] = ignore_unfinished,
 ) -> ScriptReport:
     """Simulate the commands. Raises KschedxError if one fails, and none sends a request."""
-    plane = control_plane_of(setup, snapshot)
-    result = assess(ScriptRun.of(plane, snapshot, script, options.timing), options)
+    result = assess_with_use(partial(_assess, script, setup, options), snapshot, setup)
     run, assessment = script_in(result.worst), result.assessment
     assert run is not None
     commands = run.commands
@@ -111,6 +112,13 @@ def try_script(
         rollout=rollout and rollout_with_fixes(rollout, result, found, options),
         drain=drain and drain_with_fixes(drain, result, found),
     )
+
+
+def _assess(
+    script: Script, setup: Setup, options: UpgradeOptions, snapshot: Snapshot
+) -> ChangeResult:
+    plane = control_plane_of(setup, snapshot)
+    return assess(ScriptRun.of(plane, snapshot, script, options.timing), options)
 
 
 def _prediction(result: ChangeResult, run: SimulatedScript) -> str:

@@ -7,6 +7,7 @@ from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.base.words import MAX_NAMES_LISTED, format_count, join_names
 from kschedx.model.api.core import Namespace
+from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.optional import POD_GROUP, QUEUE, VOLCANO_JOB
@@ -33,7 +34,7 @@ from kschedx.model.snapshot.kinds import (
     find_kind,
     parse_kind,
 )
-from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 _FETCH_COMMAND: Final = "kubectl get pods,nodes -A -o json > FILE"
 
@@ -280,6 +281,27 @@ def find_of_kind(
     workload = find_named(snapshot, kind, name, namespace)
     assert isinstance(workload, Workload)
     return workload
+
+
+def scaled_target(snapshot: Snapshot, target: str, namespace: str | None) -> str:
+    """Replace the name of a HorizontalPodAutoscaler, such as "hpa/web", with that of its workload.
+
+    Any other target stays as it is. Raises KschedxError unless exactly one autoscaler matches.
+    """
+    kind, names = kind_meant(snapshot, target, namespace), target.split("/")[1:]
+    if kind is not BY_TYPE[HorizontalPodAutoscaler] or not all(names) or names[2:]:
+        return target
+    if snapshot.get(Pod, target) is not None:
+        return target  # a namespace may be called "hpa"
+    scaler = find_named(snapshot, kind, names[-1], names[0] if names[1:] else namespace)
+    assert isinstance(scaler, HorizontalPodAutoscaler)
+    reference = scaler.spec.scale_target_ref
+    if not (reference.kind and reference.name):
+        problem = f"{kind.name} {key_of(scaler)} has no scaleTargetRef"
+        raise KschedxError(
+            "no-such-workload", problem, hint="name the workload, such as deploy/web"
+        )
+    return f"{reference.kind.lower()}/{scaler.namespace}/{reference.name}"
 
 
 def find_named(

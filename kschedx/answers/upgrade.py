@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from kschedx.advice.kubectl import checks
 from kschedx.advice.problems.change_fixes import ChangeFixes
+from kschedx.answers.assessed_with_use import assess_with_use
 from kschedx.answers.change_fixes import fixes_of
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
@@ -92,20 +93,24 @@ def simulate_upgrade(
     caches. Raises KschedxError if the workload is not in the snapshot.
     """
     options = options or UpgradeOptions()
-    control_plane = control_plane or control_plane_of(setup, snapshot)
-    stored = control_plane.initial_state(snapshot).store.workloads
-    _require_workload(stored, steps[0], options.also)
-    rollout = Rollout(
-        control_plane,
-        snapshot,
-        steps,
-        options.timing,
-        never_ready=options.never_ready,
-        recovery=Recovery.FULL,
-        also=options.also,
-        deletes_old_pods=True,
-    )
-    result = assess(rollout, options)
+
+    def assess_in(cluster: Snapshot) -> ChangeResult:
+        plane = control_plane or control_plane_of(setup, cluster)
+        _require_workload(plane.initial_state(cluster).store.workloads, steps[0], options.also)
+        rollout = Rollout(
+            plane,
+            cluster,
+            steps,
+            options.timing,
+            never_ready=options.never_ready,
+            recovery=Recovery.FULL,
+            also=options.also,
+            deletes_old_pods=True,
+        )
+        return assess(rollout, options)
+
+    # One of many rollouts, which share a control plane, sends no request of its own.
+    result = assess_in(snapshot) if control_plane else assess_with_use(assess_in, snapshot, setup)
     report = rollout_report(result, setup, options)
     if not options.fixes:
         return report

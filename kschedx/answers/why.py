@@ -25,7 +25,7 @@ from kschedx.answers.subjects import (
     subject_for,
     with_tested_fixes,
 )
-from kschedx.answers.targets import find_node, find_target, means_all_pods, with_kind
+from kschedx.answers.targets import find_node, find_target, means_all_pods, scaled_target, with_kind
 from kschedx.base.errors import KschedxError
 from kschedx.base.parallel import ParallelMap, map_sequentially
 from kschedx.base.record import Record, field, replace
@@ -155,7 +155,7 @@ def why(
 
 
 def _successor(question: WhyQuestion, snapshot: Snapshot, setup: Setup) -> str | None:
-    """Return the target, or the workload of the named pod if the user's changes have stopped it."""
+    """Return the target, or the workload of a named HPA or of a pod that the user has stopped."""
     if question.target is None:
         return None
     namespace, _, name = question.target.removeprefix("pod/").rpartition("/")
@@ -163,7 +163,7 @@ def _successor(question: WhyQuestion, snapshot: Snapshot, setup: Setup) -> str |
         named = f"{namespace or question.namespace or workload.namespace}/{name}"
         if key == named and key not in snapshot.all(Pod):
             return f"{workload.kind.lower()}/{workload.namespace}/{workload.name}"
-    return question.target
+    return scaled_target(snapshot, question.target, question.namespace)
 
 
 def _asked_pods(question: WhyQuestion, snapshot: Snapshot, setup: Setup) -> Sequence[Pod]:

@@ -154,6 +154,19 @@ def limit_of_its_own() -> AbstractContextManager[WorkLimit]:
     return limit.applied()
 
 
+def work_checkpoint() -> Callable[[], None]:
+    """Return a function that gives back to the work limit what was spent since this call."""
+    limit = _meter.limit or WorkLimit()
+    spent = limit.spent.copy()
+    cut_short = limit.cut_short.copy()
+
+    def restore() -> None:
+        limit.spent = spent
+        limit.cut_short = cut_short
+
+    return restore
+
+
 def extra_work_limit(times: float = 1) -> Callable[[], bool]:
     """Return a function that says whether `times * MAX_EXTRA_WORK` was done since this call."""
     end = _meter.done + times * _meter.effort * MAX_EXTRA_WORK

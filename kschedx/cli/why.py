@@ -41,10 +41,10 @@ def why(
             metavar="POD | KIND/NAME",
             help="A pod, as NAME or NAMESPACE/NAME, or a workload; by default, all Pending pods. "
             "A workload is deploy/web, sts/db, ds/agent, cronjob/backup, or any resource that owns "
-            "pods, such as cluster/pg. You can also name pvc/data, node/n1, pdb/web or ns/shop; "
-            "for Volcano vcjob/train, pg/train or queue/research; for Kueue jobset/x, rayjob/x or "
-            "workload/x. KIND NAME works too, as in kubectl. A workload or node needs no kind if "
-            "no pod has its name.",
+            "pods, such as cluster/pg. You can also name hpa/web, pvc/data, node/n1, "
+            "pdb/web or ns/shop; for Volcano vcjob/train, pg/train or queue/research; for Kueue "
+            "jobset/x, rayjob/x or workload/x. KIND NAME works too, as in kubectl. A workload or "
+            "node needs no kind if no pod has its name.",
             autocompletion=complete_target,
             show_default=False,
         ),

@@ -25,6 +25,7 @@ from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.base.record import replace
 from tests import builders
 from tests.advice.cards import of_cell, of_release, why
+from tests.advice.objects import namespaced
 from tests.advice.order_cases import option
 from tests.changes.safety.changes import CHANGES
 from tests.questions import FIXTURES, QUESTIONS, ask, shared_reading
@@ -82,6 +83,22 @@ def rollout_that_moves_a_neighbour():
     why(measured, "deploy/shop/search-api")
 
 
+def cut_after_failed_metrics():
+    items = [node("n1"), *deployment("web", "2200m", "n1", "")]
+    with mock.patch("kschedx.advice.remedies.lower_request.have_metrics_failed", return_value=True):
+        why(items)
+
+
+def autoscaler_above_its_target():
+    target = {"kind": "Deployment", "name": "web"}
+    spec = {"scaleTargetRef": target, "maxReplicas": 9, "targetCPUUtilizationPercentage": 70}
+    status = {"currentCPUUtilizationPercentage": 95}
+    scaler = namespaced(
+        "HorizontalPodAutoscaler", "web", "autoscaling/v1", spec=spec, status=status
+    )
+    why([node("n1"), scaler, *deployment("web", "3", "n1", "")])
+
+
 def full_cluster_of_51_nodes():
     names = [f"n{number}" for number in range(51)]
     why([*map(node, names), *deployment("db", "3", *names), *deployment("web", "1100m", "")])
@@ -113,6 +130,8 @@ CASES = {
     "request-is-in-use": Case(
         cell("try", "idle-neighbour.surging-daemonset"), "lower-request", DETAILS
     ),
+    "use-is-unknown": Case(cut_after_failed_metrics, "lower-request", DETAILS),
+    "above-target": Case(autoscaler_above_its_target, "reduce-replicas"),
     "set-by-kueue": Case(
         recorded("kueue/12-admitted-without-nodes"), "drop-node-selector", DETAILS
     ),

@@ -14,7 +14,7 @@ CUT = LowerRequest("cpu", 4000, 2900, "main")
 
 @pytest.mark.parametrize(
     ("cut", "expected"),
-    [(CUT, ["it may request at most 2930m"]), (replace(CUT, replaces_default=True), [])],
+    [(CUT, ["up to 2930m would fit too"]), (replace(CUT, replaces_default=True), [])],
 )
 def test_request_that_replaces_a_default_gets_no_second_limit(cut, expected):
     stored = snapshot(node("a"), pod("wanted", requests={"cpu": "4"}))

@@ -12,7 +12,7 @@ from kschedx.advice.edits.edit import KUBELET, Edit, PodEdit, Step, Wording
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.kubectl.diffs import Diff, diff_of, source_row
-from kschedx.advice.kubectl.scalers import scaler_edit
+from kschedx.advice.kubectl.scalers import lower_maximum_rows, scaler_edit
 from kschedx.base.record import Record, replace
 from kschedx.diagnosis.explain.resource_rules import stated_rules
 from kschedx.diagnosis.rows.row import Label, Row
@@ -196,6 +196,9 @@ def _in_autoscaler(
         return None
     grows = isinstance(item, Workload) and replicas > item.replicas
     name, rows, command = scaler_edit(scaler, replicas, snapshot, grows=grows)
+    if not grows and 0 < replicas < scaler.maximum:
+        workload = f"{target.kind} {words.name(f'{target.namespace}/{target.name}')}"
+        rows = (*lower_maximum_rows(scaler, replicas, workload, item, snapshot), *rows)
     return Lasting(replace(step, scaled_by=name, command=command, patch=()), rows)
 
 

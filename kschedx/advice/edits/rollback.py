@@ -25,7 +25,6 @@ from kschedx.model.cluster.ownership import Owner, template_of
 from kschedx.model.cluster.printed_commands import helm, kubectl
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.revisions import previous_revision, revision_number, template_of_revision
-from kschedx.model.cluster.scalers import scaler_of
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.deploy_tools import RELEASE_NAME, RELEASE_NAMESPACE
 from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_of
@@ -166,11 +165,10 @@ class ScaleBack(ScaleDown):
     """Whether the workload had this many replicas before."""
 
     def describe(self, words: Wording) -> str:
-        clause, replicas = super().describe(words), format_count(self.replicas, "replica")
-        if self.is_earlier_count:
-            clause = f"scale {self.kind} {words.name(self.workload)} back to {replicas}"
-        has_scaler = scaler_of(ObjectIdentity(*self.owner), words.cluster.snapshot) is not None
-        return f"{clause}, with the maximum of its autoscaler" if has_scaler else clause
+        if not self.is_earlier_count or self.as_lower_maximum(words):
+            return super().describe(words)
+        replicas = format_count(self.replicas, "replica")
+        return f"scale {self.kind} {words.name(self.workload)} back to {replicas}"
 
     def rows(self, words: Wording) -> Iterator[Row]:
         pods = map(words.cluster.snapshot.all(Pod).__getitem__, self.pods)

@@ -29,8 +29,9 @@ from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.quotas import counted_resource
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.round_amounts import round_amounts, round_up
-from kschedx.model.cluster.scalers import scaler_of
+from kschedx.model.cluster.scalers import scaler_of, scaler_of_owner
 from kschedx.model.cluster.views import ClusterView
+from kschedx.model.ecosystem.replica_scalers import scaler_behind
 from kschedx.model.snapshot.snapshot import key_of
 
 FOR_NEXT_ROLLOUT: Final = Row(Label.NOTE, "that includes room for the next rollout")
@@ -134,6 +135,21 @@ class WorkloadEdit(Edit):
     def scale_command(self) -> str:
         return kubectl("scale", *self.arguments, f"--replicas={self.scales_to}")
 
+    def as_lower_maximum(self, words: Wording) -> str:
+        """Describe a scale-down as the change of an autoscaler that it takes; empty without one."""
+        snapshot = words.cluster.snapshot
+        workload = snapshot.get(workload_kind(self.kind), self.workload)
+        scaler = scaler_of_owner(workload, snapshot) if workload else None
+        replicas = self.scales_to
+        if scaler is None or not replicas or replicas >= scaler.maximum:
+            return ""
+        known, own_name = scaler_behind(scaler)
+        name = f"{known.kind} {words.name(f'{scaler.namespace}/{own_name}')}"
+        count = format_count(replicas, "replica")
+        if replicas < scaler.minimum:
+            return f"lower the minimum and the maximum of {name} to {count}"
+        return f"lower the maximum of {name} from {scaler.maximum} to {count}"
+
 
 class ScaleDown(WorkloadEdit):
     """An edit that scales down another workload to free capacity."""
@@ -160,7 +176,8 @@ class ScaleDown(WorkloadEdit):
 
     def describe(self, words: Wording) -> str:
         replicas = f"{self.replicas + len(self.pods)} to {format_count(self.replicas, 'replica')}"
-        return f"scale {self.kind} {words.name(self.workload)} from {replicas}"
+        scaling = f"scale {self.kind} {words.name(self.workload)} from {replicas}"
+        return self.as_lower_maximum(words) or scaling
 
     @property
     def drawback(self) -> str:
@@ -310,6 +327,9 @@ class ReduceReplicas(KeyedEdit, WorkloadEdit):
         name = relative_name(self.workload, namespace)
         replicas = format_count(self.after, "replica")
         return f"scale {self.kind} {name} from {self.before} to {replicas}"
+
+    def describe(self, words: Wording) -> str:
+        return self.as_lower_maximum(words) or super().describe(words)
 
     @property
     def proviso(self) -> str:

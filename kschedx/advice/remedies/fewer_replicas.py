@@ -1,6 +1,7 @@
 """Run fewer replicas, if the pods exclude each other or the cluster cannot hold more.
 
-A StatefulSet with claims keeps its replicas, unless its own growth is to blame.
+A StatefulSet with claims keeps its replicas, unless its own growth is to blame. An autoscaler
+keeps its maximum while the pods are above their target.
 """
 
 from collections.abc import Iterator
@@ -8,7 +9,7 @@ from typing import Final
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edits
-from kschedx.advice.edits.workloads import ReduceReplicas
+from kschedx.advice.edits.workloads import ReduceReplicas, ScaleDown
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedies.stop_old_pod_first import strategies_without_surge
 from kschedx.advice.trials.culprit import takes_back
@@ -17,10 +18,12 @@ from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.diagnosis.explain.diagnoses.neighbours.anti_affinity import MoreReplicasThanDomains
 from kschedx.diagnosis.explain.diagnoses.waiting import RolloutStuck
 from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.cluster.mutations.example import stored_workload
 from kschedx.model.cluster.node_kinds import is_local
 from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.scalers import scaler_of_owner
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.snapshot.snapshot import key_of
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.neighbours import PodToBeApartFrom
@@ -100,6 +103,25 @@ def drops_member(candidate: Candidate, problem: ProblemFacts) -> bool:
     has_claims = problem.workload is not None and bool(problem.workload.claim_templates)
     is_fewer = candidate.replayed and ReduceReplicas.code in candidate.codes
     return has_claims and is_fewer and not takes_back(candidate, problem)
+
+
+def caps_busy_autoscaler(candidate: Candidate, problem: ProblemFacts) -> bool:
+    """Return whether it lowers an autoscaler's maximum while the pods are above their target."""
+    if problem.cluster is None:
+        return False
+    edits = (each for each in candidate.all_edits if isinstance(each, ReduceReplicas | ScaleDown))
+    return any(_is_above_target(edit, problem.cluster.snapshot) for edit in edits)
+
+
+def _is_above_target(edit: ReduceReplicas | ScaleDown, snapshot: Snapshot) -> bool:
+    workload = stored_workload(edit.owner, snapshot)
+    scaler = scaler_of_owner(workload, snapshot) if workload else None
+    if scaler is None or workload is None or not 0 < edit.scales_to < scaler.maximum:
+        return False
+    from kschedx.model.cluster.scaler_measures import deciding_measure
+
+    measure = deciding_measure(scaler, workload, snapshot)
+    return measure is not None and (measure.load or 0) > 1
 
 
 REMEDY: Final = Remedy(propose=_for_too_few_domains, for_unschedulable_pod=_for_full_cluster)

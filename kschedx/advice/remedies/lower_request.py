@@ -47,7 +47,14 @@ from kschedx.model.cluster.ownership import pods_of, template_owner
 from kschedx.model.cluster.pod_creation import CreationRefusal, ResourceRefusal
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.quotas import QuotaRefusal, quota_use
-from kschedx.model.cluster.use import HEADROOM, ContainerUse, was_oom_killed
+from kschedx.model.cluster.use import (
+    HEADROOM,
+    MEASURED,
+    ContainerUse,
+    have_metrics_failed,
+    running_replicas,
+    was_oom_killed,
+)
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.cluster.workload_progress import living, outdated
 from kschedx.model.snapshot.admission.admit import Admission
@@ -200,13 +207,21 @@ def lower_without_surge(refusal: CreationRefusal, item: Workload, admission: Adm
     return lower, SetStrategy(key_of(item), 0, item.desired_pods - ready + 1)
 
 
+def _facts_of_edited(candidate: Candidate, problem: ProblemFacts) -> ProblemFacts | None:
+    """Return the facts with the past of the edited workload; None if that is another, new one."""
+    if not (candidate.other_workload and problem.cluster):
+        return problem
+    stored = stored_workload(candidate.other_workload, problem.cluster.snapshot)
+    if stored is None:
+        return None
+    return replace(problem, culprit=None, before_change=stored.template)
+
+
 def cuts_request(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether it takes over a quarter from a request that a node could meet."""
-    if candidate.other_workload and problem.cluster:  # its past counts, not that of its victim
-        stored = stored_workload(candidate.other_workload, problem.cluster.snapshot)
-        if stored is None:
-            return False
-        problem = replace(problem, culprit=None, before_change=stored.template)
+    if (edited := _facts_of_edited(candidate, problem)) is None:
+        return False
+    problem = edited
     if problem.is_new_workload or candidate.repairs_cause:
         return False
     if not (problem.evidence or problem.exceeds_quota):
@@ -242,6 +257,23 @@ def cuts_into_use(candidate: Candidate, problem: ProblemFacts) -> bool:
         if not is_meant and (use.is_autoscaled or cut.after < use.least_request):
             return True
     return False
+
+
+def cuts_unmeasured(candidate: Candidate, problem: ProblemFacts) -> bool:
+    """Return whether it guesses a lower request for running pods, whose metrics have failed."""
+    pod, cluster = problem.pod, problem.cluster
+    if not (pod and cluster and have_metrics_failed(cluster.snapshot)):
+        return False
+    if (edited := _facts_of_edited(candidate, problem)) is None:
+        return False
+    cuts = (edit for edit in candidate.all_edits if isinstance(edit, LowerAmount))
+    guesses = any(
+        cut.resource in MEASURED and not _keeps_what_it_had(cut, edited)
+        for cut in cuts
+        if not isinstance(cut, LowerOverhead)
+    )
+    # Without a running pod, metrics would not have told anything.
+    return guesses and bool(candidate.other_workload or running_replicas(pod, cluster.snapshot))
 
 
 def _keeps_what_it_had(edit: LowerAmount, problem: ProblemFacts) -> bool:

@@ -49,9 +49,9 @@ def limit_rows(
         amounts = range(low + step, high, step)
         low = amounts[bisect_left(amounts, x=True, lo=1, key=fails) - 1]
     if not is_too_costly():
-        yield Row(
-            Label.NOTE, f"it may request at most {exact(cut.resource, low)}", is_replayed=True
-        )
+        most = exact(cut.resource, low)
+        text = f"up to {most} would fit too" if low > cut.after else f"{most} is the most that fits"
+        yield Row(Label.NOTE, text, is_replayed=True)
 
 
 def _guesses(cut: LowerRequest, pod: Pod, cluster: ClusterView) -> Iterator[int]:

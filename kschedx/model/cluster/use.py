@@ -44,6 +44,26 @@ def use_of(pod: Pod, resource: str, snapshot: Snapshot, container: str = "") -> 
     return sum(amount(resource, each[resource]) for each in parts)
 
 
+def have_metrics_failed(snapshot: Snapshot) -> bool:
+    """Return whether the cluster has a metrics API that gave no answer, and no file makes up."""
+    return PodMetrics.kind_name in snapshot.unread and not snapshot.all(PodMetrics)
+
+
+def running_replicas(pod: Pod, snapshot: Snapshot) -> list[Pod]:
+    """Return the pods of `pod`'s workload that have a node in the real cluster.
+
+    What a pod uses still speaks for its workload after a simulation has stopped that pod.
+    """
+    return [each for each in _replicas(pod, snapshot) if each.spec.node_name and not each.terminal]
+
+
+def _replicas(pod: Pod, snapshot: Snapshot) -> Sequence[Pod]:
+    item, real = template_owner(pod, snapshot), snapshot.as_read or snapshot
+    if item is None:
+        return [each for each in [real.get(Pod, pod.key)] if each]
+    return pods_of(real, item)
+
+
 def is_settled(pod: Pod, cluster: ClusterView) -> bool:
     """Return whether the pod had been Ready for long enough to show its usual use."""
     sample, ready = cluster.snapshot.get(PodMetrics, pod.key), pod.condition("Ready")
@@ -76,8 +96,7 @@ class ContainerUse(Record):
         if resource not in MEASURED or not snapshot.all(PodMetrics):
             return None
         item = template_owner(pod, snapshot)
-        pods = pods_of(snapshot, item) if item else (pod,)
-        running = [each for each in pods if each.spec.node_name and not each.terminal]
+        running = running_replicas(pod, snapshot)
         uses = {each.key: use_of(each, resource, snapshot, container) for each in running}
         witnesses = sum(uses[e.key] is not None and is_settled(e, cluster) for e in running)
         if not witnesses:
@@ -90,7 +109,9 @@ class ContainerUse(Record):
         autoscalers = with_same_target(vertical, snapshot) if vertical else []
         recommended, bounded_by = _bound(autoscalers, container, resource)
         # After such a kill, a working recommender raises its bound above the limit.
-        if resource == MEMORY and any(was_oom_killed(each, container) for each in pods):
+        if resource == MEMORY and any(
+            was_oom_killed(e, container) for e in _replicas(pod, snapshot)
+        ):
             bounded_by = ""
         highest = max(each or 0 for each in uses.values())
         is_autoscaled = is_set or _scales_on(resource, pod, snapshot)

@@ -87,9 +87,7 @@ def idle(tmp_path):
 def test_idle_neighbour_gives_up_what_its_own_rollout_needs(idle):
     screen = Screen.of(idle.text())
 
-    assert screen.rows["In use"] == (
-        "410m of the 3500m cpu requested on apps-1. Deployment docs/wiki uses 20m of its 2500m"
-    )
+    assert screen.rows["In use"] == "Deployment docs/wiki uses 20m of its 2500m cpu"
     first = screen.fixes[0]
     assert first.action == "Lower the cpu request of Deployment docs/wiki from 2500m to 500m"
     assert "one short sample" in first.rows["Unsure"]
@@ -118,8 +116,11 @@ def test_question_is_about_the_holder_in_the_row(idle):
         idle.set_spec(app, {"requests": {"memory": memory}})
     idle.of("search", "PodMetrics")[0]["containers"][0]["usage"]["memory"] = "10Mi"
 
-    assert "docs/wiki" in Screen.of(idle.text()).rows["In use"]
-    assert "docs/wiki" in idle.fix("ind out whether").action
+    row = Screen.of(idle.text()).rows["In use"]
+
+    assert row.startswith("Deployment search uses")
+    assert "docs/wiki" in row
+    assert "Deployment search" in idle.fix("ind out whether").action
 
 
 def test_row_is_shown_beside_a_cordoned_node(idle):
@@ -133,13 +134,13 @@ def test_row_is_shown_beside_a_cordoned_node(idle):
 
 
 def test_page_has_the_row(idle):
-    assert "In use</dt><dd>410m of the 3500m" in idle.text("checkout", "-o", "html")
+    assert "In use</dt><dd>Deployment docs/wiki uses 20m" in idle.text("checkout", "-o", "html")
 
 
 def test_row_counts_only_pods_with_metrics(idle):
     idle.remove("wiki", "PodMetrics")
 
-    row = Screen.of(idle.text()).rows["In use"]
+    row = " ".join(idle.text("checkout", "--details").split())
 
     assert "390m of the 1000m cpu requested on apps-1, not counting 1 pod without metrics" in row
 
@@ -315,3 +316,51 @@ def test_drain_that_lacks_room_has_the_row():
     screen = Screen.of(ask("simulate-drain", "apps-2", "-f", "example:idle").out)
 
     assert "Deployment docs/wiki uses 20m of its 2500m" in screen.rows["In use"]
+
+
+@pytest.mark.parametrize("cpu", ["3", "30"], ids=["no room", "larger than any node"])
+def test_raised_request_stands_beside_its_own_use(cpu):
+    change = f"kubectl set resources deployment/web -n shop --requests=cpu={cpu}"
+
+    row = Screen.of(ask("try", "-f", "example:idle", change).out).rows["In use"]
+
+    assert row.startswith("its running pods use up to")
+    assert "and the new one requests 3" in row
+    # Even with its earlier request, an extra pod needs the room that wiki holds.
+    assert ("wiki" in row) == (cpu == "3")
+
+
+def test_no_bystander_is_named_if_the_earlier_request_would_fit(idle):
+    idle.set_spec("web", {"requests": {"cpu": "400m"}})
+    idle.remove("checkout", "Deployment", "ReplicaSet", "Pod")
+    idle.text("web")
+    change = "kubectl set resources deployment/web -n shop --requests=cpu=2500m"
+
+    row = Screen.of(ask("try", "-f", str(idle.file), change).out).rows["In use"]
+
+    assert row == "its running pods use up to 390m cpu, and the new one requests 2500m"
+
+
+def test_own_oversized_request_is_in_the_row_like_its_fix(idle):
+    idle.scale_web()
+    idle.set_spec("wiki", {"requests": {"cpu": "2200m"}})
+
+    assert "Deployment web" in Screen.of(idle.text("web")).rows["In use"]
+
+
+def test_failed_metrics_still_allow_the_earlier_request(idle):
+    idle.set_spec("web", {"requests": {"cpu": "400m"}})
+    idle.remove("checkout", "Deployment", "ReplicaSet", "Pod")
+    idle.remove("", "PodMetrics")
+    annotations = idle.document.setdefault("metadata", {}).setdefault("annotations", {})
+    annotations["kschedx.io/unread"] = "PodMetrics"
+    idle.text("web")
+    container = {"name": "web", "image": "web:2", "resources": {"requests": {"cpu": "3"}}}
+    patch = json.dumps({"spec": {"template": {"spec": {"containers": [container]}}}})
+    change = f"kubectl patch deployment/web -n shop -p '{patch}'"
+
+    screen = Screen.of(ask("try", "-f", str(idle.file), change).out)
+
+    assert screen.rows["In use"].startswith("not known")
+    assert not any("if the app" in fix.action for fix in screen.fixes)
+    assert any(fix.action.endswith("from 3000m to 400m") for fix in screen.fixes)

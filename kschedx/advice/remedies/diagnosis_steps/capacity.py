@@ -91,7 +91,7 @@ from kschedx.model.cluster.ownership import workload_kind
 from kschedx.model.cluster.placement import HOSTNAME
 from kschedx.model.cluster.printed_commands import describe_command, kubectl, log_command
 from kschedx.model.cluster.round_amounts import round_amounts, round_up
-from kschedx.model.cluster.use import ContainerUse
+from kschedx.model.cluster.use import ContainerUse, have_metrics_failed
 from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.ecosystem.injectors import amount_annotation
 from kschedx.model.ecosystem.node_groups import KARPENTER
@@ -181,6 +181,8 @@ def _step_for_large_neighbour(shortage: Shortage, evidence: Evidence) -> Iterato
         )
         if ContainerUse.of(largest.pod, container.name, resource, evidence.cluster):
             return  # there is no need to guess
+        if have_metrics_failed(evidence.snapshot):
+            return  # nobody can test the guess
         old = container.resources.requests.get(resource, 0)
         new = max(round_amounts(resource, 0, amount(resource, old) - lacks + 1), default=0)
         field = f"spec.containers[{container.name}].resources.requests.{resource}"

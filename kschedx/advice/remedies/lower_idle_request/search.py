@@ -1,9 +1,8 @@
 """Proposes to lower an oversized request, the pod's own or a neighbour's, where use is known."""
 
 from bisect import bisect_left
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import islice
-from typing import Final
 
 from kschedx.advice.candidate import Candidate, steps
 from kschedx.advice.edits.edit import Edits
@@ -21,25 +20,21 @@ from kschedx.advice.trials.outcomes import Outcomes
 from kschedx.base.record import Record, replace
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.resources.in_use import idlest
+from kschedx.diagnosis.explain.resources.oversized import OversizedRequest, idle_requests
 from kschedx.diagnosis.explain.resources.shortage import Shortage
 from kschedx.diagnosis.rows.naming import Naming
 from kschedx.diagnosis.rows.outcomes import Dip
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import CPU, MEMORY, amount
+from kschedx.model.api.quantity import MEMORY
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.operators import followers_of, operator_of_pod
 from kschedx.model.cluster.ownership import Owner, rollable_owner
-from kschedx.model.cluster.round_amounts import round_up
 from kschedx.model.cluster.use import MEASURED, ContainerUse
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.experiment import Wanted
 from kschedx.replay.simulate.outcome import Outcome, StopCode
-
-_MAX_NEIGHBOURS: Final = 3
-_SMALLEST: Final = {CPU: 10, MEMORY: 16 << 20}
 
 
 class _Oversized(Record):
@@ -50,10 +45,6 @@ class _Oversized(Record):
     use: ContainerUse
     needs_peak: bool
     """Whether a wrong cut could kill or throttle it, and only a sample speaks for one."""
-
-    @property
-    def spare(self) -> int:
-        return self.cut.before - self.cut.after
 
 
 class UnusedRoom(Record):
@@ -73,55 +64,36 @@ class UnusedRoom(Record):
         fixes = [self._fix(own)] if own and self._is_allowed(own) and not own.needs_peak else []
         holders = list(filter(self._is_allowed, self._holders()))
         others = (each for each in holders if not (each.needs_peak or self._is_own(each)))
-        fixes += islice(filter(None, map(self._fix, islice(others, _MAX_NEIGHBOURS))), 1)
+        fixes.append(_least_disruptive(filter(None, map(self._fix, others))))
         yield from filter(None, fixes)
         if not any(fixes):
             yield from islice((self._question(each) for each in holders if each.needs_peak), 1)
 
     def _oversized(self, pod: Pod) -> _Oversized | None:
         """Return the pod's container that can spare the most."""
-        resource, cluster, found = self.shortage.resource, self.incident.cluster, []
-        sidecars = (each for each in pod.spec.init_containers if each.restartable)
-        for container in (*pod.spec.containers, *sidecars):
-            if (use := ContainerUse.of(pod, container.name, resource, cluster)) is None:
-                continue
-            cut = LowerRequest(
-                resource,
-                amount(resource, container.resources.requests.get(resource, 0)),
-                round_up(resource, max(use.least_request, _SMALLEST[resource])),
-                container.name,
-                followers=followers_of(pod, container.name, cluster.snapshot),
-                keeps_limit=bool(operator_of_pod(pod, cluster.snapshot)),
-                is_unused=True,
-            )
-            is_risky = resource == MEMORY or cut.equals_limit(container.resources)
-            if cut.after < cut.before:
-                found.append(_Oversized(pod, cut, use, is_risky and not use.bounded_by))
-        return max(found, key=lambda each: each.spare, default=None)
+        resource, cluster = self.shortage.resource, self.incident.cluster
+        request = OversizedRequest.of(pod, resource, cluster)
+        if request is None:
+            return None
+        cut = LowerRequest(
+            resource,
+            request.requested,
+            request.least,
+            request.container,
+            followers=followers_of(pod, request.container, cluster.snapshot),
+            keeps_limit=bool(operator_of_pod(pod, cluster.snapshot)),
+            is_unused=True,
+        )
+        return _Oversized(pod, cut, request.use, request.needs_peak)
 
     def _holders(self) -> list[_Oversized]:
-        """Return the workloads that can spare what one of the closest nodes lacks.
-
-        The one that the In use row names is first, and then those that can spare the most.
-        """
-        causes, found = self.shortage.short[self.shortage.resource], dict[Owner, _Oversized]()
-        for node in self.shortage.near_nodes:
-            by_owner: dict[Owner, list[Pod]] = {}
-            for view in self.evidence.cluster.nodes[node].pods:
-                # A pod that only a simulation has made has no use, and no command can name it.
-                is_real = self.incident.cluster.find(view.key) is not None
-                if is_real and (item := rollable_owner(view.pod, self.evidence.snapshot)):
-                    by_owner.setdefault(Owner.of(item), []).append(view.pod)
-            for owner, pods in sorted(by_owner.items()):
-                each = found.get(owner) or self._oversized(pods[0])
-                if (
-                    each
-                    and each.spare * (len(pods) + self._is_own(each)) >= causes[node].short_by()
-                ):
-                    found[owner] = each
-        named = idlest(self.shortage, self.shortage.resource, self.evidence)
-        first, name_of = named.name if named else "", self.evidence.workload_of
-        return sorted(found.values(), key=lambda each: (name_of(each.pod) != first, -each.spare))
+        """Return the workloads of the In use row that can be rolled out, the idlest first."""
+        idle = idle_requests(self.shortage.resource, self.shortage.near_nodes, self.evidence)
+        pods = (each.pod for each in idle if each.suffices)
+        # A pod that only a simulation has made has no use, and no command can name it.
+        real = (pod for pod in pods if self.incident.cluster.find(pod.key) is not None)
+        rollable = (pod for pod in real if rollable_owner(pod, self.evidence.snapshot))
+        return list(filter(None, map(self._oversized, rollable)))
 
     def _is_own(self, found: _Oversized) -> bool:
         return self.evidence.workload_of(found.pod) == self.evidence.own_workload
@@ -266,6 +238,16 @@ class UnusedRoom(Record):
         if not self.evidence.snapshot.read(HorizontalPodAutoscaler, found.pod.namespace):
             text = f"HorizontalPodAutoscalers were not read, and one on {resource} may add replicas"
             yield Row(Label.UNSURE, text)
+
+
+def _least_disruptive(fixes: Iterable[Candidate]) -> Candidate | None:
+    """Return the first fix whose rollout keeps all pods Ready, or else one that keeps any."""
+    with_dips = []
+    for fix in fixes:
+        if not fix.dips:
+            return fix
+        with_dips.append(fix)
+    return min(with_dips, key=lambda fix: fix.losses().down, default=None)
 
 
 def _without_surge(edit: LowerOtherRequest, item: Workload) -> LowerOtherRequest:

@@ -55,6 +55,8 @@ class RecentChange(Record):
     """Whether the pod would be admitted, or fit, without this change alone."""
     age: Hidden[str] = ""
     """Words such as "about 5h ago"."""
+    autoscaler: str = ""
+    """For a growth, the autoscaler of pods behind it, with its measure and target; or empty."""
 
     @published
     def message(self) -> str:

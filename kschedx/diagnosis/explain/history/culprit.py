@@ -4,7 +4,7 @@ It must stand out. In a busy pool, any of twenty changes would free the room, an
 """
 
 from collections.abc import Iterator, Sequence
-from itertools import islice
+from itertools import islice, zip_longest
 from typing import Final
 
 from kschedx.base.record import Record, replace
@@ -97,7 +97,13 @@ class Culprit(Record):
             clauses.append(f"without {agree(others, 'either', 'any')} of these, {self.result}")
         elif self.result:
             clauses.append(f"{self.result} only if {agree(others, 'both', 'all')} are undone")
-        return tuple(Row(Label.CHANGED, text, is_replayed=bool(self.result)) for text in clauses)
+        rows = []
+        for text, change in zip_longest(clauses, self.changes):
+            if text:
+                rows.append(Row(Label.CHANGED, text, is_replayed=bool(self.result)))
+            if change and change.autoscaler:
+                rows.append(Row(Label.CHANGED, change.autoscaler))
+        return tuple(rows)
 
 
 def culprit_of(evidence: Evidence, displacement: Suspect | None) -> Culprit | None:

@@ -19,15 +19,16 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Container, Pod, PodTemplate, ResourceRequirements
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.workload import PodOwner, Rollable, Workload
-from kschedx.model.cluster.history.growth import ScalingHistory
-from kschedx.model.cluster.history.scaling_events import scaling_steps
+from kschedx.model.cluster.clock import seconds_between
+from kschedx.model.cluster.history.growth import Growth, ScalingHistory
+from kschedx.model.cluster.history.scaling_events import SAME_STEP_SECONDS, scaling_steps
 from kschedx.model.cluster.mutations.example import stored_workload
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.names import name_owner, object_name
 from kschedx.model.cluster.owners import owners_of
 from kschedx.model.cluster.ownership import Owner, ordinal, owner_of, pods_of
 from kschedx.model.cluster.placement import RequiredNodeAffinity, untolerated_taints
-from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.references import ObjectIdentity, ObjectName
 from kschedx.model.cluster.revisions import (
     FieldChange,
     changes_since,
@@ -35,6 +36,7 @@ from kschedx.model.cluster.revisions import (
     template_changes,
     template_of_revision,
 )
+from kschedx.model.cluster.scalers import scaler_name, scaler_of
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.cluster.workload import jobs_of
 from kschedx.model.cluster.workload_progress import living
@@ -100,7 +102,24 @@ class WorkloadChanges(Record):
         time = growth.at if growth.is_time_certain else None
         pods = sorted(self._pods(item), key=lambda pod: _seniority(pod, item))
         change = self._change(ChangeCode.SCALED_UP, item, what, time)
+        change = replace(change, autoscaler=self._autoscaler_behind(growth, item))
         return Suspect(change, tuple(pods[growth.before :]), replicas=growth.before)
+
+    def _autoscaler_behind(self, growth: Growth, item: Workload) -> str:
+        """Return a clause on the autoscaler that has set the replicas; empty if none has."""
+        snapshot = self.cluster.snapshot
+        scaler = scaler_of(ObjectIdentity.of(item), snapshot)
+        if scaler is None or not scaler.minimum <= item.replicas <= scaler.maximum:
+            return ""
+        from kschedx.model.cluster.scaler_measures import deciding_measure, status_of
+
+        scaled_at = status_of(scaler, snapshot).scaled_at
+        if scaled_at and seconds_between(scaled_at, growth.at) > SAME_STEP_SECONDS:
+            return ""  # someone else has scaled it since
+        if item.replicas == scaler.minimum:
+            return f"{scaler_name(scaler)} keeps it at its minimum of {scaler.minimum}"
+        measure = deciding_measure(scaler, item, snapshot)
+        return f"{scaler_name(scaler)} scales it" + (f": {measure.clause}" if measure else "")
 
     def own_template(self, item: Workload, evidence: Evidence) -> Suspect | None:
         """Return the change of the workload's template since its last working revision."""

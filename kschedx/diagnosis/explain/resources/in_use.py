@@ -1,76 +1,138 @@
-"""The In use row: what the pods of a full node use of their requests."""
+"""The In use row: the measured use that explains why a pod finds no room.
 
-from collections import Counter
-from collections.abc import Iterable, Iterator
-from typing import Final, NamedTuple
+If the pod's own request is the cause, that is the use of its workload. Otherwise it is the
+oversized requests on its nodes. If there are none, it is the use of the closest node.
+"""
 
-from kschedx.base.words import agree, capitalized, format_count
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final
+
+from kschedx.base.words import agree, format_count, join_all
 from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.resources.oversized import OversizedRequest, idle_requests
 from kschedx.diagnosis.explain.resources.shortage import Shortage
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.cluster.units import Unit
-from kschedx.model.cluster.use import HEADROOM, MEASURED, is_settled, use_of
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.quantity import MEMORY
+from kschedx.model.cluster.use import (
+    MEASURED,
+    have_metrics_failed,
+    running_replicas,
+    use_of,
+    was_oom_killed,
+)
 
-_MINOR_SHARE: Final = 0.5
-"""Unused room of up to this share of what a node lacks does not explain why it is full."""
-
-
-class Holder(NamedTuple):
-    """What a workload's pods on one node request and use of one resource."""
-
-    name: str
-    pods: int
-    requested: int
-    used: int
-
-    def clause(self, unit: Unit) -> str:
-        who = agree(self.pods, f"{self.name} uses", f"{self.pods} pods of {self.name} use")
-        whose = agree(self.pods, "its", "their")
-        return f"{who} {unit.part(self.used)} of {whose} {unit.part(self.requested)}"
+_FAILED: Final = "not known: the request to the metrics API (metrics.k8s.io) failed or timed out"
 
 
 def with_use(used_by: Iterable[Row], shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
-    """Add the use on the closest node. If that names an idle workload, Used by is a detail."""
-    node, names_holder = evidence.cluster.nodes[shortage.closest], False
-    for resource in filter(MEASURED.__contains__, shortage.lacks(node.name)):
-        measured = _measured(node.name, resource, evidence)
-        if not measured:
-            continue
-        unit = evidence.unit(resource)
-        used = unit.part(sum(use for _, use in measured))
-        requested = unit.amount(sum(each.requests.get(resource, 0) for each, _ in measured))
-        text = f"{used} of the {requested} requested on {node.name}"
-        if unknown := len(node.pods) - len(measured):
-            text += f", not counting {format_count(unknown, 'pod')} without metrics"
-        if holder := idlest(shortage, resource, evidence):
-            text += f". {capitalized(holder.clause(unit))}"
-            names_holder |= resource == shortage.resource and not unknown
-        yield Row(Label.IN_USE, text)
-    yield from (row.as_detail() if names_holder else row for row in used_by)
+    """Yield the In use rows, and then `used_by`. That is a detail if an idle workload is named."""
+    lacking = [name for name in shortage.lacks(shortage.closest) if name in MEASURED]
+    replicas = running_replicas(evidence.pod, evidence.snapshot)
+    if have_metrics_failed(evidence.snapshot):
+        # What others use cannot help a pod that is too large for an empty node.
+        if lacking and (replicas or not shortage.too_small):
+            yield Row(Label.IN_USE, _FAILED)
+        yield from used_by
+        return
+    earlier = _earlier_requests(replicas, shortage, evidence)
+    own = list(filter(None, (_own_row(replicas, name, shortage, evidence) for name in earlier)))
+    yield from own
+    if shortage.too_small:
+        return
+    fitted_before = all(amount <= shortage.most_free(name) for name, amount in earlier.items())
+    idle = []
+    if not (own and fitted_before):
+        idle = list(_idle_rows(lacking, shortage, evidence, with_own=not own))
+    yield from idle
+    totals = filter(None, (_node_row(shortage.closest, name, evidence) for name in lacking))
+    yield from (row.as_detail() if own or idle else row for row in totals)
+    yield from (row.as_detail() if idle else row for row in used_by)
 
 
-def idlest(shortage: Shortage, resource: str, evidence: Evidence) -> Holder | None:
-    """Return the oversized workload with the most unused room on the closest node.
+def _earlier_requests(
+    replicas: Sequence[Pod], shortage: Shortage, evidence: Evidence
+) -> dict[str, int]:
+    """Return what the running pods request of each resource whose new request is to blame.
 
-    There is none if all such workloads together leave too little unused to matter.
+    That is a request which has risen, or which no node could ever hold.
     """
-    held, used, pods = Counter[str](), Counter[str](), Counter[str]()
-    for view, use in _measured(shortage.closest, resource, evidence):
-        if is_settled(view.pod, evidence.cluster):
-            name = evidence.workload_of(view.pod)
-            held[name] += view.requests.get(resource, 0)
-            used[name] += use
-            pods[name] += 1
-    unused = {name: held[name] - used[name] for name in held if held[name] > HEADROOM * used[name]}
-    missing = shortage.short[resource][shortage.closest].short_by()
-    if sum(unused.values()) <= missing * _MINOR_SHARE:
+    earlier = {}
+    views = [evidence.cluster.view(pod) for pod in replicas]
+    for resource in filter(MEASURED.__contains__, shortage.resources):
+        least = min((view.spec_requests.get(resource, 0) for view in views), default=None)
+        if least is None:
+            continue
+        if least < shortage.need(resource) or shortage.exceeds_all(resource):
+            earlier[resource] = least
+    return earlier
+
+
+def _own_row(
+    pods: Sequence[Pod], resource: str, shortage: Shortage, evidence: Evidence
+) -> Row | None:
+    """Return what the workload's running pods use, beside the new request; None without metrics."""
+    uses = [use for pod in pods if (use := use_of(pod, resource, evidence.snapshot)) is not None]
+    if not uses:
         return None
-    name = max(sorted(unused), key=unused.__getitem__)
-    return Holder(name, pods[name], held[name], used[name])
+    unit = evidence.unit(resource)
+    who = agree(len(pods), "its running pod uses", "its running pods use up to")
+    text = f"{who} {unit.part(max(uses))} {unit.noun}"
+    if len(uses) < len(pods):
+        text += f" (measured in {len(uses)} of {len(pods)})"
+    text += f", and the new one requests {unit.number(shortage.need(resource), needed=True)}"
+    # A sample of a container that is killed at its limit says too little about its need.
+    killed = (was_oom_killed(pod, each.name) for pod in pods for each in pod.spec.containers)
+    if resource == MEMORY and any(killed):
+        text += f". {agree(len(pods), 'The', 'A')} running pod was OOMKilled"
+    return Row(Label.IN_USE, text)
 
 
-def _measured(node: str, resource: str, evidence: Evidence) -> list[tuple[PodView, int]]:
+def _idle_rows(
+    lacking: Sequence[str], shortage: Shortage, evidence: Evidence, *, with_own: bool
+) -> Iterator[Row]:
+    """Yield the oversized requests on the nodes that lack only the scarcest resource.
+
+    If every node lacks several resources, yield a row for each that the closest node lacks.
+    """
+    nodes = shortage.near_nodes or [shortage.closest]
+    resources = [shortage.resource] if shortage.near_nodes else lacking
+    for resource in filter(MEASURED.__contains__, resources):
+        requests = idle_requests(resource, nodes, evidence)
+        if not with_own:
+            requests = [r for r in requests if evidence.workload_of(r.pod) != evidence.own_workload]
+        if requests:
+            first, *others = requests
+            clauses = [_clause(first, resource, evidence, is_first=True)]
+            clauses += (_clause(each, resource, evidence, is_first=False) for each in others)
+            yield Row(Label.IN_USE, join_all(clauses))
+
+
+def _clause(request: OversizedRequest, resource: str, evidence: Evidence, *, is_first: bool) -> str:
+    """Return words such as "Deployment wiki uses 20m of its 2500m cpu", or fewer if not first."""
+    unit, name = evidence.unit(resource), evidence.workload_of(request.pod)
+    if len(request.pod.spec.containers) > 1:
+        name += f" (container {request.container})"
+    used, requested = unit.part(request.use.highest), unit.part(request.requested)
+    if request.use.running > 1:
+        used = f"up to {used}"
+    if not is_first:
+        return f"{name} {used} of {requested}"
+    per_pod = " per pod" if request.use.running > 1 else ""
+    return f"{name} uses {used} of its {requested} {unit.noun}{per_pod}"
+
+
+def _node_row(node: str, resource: str, evidence: Evidence) -> Row | None:
+    """Return what all pods of a node use of their requests; None if none of them has metrics."""
     pods = evidence.cluster.nodes[node].pods
-    uses = ((each, use_of(each.pod, resource, evidence.snapshot)) for each in pods)
-    return [(each, use) for each, use in uses if use is not None]
+    uses = ((view, use_of(view.pod, resource, evidence.snapshot)) for view in pods)
+    measured = [(view, use) for view, use in uses if use is not None]
+    if not measured:
+        return None
+    unit = evidence.unit(resource)
+    used = unit.part(sum(use for _, use in measured))
+    requested = unit.amount(sum(view.requests.get(resource, 0) for view, _ in measured))
+    text = f"{used} of the {requested} requested on {node}"
+    if unknown := len(pods) - len(measured):
+        text += f", not counting {format_count(unknown, 'pod')} without metrics"
+    return Row(Label.IN_USE, text)

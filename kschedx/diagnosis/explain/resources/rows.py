@@ -50,16 +50,17 @@ def room_rows(evidence: Evidence, where: str = "") -> Iterator[Row]:
         else:
             yield from needs_rows(shortage.common or shortage.resources, evidence)
             yield from free_rows(shortage, evidence, where)
-        if shortage.resource != PODS and not shortage.too_small:
-            yield from use_rows(evidence, used_by_rows(shortage, evidence))
+        has_users = shortage.resource != PODS and not shortage.too_small
+        yield from use_rows(evidence, used_by_rows(shortage, evidence) if has_users else ())
 
 
 def use_rows(evidence: Evidence, used_by: Iterable[Row] = ()) -> Iterable[Row]:
-    """Return the In use rows, if nodes are full and the use is known, and then `used_by`."""
-    if not evidence.snapshot.all(PodMetrics):
+    """Return the In use rows, if nodes lack room and there is a metrics API, then `used_by`."""
+    snapshot = evidence.snapshot
+    if not (snapshot.all(PodMetrics) or PodMetrics.kind_name in snapshot.unread):
         return used_by
     shortage = evidence.shortage
-    if shortage is None or shortage.resource == PODS or shortage.too_small:
+    if shortage is None or shortage.resource == PODS:
         return used_by
     from kschedx.diagnosis.explain.resources.in_use import with_use
 

@@ -15,7 +15,7 @@ from kschedx.replay.engine.causes.room import InsufficientResource, TooManyPods,
 from kschedx.replay.engine.traces import Traces
 
 _SHORT: Final = (InsufficientResource, TooManyPods)
-MAX_NEAR_NODES: Final = 5
+MAX_NEAR_NODES: Final = 20
 
 
 class Shortage(Record, dict=True):
@@ -102,7 +102,7 @@ class Shortage(Record, dict=True):
 
     @cached_property
     def near_nodes(self) -> list[str]:
-        """The few nodes that lack the least of the scarcest resource, and no other."""
+        """The nodes that lack the least of the scarcest resource, and no other."""
         causes = self.short[self.resource]
         nodes = sorted(causes, key=lambda node: (causes[node].short_by(), node))
         return list(islice((node for node in nodes if len(self.lacks(node)) == 1), MAX_NEAR_NODES))

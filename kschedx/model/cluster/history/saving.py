@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from kschedx.base.record import replace
+from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object, Struct
 from kschedx.model.api.node import Node
 from kschedx.model.cluster.history.growth import GROWTH, ScalingHistory
@@ -13,6 +14,7 @@ from kschedx.model.cluster.history.limits import (
     last_change_of,
 )
 from kschedx.model.cluster.history.scaling_events import SCALING_STEPS, scaling_steps
+from kschedx.model.cluster.scaler_measures import SCALER_STATUS, status_of
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.managed_fields import LATER_WRITES, later_writes_of
 from kschedx.model.snapshot.snapshot import Snapshot, key_of, with_annotation
@@ -36,6 +38,10 @@ def _facts(snapshot: Snapshot) -> Iterator[tuple[Object, str, Struct | tuple[Str
     for item in (item for kind in LIMITING_KINDS for item in snapshot.all(kind).values()):
         if (change := last_change_of(item, snapshot)) != LastChange():
             yield item, LAST_CHANGE, change
+    for scaler in snapshot.all(HorizontalPodAutoscaler).values():
+        status = status_of(scaler, snapshot)
+        if status.measures or status.scaled_at:
+            yield scaler, SCALER_STATUS, status
     for node in snapshot.all(Node).values():
         if writes := later_writes_of(node):
             yield node, LATER_WRITES, writes

@@ -1,4 +1,4 @@
-"""Reading of PodMetrics. No answer needs them, so any failure gives none, without a retry.
+"""Reading of PodMetrics. An answer can do without them, so a failure is not retried.
 
 Upstream: metrics-server pkg/api/pod.go and filter.go. It selects by the pod's labels, name and
 namespace, but not by node. It ignores `limit`, and leaves out the pods that have no sample yet.
@@ -45,7 +45,7 @@ class MetricsQuery(NamedTuple):
         return f"{path}?{urlencode(query)}" if query else path
 
 
-MetricsReader = Callable[[Sequence[MetricsQuery]], Sequence[PodMetrics]]
+MetricsReader = Callable[[Sequence[MetricsQuery]], Sequence[PodMetrics] | None]
 
 
 class _List(Struct, frozen=True):
@@ -59,8 +59,11 @@ class _NoMetricsError(Exception):
 
 def read_metrics(
     connect: Callable[[], Cluster], queries: Sequence[MetricsQuery]
-) -> list[PodMetrics]:
-    """Return the metrics of all queries, or none: a part could lack a workload's busiest pod."""
+) -> list[PodMetrics] | None:
+    """Return the metrics of all queries; None if any of them fails or is late.
+
+    A part is of no use, as it could lack a workload's busiest pod.
+    """
     deadline = time.monotonic() + MAX_SECONDS
     lists: list[list[PodMetrics]] = []
 
@@ -72,12 +75,13 @@ def read_metrics(
             first = read(queries[0])  # a server that is down gets only this request
             lists.extend([first, *in_parallel(read, queries[1:], _AT_A_TIME)])
 
-    if queries:
-        # The timeout of a socket starts again with every byte.
-        reader = Thread(target=read_all, daemon=True)
-        reader.start()
-        reader.join(deadline - time.monotonic())
-    return list(chain.from_iterable(lists))
+    if not queries:
+        return []
+    # The timeout of a socket starts again with every byte.
+    reader = Thread(target=read_all, daemon=True)
+    reader.start()
+    reader.join(deadline - time.monotonic())
+    return list(chain.from_iterable(lists)) if lists else None
 
 
 def _read_list(cluster: Cluster, deadline: float, query: MetricsQuery) -> list[PodMetrics]:

@@ -37,6 +37,7 @@ from kschedx.base.record import replace
 from kschedx.base.words import join_names
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.event import Event
+from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.lease import NODE_LEASES, Lease
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
@@ -212,6 +213,12 @@ def _subjects(
         named = [item for item in snapshot.all(kind.type).values() if item.name == name]
         places = {item.namespace for item in named}
         return [*named, *(item for item in troubled if places & {"", item.namespace})]
+    if kind is BY_TYPE[HorizontalPodAutoscaler]:
+        scalers = snapshot.all(HorizontalPodAutoscaler).values()
+        for scaler in (each for each in scalers if each.name == name):
+            target = scaler.spec.scale_target_ref
+            if namespace in ("", scaler.namespace) and find_kind(target.kind) is not kind:
+                return _subjects(snapshot, troubled, target.kind, scaler.namespace, target.name)
     found: list[Object] = []
     starts = {name[:_MAX_NAME_PREFIX]}  # the names of a workload's pods begin with its own
     is_owner = kind is None or kind.type not in _OWNED

@@ -134,6 +134,8 @@ def test_neighbour_with_an_autoscaler_is_contained_by_its_maximum():
 
     (fix,) = (fix for fix in fixes if "thumbnailer" in fix.action)
     assert '"maxReplicas":2' in fix.commands[0]
+    assert "the maximum of HorizontalPodAutoscaler backoffice/thumbnailer from 10" in fix.action
+    assert "its cpu would be about 2.8 times the target" in fix.rows["Harm"]
     assert "Ask" in fix.rows
 
 

@@ -1,4 +1,4 @@
-"""Use is read from a live cluster only where it matters, and its absence changes nothing."""
+"""Use is read from a live cluster only where it matters, and a failure to read it is said."""
 
 import json
 import socket
@@ -30,9 +30,13 @@ from tests.model.snapshot.live.metrics_server import (
 )
 from tests.model.snapshot.live.tls_server import CERTIFICATE, tls_server, write_kubeconfig
 from tests.questions import ask
+from tests.screens import Screen
 
 WHY = "why", "prod/web-1-1", "--exit-code", "--no-fixes"
 NEAR = ["labelSelector=app in (db,web,wiki)", "fieldSelector=metadata.name=bare"]
+FAILED = (
+    "  In use      not known: the request to the metrics API (metrics.k8s.io) failed or timed out\n"
+)
 
 
 def healthy(request):
@@ -71,7 +75,7 @@ def serve(tmp_path, monkeypatch):
 def test_workloads_of_the_closest_nodes_are_asked_for_by_label(serve, target):
     queries = serve()
 
-    assert "21m of the 1200m cpu requested on node-0000" in ask("why", target).out
+    assert "StatefulSet db 21m of 1300m" in " ".join(ask("why", target).out.split())
     assert queries == NEAR
 
 
@@ -83,8 +87,7 @@ def test_tools_of_agents_ask_too(serve):
     tools = Tools(Rereader(Sources(), Display(quiet=True), AutoscalerOptions()), None)
 
     answer = tools.why("prod/web-1-1")
-    assert "21m of the 1200m cpu requested on node-0000" in answer
-    assert "uses 21m" in answer
+    assert "StatefulSet db 21m of 1300m" in answer
     tools.why("prod/web-1-1", with_objects=json.dumps(pod("other", pod_spec(9000))))
 
     assert queries == NEAR * 2
@@ -138,13 +141,58 @@ FAULTS = {
 
 
 @pytest.mark.parametrize("fault", FAULTS)
-def test_a_fault_leaves_the_answer_of_a_cluster_without_the_api(serve, fault):
+def test_a_fault_adds_one_line_to_the_answer_of_a_cluster_without_the_api(serve, fault):
     unasked = serve(None)
     expected = ask(*WHY)
     queries = serve(FAULTS[fault])
 
-    assert ask(*WHY) == expected
-    assert (expected.code, unasked, queries) == (1, [], NEAR if fault == "late" else NEAR[:1])
+    answer = ask(*WHY)
+
+    assert FAILED in answer.out
+    assert answer.out.replace(FAILED, "") == expected.out
+    assert (answer.code, unasked, queries) == (1, [], NEAR if fault == "late" else NEAR[:1])
+
+
+def test_no_fix_guesses_a_lower_request_after_a_fault(serve):
+    def guesses():
+        fixes = Screen.of(ask("why", "deploy/prod/web", "--details").out).fixes
+        return [fix.action for fix in fixes if "if the app can do with that" in fix.action]
+
+    serve(None)
+    assert guesses()
+
+    serve(answers(503))
+
+    assert not guesses()
+    assert "use-is-unknown" in ask("why", "deploy/prod/web", "-o", "json").out
+
+
+CHANGES = {
+    "try": ("try", "kubectl scale deploy/wiki -n prod --replicas=3"),
+    "drain": ("simulate-drain", "node-0000"),
+    "failure": ("simulate-failure", "node-0000"),
+    "rollout": ("simulate-upgrade", "deploy/wiki", "-n", "prod"),
+    "preempt": ("preempt", "prod/web-1-1"),
+}
+
+
+@pytest.mark.parametrize("name", CHANGES)
+def test_a_change_that_lacks_room_reads_the_use(serve, name):
+    serve()
+    assert "21m of" in Screen.of(ask(*CHANGES[name]).out).rows["In use"]
+
+    serve(answers(503))
+    answer = ask(*CHANGES[name]).out
+
+    assert Screen.of(answer).rows["In use"].startswith("not known")
+    assert "if the app can do with that" not in answer
+
+
+def test_a_harmless_change_asks_for_no_use(serve):
+    queries = serve()
+
+    assert ask("try", "kubectl scale deploy/far -n prod --replicas=2").code == 0
+    assert queries == []
 
 
 @pytest.mark.parametrize("reply", [drips, lambda _: time.sleep(5)], ids=["drips", "hangs"])
@@ -155,7 +203,7 @@ def test_a_slow_server_is_left_at_the_deadline(serve, monkeypatch, reply):
     serve(reply)
     start = time.monotonic()
 
-    assert ask(*WHY) == expected
+    assert ask(*WHY).out.replace(FAILED, "", 1) == expected.out
     assert time.monotonic() - start < 4
 
 
@@ -182,9 +230,11 @@ def test_a_large_snapshot_has_the_use_near_pending_pods(serve, monkeypatch):
     assert queries == NEAR
 
 
-def test_a_snapshot_without_the_right_is_complete(serve):
-    serve(None)
-    expected = ask("snapshot", "-")
+def test_a_snapshot_remembers_that_the_metrics_have_failed(serve, tmp_path):
+    file = tmp_path / "saved.json"
     serve(answers(403))
 
-    assert ask("snapshot", "-") == expected
+    assert ask("snapshot", str(file)).code == 0
+
+    assert read_files([str(file)]).complete
+    assert FAILED in ask(*WHY, "-f", str(file)).out

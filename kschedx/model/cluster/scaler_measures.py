@@ -1,0 +1,156 @@
+"""What a HorizontalPodAutoscaler measures, and how that compares with its target.
+
+Upstream: api/autoscaling/v1 and v2 for the fields, and GetResourceUtilizationRatio in
+pkg/controller/podautoscaler/metrics for the utilization of a request.
+"""
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+from kschedx.base.record import replace
+from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
+from kschedx.model.api.meta import Struct
+from kschedx.model.api.quantity import CPU, amount, is_quantity, milli
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.ownership import pods_of
+from kschedx.model.cluster.use import use_of
+from kschedx.model.snapshot.custom_resources import listed, value_at
+from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
+
+SCALER_STATUS: Final = "kschedx.io/scaler-status"
+"""The annotation that has a `ScalerStatus` in a snapshot, which stores no status of an HPA."""
+_NAME_PATHS: Final = {
+    "resource": "name",
+    "containerResource": "name",
+    "pods": "metric.name",
+    "object": "metric.name",
+    "external": "metric.name",
+}
+"""The sources of a metric in autoscaling/v2, and where each has its name."""
+_UTILIZATION: Final = "averageUtilization"
+_AVERAGE: Final = "averageValue"
+
+
+class Measure(Struct, frozen=True):
+    """One metric of an autoscaler."""
+
+    name: str
+    field: str
+    """The kind of target, as the API names it: averageUtilization, averageValue or value."""
+    target: str
+    current: str = ""
+    """A quantity, like `target`; empty if it is not known."""
+    container: str = ""
+    """The container, if the metric is not of whole pods."""
+
+    @property
+    def load(self) -> float | None:
+        """The current value as a multiple of the target; None if that is not known."""
+        if not (is_quantity(self.current) and is_quantity(self.target) and milli(self.target) > 0):
+            return None
+        return milli(self.current) / milli(self.target)
+
+    @property
+    def clause(self) -> str:
+        """Words such as "cpu is at 90% of the request, and the target is 70%"."""
+        name = f"{self.name} of container {self.container}" if self.container else self.name
+        percent = "%" if self.field == _UTILIZATION else ""
+        basis = {_UTILIZATION: " of the request", _AVERAGE: " per pod"}.get(self.field, "")
+        if self.load is None:
+            return f"its target for {name} is {self.target}{percent}{basis}"
+        current = f"{self.current}{percent}{basis}"
+        return f"{name} is at {current}, and the target is {self.target}{percent}"
+
+
+class ScalerStatus(Struct, frozen=True):
+    """What the whole object of an autoscaler says about its metrics and its last step."""
+
+    measures: tuple[Measure, ...] = ()
+    scaled_at: str = ""
+    """When it last changed the replicas; empty if that is not known."""
+
+
+def status_of(scaler: HorizontalPodAutoscaler, snapshot: Snapshot) -> ScalerStatus:
+    """Return the autoscaler's status. An older or redacted snapshot has only the targets."""
+    if saved := decode_annotation(scaler, SCALER_STATUS, ScalerStatus):
+        return saved
+    whole = snapshot.original(scaler)
+    measures = tuple(_measures_in(whole)) or tuple(_stored_targets(scaler))
+    return ScalerStatus(measures, _text(value_at(whole, "status.lastScaleTime")))
+
+
+def deciding_measure(
+    scaler: HorizontalPodAutoscaler, workload: Workload, snapshot: Snapshot
+) -> Measure | None:
+    """Return the metric that asks for the most replicas; None if no metric is known.
+
+    If the autoscaler's status has no value for a utilization, the pods' metrics give it.
+    """
+    measures = []
+    for measure in status_of(scaler, snapshot).measures:
+        is_computable = measure.field == _UTILIZATION and measure.load is None
+        if is_computable and (percent := _utilization(measure, workload, snapshot)) is not None:
+            measures.append(replace(measure, current=str(percent)))
+        else:
+            measures.append(measure)
+    return max(measures, key=lambda measure: measure.load or 0, default=None)
+
+
+def _measures_in(whole: Any) -> Iterator[Measure]:
+    conditions = listed(value_at(whole, "status.conditions"))
+    states = {(_text(value_at(c, "type")), _text(value_at(c, "status"))) for c in conditions}
+    # An autoscaler that gets no metrics keeps their last values.
+    status = None if ("ScalingActive", "False") in states else value_at(whole, "status")
+    if target := _text(value_at(whole, "spec.targetCPUUtilizationPercentage")):
+        current = _text(value_at(status, "currentCPUUtilizationPercentage"))
+        yield Measure(CPU, _UTILIZATION, target, current)
+    readings = listed(value_at(status, "currentMetrics"))
+    for place, metric in enumerate(listed(value_at(whole, "spec.metrics"))):
+        # The status lists the metrics in the order of the spec.
+        reading = readings[place] if place < len(readings) else None
+        if measure := _measure_of(metric, reading):
+            yield measure
+
+
+def _measure_of(metric: Any, reading: Any) -> Measure | None:
+    """Return an item of `spec.metrics`, with the value in its item of `status.currentMetrics`."""
+    for source, path in _NAME_PATHS.items():
+        name = _text(value_at(metric, f"{source}.{path}"))
+        for field in (_UTILIZATION, _AVERAGE, "value"):
+            target = _text(value_at(metric, f"{source}.target.{field}"))
+            if not (name and is_quantity(target)):
+                continue
+            is_same = value_at(reading, f"{source}.{path}") == name
+            current = _text(value_at(reading, f"{source}.current.{field}")) if is_same else ""
+            container = _text(value_at(metric, f"{source}.container"))
+            return Measure(name, field, target, current if is_quantity(current) else "", container)
+    return None
+
+
+def _stored_targets(scaler: HorizontalPodAutoscaler) -> Iterator[Measure]:
+    for metric in scaler.spec.metrics:
+        if metric.resource and metric.resource.target.average_utilization:
+            target = str(metric.resource.target.average_utilization)
+            yield Measure(metric.resource.name, _UTILIZATION, target)
+
+
+def _text(value: Any) -> str:
+    return str(value) if isinstance(value, str | int | float) else ""
+
+
+def _utilization(measure: Measure, workload: Workload, snapshot: Snapshot) -> int | None:
+    """Return what the Ready pods use of their requests, in percent; None if that is not known."""
+    used = requested = 0
+    for pod in pods_of(snapshot.as_read or snapshot, workload):
+        use = use_of(pod, measure.name, snapshot, measure.container)
+        if use is None or not pod.ready or pod.terminating:
+            continue
+        sidecars = (each for each in pod.spec.init_containers if each.restartable)
+        for container in (*pod.spec.containers, *sidecars):
+            if measure.container not in ("", container.name):
+                continue
+            if measure.name not in container.resources.requests:
+                return None  # the autoscaler gives up too
+            requested += amount(measure.name, container.resources.requests[measure.name])
+        used += use
+    return used * 100 // requested if requested else None
