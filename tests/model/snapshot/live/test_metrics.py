@@ -188,6 +188,15 @@ def test_a_change_that_lacks_room_reads_the_use(serve, name):
     assert "if the app can do with that" not in answer
 
 
+def test_a_question_about_an_autoscaler_reads_what_its_workload_needs(serve):
+    spec = {"scaleTargetRef": {"kind": "Deployment", "name": "web"}, "maxReplicas": 9}
+    scaler = {"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "spec": spec}
+    queries = serve(more=[scaler | {"metadata": {"name": "front", "namespace": "prod"}}])
+
+    assert ask("why", "hpa/front", "-n", "prod") == ask("why", "deploy/web", "-n", "prod")
+    assert queries == NEAR * 2
+
+
 def test_a_harmless_change_asks_for_no_use(serve):
     queries = serve()
 
