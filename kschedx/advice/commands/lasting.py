@@ -55,6 +55,8 @@ _EFFECT_ROWS: Final = {
     TakesEffect.AFTER_RESTART: Row(Label.NOTE, "takes effect when you restart the machine"),
     TakesEffect.BY_RESTARTING: Row(Label.HARM, "stops the application, and starts it again"),
 }
+_MUST_PRODUCE: Final = "the resource must produce this in the"
+"""The start of the heading of a diff whose fields are not those of the custom resource."""
 
 
 class Lasting(Record):
@@ -213,7 +215,7 @@ def _in_operator(
     if known.instead:
         advice = f"{operated} has no field for that, so {known.instead}"
         rows = [Row(Label.NOTE, advice)]
-        if isinstance(step.edit, PodEdit) and (diff := _pod_diff(step.edit, pod)):
+        if isinstance(step.edit, PodEdit) and (diff := _pod_diff(step.edit, pod, "the Pod")):
             rows.append(diff.row)
         return Lasting(replace(step, owner=str(operated), command=""), tuple(rows))
     resource = snapshot.custom_resource(operated.group, operated.kind, pod.namespace, operated.name)
@@ -309,20 +311,20 @@ def _resource_change(
     return _ResourceChange(settings, names, tuple(rows), diff)
 
 
-def _pod_diff(edit: PodEdit, pod: Pod) -> Diff | None:
+def _pod_diff(edit: PodEdit, pod: Pod, heading: str) -> Diff | None:
     written = pod.with_spec(priority=None)
     before, after = as_document(written.spec), as_document(edit.apply_to_pod(written).spec)
-    return diff_of("in its pods", before, after, "spec") if before != after else None
+    return diff_of(heading, before, after, "spec") if before != after else None
 
 
 def _effect_diff(step: Step, change: _ResourceChange, words: Wording) -> Diff | None:
     """Return what a change of a custom resource must do to its pods or its workload."""
     edit = step.edit
     if isinstance(edit, PodEdit):
-        return _pod_diff(edit, words.pod)
+        return _pod_diff(edit, words.pod, f"{_MUST_PRODUCE} Pod")
     item = find_object(step.target, words.cluster.snapshot) if step.target else None
     if item is not None and step.patch and (after := patched(as_document(item), step.patch)):
-        return diff_of(f"in its {item.kind_name}", as_document(item), after)
+        return diff_of(f"{_MUST_PRODUCE} {item.kind_name}", as_document(item), after)
     if edit is not None and edit.scales_to is not None:
         return Diff("its number of pods", "", (f"+ {change.fields or REPLICAS}: {edit.scales_to}",))
     return None

@@ -36,6 +36,10 @@ _MAX_NAMED_NODES: Final = 3
 
 _MAX_PODS_STEP: Final = 10
 """Each change of maxPods restarts the kubelet, so it should leave room for a few more pods."""
+_WHERE_MAX_PODS_IS: Final = (
+    "set it in the kubelet's --config file, such as /var/lib/kubelet/config.yaml, "
+    "or in the flag --max-pods if the kubelet has that"
+)
 
 
 def round_max_pods(pods: int) -> int:
@@ -182,6 +186,7 @@ class RaiseMaxPods(NodeEdit):
         diff = diff_of(
             f"{KUBELET} of {self.node}", {"maxPods": self.before}, {"maxPods": self.after}
         )
+        yield Row(Label.NOTE, _WHERE_MAX_PODS_IS)
         yield Row(Label.IN_GIT, "", (diff.place, *diff.lines))
 
     def apply_to_node(self, node: Node) -> Node:

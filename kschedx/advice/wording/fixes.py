@@ -163,9 +163,11 @@ def _selector_rows(selectors: Edits, restart: Restart, words: Wording) -> Iterat
     """Yield why a selector changes, and what that costs. The simulation has left it out."""
     if not selectors:
         return
-    yield Row(Label.NOTE, "the pod selects its pool by name, so that must change too")
+    why = "the pod selects its pool by name, so that must change too"
     if not (words.new or restart.starts_rollout) and restart_of(selectors, words).starts_rollout:
-        yield Row(Label.HARM, "the new selector starts a rollout, which was not simulated")
+        yield Row(Label.HARM, f"{why}. That starts a rollout, which was not simulated")
+    else:
+        yield Row(Label.NOTE, why)
 
 
 def _git_rows(fix: Fix, diffs: Mapping[tuple[Row, ...], Sequence[Diff]]) -> Iterator[Row]:

@@ -63,8 +63,7 @@ _SUBNETS: Final = (
     "--query cluster.resourcesVpcConfig.subnetIds"
 )
 _EKS_ADD_ON: Final = (
-    f"aws eks create-addon {_AWS_PLACE} --cluster-name {{cluster_name}} "
-    "--service-account-role-arn {driver_role_arn} --addon-name"
+    f"aws eks create-addon {_AWS_PLACE} --cluster-name {{cluster_name}} --service-account-role-arn"
 )
 _GKE_ADD_ON: Final = (
     f"gcloud container clusters update {{cluster_name}} {_GKE_PLACE} --update-addons"
@@ -117,10 +116,18 @@ AWS: Final = Cloud(
         ),
         Lookup(("private_subnet_id",), _SUBNETS),
         Lookup(("pod_role_arn",), _ROLES, "the pod execution role of Fargate"),
+        # The policies are those in the EKS user guide, on the pages of these add-ons.
         Lookup(
-            ("driver_role_arn",),
+            ("ebs_role_arn",),
             _ROLES,
-            "a role with the driver's policy. Create one if there is none",
+            "a role with AmazonEBSCSIDriverPolicy, for ServiceAccount ebs-csi-controller-sa. "
+            "Create one if there is none",
+        ),
+        Lookup(
+            ("efs_role_arn",),
+            _ROLES,
+            "a role with AmazonEFSCSIDriverPolicy, for the ServiceAccounts efs-csi-*. "
+            "Create one if there is none",
         ),
     ),
     more_quota=f"aws service-quotas request-service-quota-increase --service-code ec2 {_AWS_PLACE} "
@@ -265,8 +272,8 @@ FARGATE_PROFILE: Final = (
     f"aws eks wait fargate-profile-active {_PROFILE}",
 )
 DRIVER_ADD_ONS: Final = {
-    "ebs.csi.aws.com": (AWS, f"{_EKS_ADD_ON} aws-ebs-csi-driver"),
-    "efs.csi.aws.com": (AWS, f"{_EKS_ADD_ON} aws-efs-csi-driver"),
+    "ebs.csi.aws.com": (AWS, f"{_EKS_ADD_ON} {{ebs_role_arn}} --addon-name aws-ebs-csi-driver"),
+    "efs.csi.aws.com": (AWS, f"{_EKS_ADD_ON} {{efs_role_arn}} --addon-name aws-efs-csi-driver"),
     "pd.csi.storage.gke.io": (GOOGLE, f"{_GKE_ADD_ON} GcePersistentDiskCsiDriver=ENABLED"),
     "filestore.csi.storage.gke.io": (GOOGLE, f"{_GKE_ADD_ON} GcpFilestoreCsiDriver=ENABLED"),
     "disk.csi.azure.com": (AZURE, f"{_AKS_ADD_ON} --enable-disk-driver"),
