@@ -57,7 +57,7 @@ from kschedx.model.cluster.printed_commands import (
     replace_command,
 )
 from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.storage_classes import classes_by_use
+from kschedx.model.cluster.storage_classes import classes_by_use, default_turned_off
 from kschedx.model.cluster.unused_claims import is_unused
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import key_of
@@ -304,18 +304,18 @@ class ProvideClaim(KeyedEdit):
     """The claims of its other replicas that wait for the same class."""
     volume: str = ""
     """The existing volume for whose sake the class is chosen; empty if one is provisioned."""
-    names_missing_class: bool = False
-    """Whether `former` does not exist. To correct it comes before a class for the whole cluster."""
+    is_former_wrong: bool = False
+    """Whether `former` does not exist, or is an empty name that only turns the default off."""
     rank: int = 0
     """The number of classes that the cluster uses more than this one."""
 
     @property
     def corrects(self) -> bool:
-        return self.names_missing_class
+        return self.is_former_wrong
 
     @property
     def remedy(self) -> RemedyKind:
-        if self.names_missing_class or meant_name(self.former or "", [self.storage_class]):
+        if self.is_former_wrong or meant_name(self.former or "", [self.storage_class]):
             return RemedyKind.CORRECT_VALUE
         return RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM if self.former else super().remedy
 
@@ -336,9 +336,8 @@ class ProvideClaim(KeyedEdit):
         # The API lets an unset class be set, but not one that is set to "".
         former = "" if claim.takes_default else class_of(claim) or '""'
         is_missing = class_of(claim) not in ("", *names)
-        return cls(
-            key, storage_class, former, tuple(others), names_missing_class=is_missing, rank=rank
-        )
+        is_wrong = is_missing or bool(default_turned_off(claim, cluster.snapshot))
+        return cls(key, storage_class, former, tuple(others), is_former_wrong=is_wrong, rank=rank)
 
     def message_in(self, namespace: str) -> str:
         keys = (self.claim, *self.others)

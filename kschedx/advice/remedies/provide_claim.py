@@ -16,7 +16,7 @@ from kschedx.model.cluster.claims import claim_name, class_of
 from kschedx.model.cluster.names import relative_name
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.cluster.storage_classes import classes_by_use
+from kschedx.model.cluster.storage_classes import can_be_provisioned, classes_by_use
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.claims import (
@@ -66,8 +66,8 @@ def _for_unbound_claim(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits
     for cause in attempt.prefilter.causes:
         if isinstance(cause, ClaimNotBound):
             claim = cluster.snapshot.all(PersistentVolumeClaim)[cause.claim]
-            if cause.volume or cause.class_exists or claim.spec.selector:
-                continue  # a provisioner refuses a claim that has a selector
+            if cause.volume or cause.class_exists or not can_be_provisioned(claim):
+                continue
         elif not isinstance(cause, ClaimNotFound):
             continue
         # Of the classes that work, the search keeps the first, so only the likeliest is tried.

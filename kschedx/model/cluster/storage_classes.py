@@ -3,8 +3,14 @@
 from collections import Counter
 
 from kschedx.base.similar import closest_names, near_names
-from kschedx.model.api.storage import NO_PROVISIONER, CSINode, PersistentVolumeClaim, StorageClass
-from kschedx.model.cluster.claims import class_of
+from kschedx.model.api.storage import (
+    NO_PROVISIONER,
+    CSINode,
+    PersistentVolume,
+    PersistentVolumeClaim,
+    StorageClass,
+)
+from kschedx.model.cluster.claims import class_of, volume_class
 from kschedx.model.ecosystem.storage_drivers import MIGRATED, is_csi_name
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -49,6 +55,27 @@ def usable_classes(snapshot: Snapshot) -> tuple[str, ...]:
     """Return the names of the classes that can probably create a volume, the most used first."""
     classes = classes_by_use(snapshot)
     return tuple(c.name for c in classes if not is_static(c) and not is_absent(c, snapshot))
+
+
+def can_be_provisioned(claim: PersistentVolumeClaim) -> bool:
+    """Return False if the claim has a selector, for which provisioners refuse to make a volume."""
+    return not claim.spec.selector
+
+
+def default_turned_off(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
+    """Return the working default class that the claim's empty storageClassName turns off.
+
+    Return "" if there is none, or if the claim seems to be meant for a volume made by hand.
+    """
+    if claim.takes_default or class_of(claim) or not snapshot.read(PersistentVolume):
+        return ""
+    # The default class usually makes disks, which several nodes cannot share.
+    is_shared = any(mode.endswith("Many") for mode in claim.spec.access_modes)
+    has_volumes_by_hand = not all(map(volume_class, snapshot.all(PersistentVolume).values()))
+    if claim.spec.volume_name or claim.spec.selector or is_shared or has_volumes_by_hand:
+        return ""
+    classes = snapshot.all(StorageClass)
+    return next((name for name in usable_classes(snapshot) if classes[name].is_default), "")
 
 
 def class_in_place_of(missing: str, snapshot: Snapshot) -> str:

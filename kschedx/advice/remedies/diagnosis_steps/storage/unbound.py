@@ -29,6 +29,7 @@ from kschedx.diagnosis.explain.diagnoses.storage.claims import (
     GETS_VOLUME,
     claims_of,
     decisive,
+    is_from_template,
     wanted_volume,
 )
 from kschedx.diagnosis.explain.diagnoses.storage.classes import (
@@ -70,8 +71,10 @@ from kschedx.model.cluster.needs import NeedKind
 from kschedx.model.cluster.placement import HOSTNAME
 from kschedx.model.cluster.printed_commands import create_command, kubectl
 from kschedx.model.cluster.storage_classes import (
+    can_be_provisioned,
     class_in_place_of,
     classes_by_use,
+    default_turned_off,
     driver_of,
     is_registered,
     is_static,
@@ -140,6 +143,9 @@ class NoDefaultClassProposer(ClassProposer):
         if found.default_class:
             return
         yield from use_existing_volume(found.item(evidence), evidence)
+        if not can_be_provisioned(found.item(evidence)):
+            yield volume_for_selector(found.item(evidence))
+            return
         drivers = list(self.provide_storage(evidence))
         yield from drivers
         dynamic = [c.name for c in classes_by_use(snapshot) if not is_static(c)]
@@ -165,6 +171,8 @@ class ClassMissingProposer(ClassProposer):
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         yield from super().edits(evidence)
+        if not can_be_provisioned(self.diagnosis.item(evidence)):
+            return
         if other := class_in_place_of(self.diagnosis.storage_class, evidence.snapshot):
             yield (ProvideClaim.of(self.diagnosis.claim, other, evidence.cluster),)
 
@@ -172,6 +180,9 @@ class ClassMissingProposer(ClassProposer):
         found = self.diagnosis
         yield from use_existing_volume(found.item(evidence), evidence)
         yield from self.unreplayed_steps(evidence)
+        if not can_be_provisioned(found.item(evidence)):
+            yield volume_for_selector(found.item(evidence))
+            return
         if other := class_in_place_of(found.storage_class, evidence.snapshot):
             action = f"Create StorageClass {found.storage_class} as a copy of {other}"
             command = copy_class_command(other, found.storage_class)
@@ -256,9 +267,12 @@ class NoMatchingVolumeProposer(ClassProposer):
         if others := self._other_claims(evidence):
             also = Row(Label.NOTE, f"do the same for its {noun_and_names('claim', others)}")
             create = replace(create, notes=(also,))
-        yield create
+        is_mistake = bool(default_turned_off(claim, snapshot))
+        # One volume would serve only one replica.
+        if not (is_mistake and is_from_template(found.claim, evidence)):
+            yield replace(create, is_guess=is_mistake)
         has_class = snapshot.get(StorageClass, found.storage_class) is not None
-        if not claim.spec.selector and (has_class or not self.is_replayable(snapshot)):
+        if can_be_provisioned(claim) and (has_class or not self.is_replayable(snapshot)):
             for name in found.usable_classes[:1]:
                 action = f"Recreate the claim with StorageClass {name}, which has a provisioner"
                 yield class_step(action, found.claim, name, evidence)
@@ -386,6 +400,13 @@ def create_volume(claim: PersistentVolumeClaim, nodes: Sequence[str] = ()) -> Ma
         remedy=RemedyKind.CREATE_MISSING,
         diff=diff_of("A new PersistentVolume", {}, volume, "" if labels else "spec"),
     )
+
+
+def volume_for_selector(claim: PersistentVolumeClaim) -> ManualStep:
+    """Return the advice for a claim with a selector, which no StorageClass would help."""
+    step = create_volume(claim)
+    note = Row(Label.NOTE, "a StorageClass creates no volume for a claim that has a selector")
+    return replace(step, notes=(note, *step.notes))
 
 
 # The fixes for a claim that waits for its provisioner.

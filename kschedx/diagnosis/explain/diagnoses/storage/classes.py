@@ -44,7 +44,13 @@ from kschedx.model.api.storage import (
 from kschedx.model.cluster.claims import class_of, volume_class
 from kschedx.model.cluster.clock import format_roughly
 from kschedx.model.cluster.needs import Need
-from kschedx.model.cluster.storage_classes import driver_of, is_absent, is_static, usable_classes
+from kschedx.model.cluster.storage_classes import (
+    default_turned_off,
+    driver_of,
+    is_absent,
+    is_static,
+    usable_classes,
+)
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.cause import FilterResult
@@ -249,6 +255,7 @@ class ClassTopology(Diagnosis):
 
 
 _MAX_VOLUMES: Final = 3
+_TURNS_OFF: Final = 'has storageClassName "", which turns off the default StorageClass'
 
 
 class NoMatchingVolume(ClassDiagnosis):
@@ -257,7 +264,8 @@ class NoMatchingVolume(ClassDiagnosis):
     code = "no-matching-volume"
     helps = (
         "Create a PersistentVolume that matches the claim, on a node that can take the pod. A "
-        "Released volume is only used again once its claimRef is removed."
+        "Released volume is only used again once its claimRef is removed. An empty "
+        "storageClassName turns the default class off: recreate the claim with a class."
     )
 
     storage_class: str
@@ -300,6 +308,8 @@ class NoMatchingVolume(ClassDiagnosis):
         claim = self.item(evidence)
         if named := claim.spec.volume_name:
             return f"its claim {self.name} cannot bind to PersistentVolume {named}"
+        if default := default_turned_off(claim, evidence.snapshot):
+            return f"its claim {self.name} {_TURNS_OFF} {default}"
         for volume, _ in nearest_volumes(claim, evidence.snapshot)[:1]:
             labels = labels_to_add(claim, volume)
             if labels and not free_volume(claim, evidence.snapshot):
@@ -316,6 +326,8 @@ class NoMatchingVolume(ClassDiagnosis):
             is_full = all(group.stage is Stage.CAPACITY for group in groups)
             why = "are too full" if is_full else "cannot take it"
             return f"the nodes with a free volume {of_class} {why}"
+        if default := default_turned_off(self.item(evidence), evidence.snapshot):
+            return f"its claim {_TURNS_OFF} {default}"
         return f"its claim waits for a PersistentVolume {of_class}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
