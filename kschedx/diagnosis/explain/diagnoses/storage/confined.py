@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence, Set
 from typing import Final, Self
 
 from kschedx.base.record import replace
-from kschedx.base.words import agree, all_nodes, join_names
+from kschedx.base.words import agree, all_nodes, join_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.storage.claims import (
     Place,
@@ -133,6 +133,10 @@ class VolumeInZone(Diagnosis):
                 f"{named_or_counted(g.nodes, evidence)} {obstacle([g], evidence)}" for g in named
             )
             return f"its volume is {self.place}, where {' and '.join(clauses)}"
+        if not self.local and (pools := _pools_without_node_there(evidence)):
+            have = agree(len(pools), "has", "have")
+            names = noun_and_names("pool", pools)
+            return f"its volume is {self.place}, where {names} {have} no node"
         if not obstacle(groups, evidence) and (cordons := self._with_cordons(evidence)):
             return cordons
         return f"its volume is {self.place}, and {self._why_rejected(groups, evidence)}"
@@ -154,6 +158,8 @@ class VolumeInZone(Diagnosis):
         why, cause = obstacle(groups, evidence), groups[0].cause
         if why and count > 1 and isinstance(cause, InsufficientResource):
             return f"no node {which} has {requested(cause.resource, evidence)} free"
+        if why and count > 1 and isinstance(cause, NodeAffinityMismatch):
+            return f"no node {which} has the labels that it requires"
         if why and isinstance(cause, PodToBeApartFrom):
             return f"its anti-affinity rules out {all_nodes(count)} {which}"
         if why:
@@ -227,6 +233,17 @@ def _groups_there(evidence: Evidence) -> list[NodeGroup]:
     funnel, there = evidence.funnel, evidence.causes.by_node.keys() - out_of_reach(evidence)
     ignored = (funnel.foreign | funnel.unavailable).difference(funnel.left_nodes)
     return only_nodes(funnel.groups, there - ignored or there)
+
+
+def _pools_without_node_there(evidence: Evidence) -> list[str]:
+    """Return the pools that the pod selects, if none of their nodes reaches its volume."""
+    home = evidence.home
+    pools = home.all_pools.containing(home.access.selected) if home.selectors else []
+    unreachable = out_of_reach(evidence)
+    are_elsewhere = all(node in unreachable for pool in pools for node in pool.nodes)
+    if not are_elsewhere or not all(pool.is_labelled for pool in pools):
+        return []
+    return [pool.name for pool in pools]
 
 
 def _named_in_reason(groups: Sequence[NodeGroup], evidence: Evidence) -> Sequence[NodeGroup]:
