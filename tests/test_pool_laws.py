@@ -112,7 +112,8 @@ def test_answer_changes_without_a_limit_that_is_blamed(name):
     headline, snapshot = report_of(name).get("message", ""), snapshot_of(name)
     quotas = mentioned(snapshot.all(ResourceQuota), headline) if "ResourceQuota" in headline else ()
     lifted = [snapshot.without_object(ResourceQuota, key) for key in quotas]
-    for status in snapshot.all(ConfigMap).values() if "at its limit" in headline else ():
+    blames_limit = "at its limit" in headline or "at its maximum size" in headline
+    for status in snapshot.all(ConfigMap).values() if blames_limit else ():
         if status.name == STATUS_MAP:
             text = re.sub(r"maxSize: \d+", "maxSize: 9999", status.data["status"])
             raised = snapshot.with_objects([replace(status, data={"status": text})])

@@ -93,7 +93,7 @@ _LONG_NAME: Final = lazy_compile(r"[a-z0-9.-]{25,}")
 _FIRST_WORDS: Final = frozenset(
     "a admission all an another both creating each every it its neither no node none one only pod "  # noqa: SIM905
     "once that the their there they anti-affinity claim namespace volume line names new "
-    "release".split()
+    "other release".split()
 )
 
 

@@ -72,7 +72,7 @@ EXPECTED: Final[dict[str, Expected]] = {
     ),
     "node-group-is-full": Expected(
         "autoscaler-held-back",
-        ("Cluster Autoscaler",),
+        ("pool workers is at its maximum size",),
         {"Autoscaler": ("workers", "maximum of 3")},
         fixes=("raise-node-group-maximum", "lower-request", "raise-priority"),
     ),

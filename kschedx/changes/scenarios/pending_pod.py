@@ -7,6 +7,7 @@ from kschedx.base.overlay import changed_keys
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.diagnosis.explain.evidence import Evidence, plain_evidence
+from kschedx.diagnosis.explain.forecasts.if_pods_leave import deadlock_of
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.views import ClusterView
@@ -29,6 +30,16 @@ def evidence_of(world: World, live: LivePod) -> Evidence:
     others = {} if world.scheduler.serves(live.view) else world.batch_schedulers
     scheduler = others.get(live.pod.spec.scheduler_name, world.scheduler)
     return plain_evidence(scheduler, live.view.pod, cluster)
+
+
+def with_old_pods(evidence: Evidence, world: World) -> Evidence:
+    """Return the evidence with the old pods of the pod's rollout, if only they are in its way."""
+    attempt = evidence.attempt
+    is_rejected_by_nodes = attempt.held is None and attempt.prefilter is None
+    if attempt.winners or not (is_rejected_by_nodes and world.scheduler.serves(attempt.pod)):
+        return evidence
+    deadlock = deadlock_of(attempt.pod, evidence.cluster, world.scheduler)
+    return replace(evidence, what_if=replace(evidence.what_if, deadlock=deadlock))
 
 
 def evidence_with_autoscaler(world: World, live: LivePod) -> Evidence:

@@ -112,6 +112,12 @@ class Reported(Record):
         return phrase.names[0] if phrase and phrase.names else ""
 
     @property
+    def nominated_node(self) -> str:
+        """The node that Karpenter's event names beside the NodeClaim; else the `nominee`."""
+        phrase = self.phrase(Meaning.NOMINATED)
+        return phrase.names[-1] if phrase and self.nominee else ""
+
+    @property
     def is_verbatim(self) -> bool:
         """Whether the full message is available. A saved snapshot keeps only known phrases."""
         return self.text != without_credentials(only_phrases(self.text))

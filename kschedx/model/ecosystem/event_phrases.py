@@ -292,7 +292,11 @@ PHRASES: Final[Mapping[Meaning, tuple[str, ...]]] = {
         "max total nodes in cluster reached",
     ),
     Meaning.NO_SPOT: ("no Spot capacity", "MaxSpotInstanceCountExceeded"),
-    Meaning.NOMINATED: ("should schedule on: nodeclaim/{}", "should schedule on: node/{}"),
+    Meaning.NOMINATED: (
+        "should schedule on: nodeclaim/{}, node/{}",
+        "should schedule on: nodeclaim/{}",
+        "should schedule on: node/{}",
+    ),
     Meaning.BACKOFF: ("in backoff after failed scale-up",),
     Meaning.GROUP_NOT_READY: ("not ready for scale-up",),
     Meaning.PREEMPTED: ("Preempted by pod {} on node {}", "Preempted by {} on node {}"),

@@ -1,8 +1,9 @@
 """Selects the Events that a snapshot keeps.
 
 These are all Events of Pending pods and of their volume claims, the Warnings of other objects, the
-few that tell of a preemption, of scaling, of a node that has gone or of a launch that has failed,
-and one Event of each program that reports any, which shows which pod runs that program.
+few that tell of a preemption, of scaling, of a scale-up for another replica, of a node that has
+gone or of a launch that has failed, and one Event of each program that reports any, which shows
+which pod runs that program.
 """
 
 from collections import Counter
@@ -37,6 +38,8 @@ PREEMPTED: Final = "Preempted"
 """The reason with which the scheduler reports on a pod that it has evicted."""
 SCALING: Final = "ScalingReplicaSet"
 """The reason with which a Deployment reports new replicas of one of its ReplicaSets."""
+TRIGGERED_SCALE_UP: Final = "TriggeredScaleUp"
+"""The reason with which Cluster Autoscaler reports that it adds a node for a pod."""
 _KEPT: Final = (FAILED_CREATE, PREEMPTED, SCALING)
 _SECOND: Final = 19
 """The length of a timestamp up to its seconds."""
@@ -99,6 +102,8 @@ def with_relevant_events(snapshot: Snapshot) -> Snapshot:
     others = {(o.namespace, *o.identity[1:]): o for o in snapshot.all(OtherObject).values()}
     has_victims = any(event.reason == PREEMPTED for event in snapshot.all(Event).values())
     heirs = _heirs(snapshot.all(Pod).values()) if has_victims else {}
+    pending = (pod for pod in snapshot.all(Pod).values() if pod.pending)
+    lacking_pods = {pod.metadata.controller for pod in pending} - {None}
     for key, event in sorted(snapshot.all(Event).items(), key=lambda pair: pair[1].seen_at):
         subject = _subject_of(event, snapshot, others)
         if event.reason == PREEMPTED and id(subject) not in waiting:
@@ -110,7 +115,10 @@ def with_relevant_events(snapshot: Snapshot) -> Snapshot:
         if subject is None:
             continue
         about = ObjectReference(subject.kind_name, subject.namespace, subject.name)
-        if id(subject) not in waiting and event.type != "Warning" and event.reason not in _KEPT:
+        is_kept = event.type == "Warning" or event.reason in _KEPT
+        if event.reason == TRIGGERED_SCALE_UP:  # it shows that the waiting replicas have a group
+            is_kept |= subject.metadata.controller in lacking_pods
+        if id(subject) not in waiting and not is_kept:
             if not event.reporting_instance and "_" not in event.component:
                 continue
             program = event.component, event.reporting_instance, event.reason

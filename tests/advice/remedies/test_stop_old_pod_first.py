@@ -1,6 +1,6 @@
 """A rollout that is in its own way stops an old pod before it starts a new one."""
 
-from tests.advice.cards import in_why_and_try, of_cell, of_release
+from tests.advice.cards import in_why_and_try, of_cell, of_release, output_of
 from tests.advice.objects import with_container
 from tests.replay.simulate.clusters import cluster, deployment, node
 from tests.replay.simulate.stuck_restarts import TWO_NODES, fix_with, restart_report
@@ -47,3 +47,20 @@ def test_strategy_stays_if_the_new_pod_would_not_fit_an_empty_node(command):
 
     assert card.shown
     assert "set-strategy" not in [fix.codes for fix in card.fixes]
+
+
+def test_verdict_of_a_restart_names_the_surge_and_the_resource():
+    items = [node("n1"), *deployment("web", "3", "n1")]
+
+    screen = " ".join(output_of(items, "simulate-upgrade", "deploy/web").split())
+
+    assert "No node has enough free cpu for the extra pod of its rollout" in screen
+
+
+def test_surge_is_not_blamed_if_the_larger_replicas_would_not_fit_without_it():
+    items = [node("n1"), *deployment("web", "1", "n1", "n1")]
+
+    screen = output_of(items, "simulate-upgrade", "deploy/web", "--requests", "cpu=3")
+
+    assert screen.startswith("Stuck")
+    assert "extra pod" not in " ".join(screen.split())

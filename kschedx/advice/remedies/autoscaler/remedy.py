@@ -10,12 +10,15 @@ from kschedx.advice.edits.workloads import FOR_NEXT_ROLLOUT
 from kschedx.advice.harm import harm
 from kschedx.advice.remedies.autoscaler.pools import node_pool_fixes, pool_fixes, pool_tolerations
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
-from kschedx.advice.remedies.new_nodes.manual import node_group_steps
+from kschedx.advice.remedies.new_nodes.manual import higher_maximum_step, node_group_steps
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.base.record import replace
+from kschedx.diagnosis.explain.autoscaling.refusal import is_at_maximum_size
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
+from kschedx.diagnosis.explain.diagnoses.capacity.at_maximum import AutoscalerHeldBack
 from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.investigation import Investigation
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.replay.autoscalers.scale_up import Obstacle
 
@@ -31,6 +34,24 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
     yield from _toleration_for_pool(incident, evidence)
     steps = node_group_steps(evidence, proposals_for(found).proposer)
     yield from map(Candidate.of_manual_step, steps)
+    yield from _reported_maximum(incident, found)
+
+
+def _reported_maximum(incident: Incident, found: Investigation) -> Iterator[Proposal]:
+    """Yield the step that raises a maximum which only an event reports, if a new node helps."""
+    evidence, scale_up = found.evidence, found.evidence.scale_up
+    if scale_up is None or scale_up.event is None or not is_at_maximum_size(scale_up):
+        return
+    if isinstance(found.diagnosis, AutoscalerHeldBack):  # that has the step
+        return
+    if not found.diagnosis.autoscaler_clause(evidence):
+        return
+    for fix in incident.fixes:
+        edit = fix.edits[0]
+        is_enough = fix.complete and len(fix.edits) == 1
+        if is_enough and isinstance(edit, AddNode) and not edit.differences:
+            yield Candidate.of_manual_step(higher_maximum_step(edit, evidence))
+            return
 
 
 def _pool_changes(incident: Incident, evidence: Evidence) -> Iterator[Candidate]:

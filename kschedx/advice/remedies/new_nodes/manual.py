@@ -25,7 +25,7 @@ from kschedx.advice.remedies.diagnosis_steps.own_spec import edit_diff, tolerati
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import join_names
+from kschedx.base.words import format_count, join_names
 from kschedx.diagnosis.explain.autoscaling.cloud_errors import needed_limit, quota_name
 from kschedx.diagnosis.explain.autoscaling.refusal import is_outside_node_pools
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
@@ -255,6 +255,21 @@ def for_quota(step: ManualStep, scale_up: ScaleUpReport, evidence: Evidence) -> 
         confirm=cloud_command(cloud.global_quotas if is_global else cloud.quotas, names),
         look_for=f"{limit} for that quota" if name else "a quota whose usage is near its limit",
     )
+
+
+def higher_maximum_step(nodes: AddNode, evidence: Evidence) -> ManualStep:
+    """Return the step that lets Cluster Autoscaler add these nodes, which a simulation needed."""
+    pool = evidence.home.all_pools.by_node[nodes.like]
+    name = f"pool {pool.name}" if pool.is_labelled else f"the pool of {nodes.like}"
+    count = format_count(nodes.count, "node")
+    step = ManualStep(
+        f"Raise the maximum size of {name} by {count}",
+        result=f"{CLUSTER_AUTOSCALER} can add {count} at its next try",
+        remedy=RemedyKind.RAISE_LIMIT,
+        repairs_cause=True,
+    )
+    step = step.with_check(Check(status_command(evidence.cluster), "the pool's name and maxSize"))
+    return for_unknown_maximum(step, nodes.like, evidence)
 
 
 def for_unknown_maximum(step: ManualStep, like: str, evidence: Evidence) -> ManualStep:

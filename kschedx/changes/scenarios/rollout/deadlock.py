@@ -5,7 +5,11 @@ from typing import Final
 
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import agree, few_names, format_count
-from kschedx.changes.scenarios.pending_pod import evidence_with_autoscaler, pending_summary
+from kschedx.changes.scenarios.pending_pod import (
+    evidence_with_autoscaler,
+    pending_summary,
+    with_old_pods,
+)
 from kschedx.changes.scenarios.pods import name_pods, state_on_node, why_not_removed
 from kschedx.changes.scenarios.rollout.description import format_requests
 from kschedx.changes.scenarios.rollout.report import Competitor, KeyEvent, NewPod, RolloutRun
@@ -131,11 +135,28 @@ class DeadlockCause(Record, dict=True):
     def _pending(self, live: LivePod) -> Summary:
         world = self.rollout.world
         evidence = evidence_with_autoscaler(world, live)
+        if self._may_lack_only_surge(live):
+            evidence = with_old_pods(evidence, world)
         summary = pending_summary(evidence, self._names.own(live), world.initial.cluster)
         for old in (each for each in self.rollout.not_ready if each.terminating):
             stays = f"{self._names.own(old)} {why_not_removed(world, old)}"
             return summary.with_rows(Row(Label.WHY, stays))
         return summary
+
+    def _may_lack_only_surge(self, live: LivePod) -> bool:
+        """Return whether the rollout would go on if an old pod made way for the stuck one."""
+        rollout = self.rollout
+        if rollout.item.one_per_node:
+            return rollout.item.needs_spare_capacity
+        if any(new.node for new in rollout.new) or not all(old.active for old in rollout.old):
+            return False
+        # One larger pod may fit in place of all old ones, although the other replicas would not.
+        has_grown = any(
+            amount > old.view.requests.get(resource, 0)
+            for old in rollout.old
+            for resource, amount in live.view.requests.items()
+        )
+        return self.run.wanted == 1 or not has_grown
 
     def _volume_elsewhere(self, live: LivePod, volume: AttachedElsewhere) -> Summary:
         claim = relative_name(volume.claim, self.rollout.owner.namespace)

@@ -28,6 +28,7 @@ from kschedx.model.cluster.events import (
 from kschedx.model.cluster.health import missing_machines
 from kschedx.model.cluster.home import Home
 from kschedx.model.cluster.needs import GIVE_UP_SECONDS, RETRY_SECONDS
+from kschedx.model.cluster.ownership import pods_in_namespace
 from kschedx.model.cluster.statements import Origin
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.event_phrases import (
@@ -42,12 +43,13 @@ from kschedx.model.ecosystem.event_phrases import (
 from kschedx.model.ecosystem.karpenter import ADJUSTABLE_LABELS, INITIALIZED
 from kschedx.model.ecosystem.node_groups import CLUSTER_AUTOSCALER, KARPENTER
 from kschedx.model.ecosystem.quota_figures import quota_figures
+from kschedx.model.snapshot.events import TRIGGERED_SCALE_UP
 from kschedx.replay.autoscalers.reasons import Why
 from kschedx.replay.autoscalers.scale_up import Obstacle, ScaleUp
 
 _JOIN_SECONDS: Final = 600
 """An instance that has not registered after this time is unlikely to do so."""
-_ADDING: Final = ("TriggeredScaleUp", NOMINATED)
+_ADDING: Final = (TRIGGERED_SCALE_UP, NOMINATED)
 _FAILED: Final = (
     "FailedScaleUp",
     "FailedToScaleUpGroup",
@@ -242,9 +244,23 @@ def _may_mean_other_pools(event: ScaleUpEvent, forecast: ScaleUp | None, home: H
             else forecast.other_obstacles - {Obstacle.LIMIT}
         )
         return is_explained and bool(others)
+    lists_only_maxima = event.obstacle is Obstacle.LIMIT and not event.unsuitable_groups
+    if lists_only_maxima and _has_grown_for_workload(home):
+        return False  # the event lists every group, so also the one that has grown
     labelled = [pool for pool in home.all_pools.items if pool.is_labelled]
     is_open = [not home.open_nodes.isdisjoint(pool.nodes) for pool in labelled]
     return any(is_open) and is_open.count(False) > event.unsuitable_groups
+
+
+def _has_grown_for_workload(home: Home) -> bool:
+    """Return whether Cluster Autoscaler has added a node for a pod of the pod's controller."""
+    pod, snapshot = home.pod, home.cluster.snapshot
+    controller = pod.metadata.controller
+    replicas = [pod]
+    if controller is not None:
+        neighbours = pods_in_namespace(snapshot, pod.namespace)
+        replicas = [other for other in neighbours if other.metadata.controller == controller]
+    return any(events_of(snapshot, replica, TRIGGERED_SCALE_UP) for replica in replicas)
 
 
 def _with_clock(forecast: ScaleUp, cluster: ClusterView, waited: int) -> ScaleUpReport:
@@ -336,8 +352,13 @@ def _read(event: Reported, forecast: ScaleUp | None, cluster: ClusterView) -> Sc
 def _joined_node(event: Reported, cluster: ClusterView) -> str:
     """Return the node that Karpenter's event names for the pod, if it is no longer starting."""
     claim = cluster.snapshot.get(NodeClaim, event.nominee)
-    node = cluster.nodes.get(claim.status.node_name if claim else event.nominee)
-    return node.name if node and node.labels.get(INITIALIZED) == "true" else ""
+    node = cluster.nodes.get(claim.status.node_name if claim else event.nominated_node)
+    if node is None:
+        return ""
+    # A node that keeps a startup taint is never marked as initialized.
+    age = age_of(node.node.metadata.creation_timestamp, cluster.calendar) or 0
+    has_started = node.labels.get(INITIALIZED) == "true" or age > GIVE_UP_SECONDS
+    return node.name if has_started else ""
 
 
 def _own_part(event: Reported, forecast: ScaleUp | None) -> Reported:

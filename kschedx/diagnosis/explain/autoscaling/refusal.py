@@ -14,12 +14,22 @@ from kschedx.replay.autoscalers.scale_up import Obstacle
 def refusal_clause(evidence: Evidence) -> str:
     """Return why the autoscaler adds no node, if that is the deciding cause; otherwise "".
 
-    A pool at its limit decides only if no full node shows why the pod needs a new one.
+    A limit beside full nodes is left to `limit_clause`, as the pod's request may be the cause.
     """
     scale_up = evidence.scale_up
     if scale_up is None or (scale_up.obstacle is Obstacle.LIMIT and evidence.shortage is not None):
         return ""
-    return held_back_clause(scale_up) if scale_up.obstacle else _unsuitable_pool(scale_up)
+    return held_back_clause(scale_up, evidence) if scale_up.obstacle else _unsuitable_pool(scale_up)
+
+
+def limit_clause(evidence: Evidence) -> str:
+    """Return the maximum or limit that keeps the pod's full pool from growing; otherwise ""."""
+    scale_up, shortage = evidence.scale_up, evidence.shortage
+    if scale_up is None or shortage is None or scale_up.obstacle is not Obstacle.LIMIT:
+        return ""
+    if scale_up.event and shortage.too_small:
+        return ""  # the event does not show that the group at its limit has larger nodes
+    return held_back_clause(scale_up, evidence)
 
 
 def is_outside_node_pools(evidence: Evidence) -> bool:
@@ -37,7 +47,7 @@ def is_outside_node_pools(evidence: Evidence) -> bool:
     return bool(usable) and all(NODE_POOL not in nodes[name].labels for name in usable)
 
 
-def held_back_clause(scale_up: ScaleUpReport) -> str:
+def held_back_clause(scale_up: ScaleUpReport, evidence: Evidence) -> str:
     """Return the autoscaler's obstacle in a few words, such as "Karpenter is at its cpu limit"."""
     autoscaler, nearest = scale_up.autoscaler, None if scale_up.event else scale_up.forecast.nearest
     match scale_up.obstacle, nearest and nearest.reason:
@@ -45,6 +55,8 @@ def held_back_clause(scale_up: ScaleUpReport) -> str:
             why=Why.LIMIT | Why.LIMIT_FOR_POD, values={"resource": resource}
         ):
             return f"{autoscaler} is at its {resource} limit"
+        case Obstacle.LIMIT, _ if is_at_maximum_size(scale_up):
+            return _maximum_clause(scale_up, evidence)
         case Obstacle.LIMIT, _:
             return f"{autoscaler} is at its limit"
         case Obstacle.QUOTA, _:
@@ -62,6 +74,45 @@ def held_back_clause(scale_up: ScaleUpReport) -> str:
         case _, Reason(Why.SKIPPED_BUT_SUITS, {"reason": Reason(Why.BACKOFF_FOR_TIMEOUT)}):
             return "new nodes do not join the cluster"
     return f"{autoscaler} fails to get a new node"
+
+
+def is_at_maximum_size(scale_up: ScaleUpReport) -> bool:
+    """Return whether the limit is the number of nodes in a group of Cluster Autoscaler."""
+    if scale_up.autoscaler == KARPENTER or scale_up.obstacle is not Obstacle.LIMIT:
+        return False
+    if scale_up.event is not None:
+        return not scale_up.event.is_cluster_limit
+    nearest = scale_up.forecast.nearest
+    match nearest and nearest.reason:
+        case Reason(Why.SKIPPED_BUT_SUITS, {"reason": Reason(Why.AT_MAXIMUM)}):
+            return True
+    return False
+
+
+def _maximum_clause(scale_up: ScaleUpReport, evidence: Evidence) -> str:
+    """Return a clause such as "pool general is at its maximum size"."""
+    if scale_up.event is not None:
+        home = evidence.home
+        pools = home.all_pools.containing(home.open_nodes)
+        if len(pools) == 1 and pools[0].is_labelled:
+            return f"pool {pools[0].name} is at its maximum size"
+        return f"{scale_up.autoscaler} reports a pool at its maximum size"
+    names = list(maximum_sizes(scale_up))
+    which = f"pool {names[0]}" if len(names) == 1 else "each node group that suits it"
+    return f"{which} is at its maximum size"
+
+
+def maximum_sizes(scale_up: ScaleUpReport) -> dict[str, int]:
+    """Return the maximum of each pool that would take the pod, but has reached that maximum."""
+    sizes = {}
+    for answer in scale_up.forecast.answers:
+        match answer.reason:
+            case Reason(
+                Why.SKIPPED_BUT_SUITS,
+                {"reason": Reason(Why.AT_MAXIMUM, {"maximum": int(maximum), "pool": str(pool)})},
+            ):
+                sizes[pool or answer.name] = maximum
+    return sizes
 
 
 def pool_fault(scale_up: ScaleUpReport) -> str:

@@ -6,7 +6,7 @@ from typing import Final
 from kschedx.base.words import few_names, format_count, format_range, join_names
 from kschedx.diagnosis.explain.autoscaling.cloud_errors import deciding_words
 from kschedx.diagnosis.explain.autoscaling.reasons import in_words
-from kschedx.diagnosis.explain.autoscaling.refusal import is_outside_node_pools
+from kschedx.diagnosis.explain.autoscaling.refusal import is_outside_node_pools, maximum_sizes
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpEvent, ScaleUpReport
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.rejections.funnel import Stage
@@ -113,14 +113,7 @@ def _new_node(node: ExpectedNode, scale_up: ScaleUpReport) -> str:
 
 def _at_maximum(scale_up: ScaleUpReport) -> str:
     """Return the pools that would take the pod, but are at their maximum."""
-    sizes = {}
-    for answer in scale_up.forecast.answers:
-        match answer.reason:
-            case Reason(
-                Why.SKIPPED_BUT_SUITS,
-                {"reason": Reason(Why.AT_MAXIMUM, {"maximum": int(maximum), "pool": str(pool)})},
-            ):
-                sizes[pool or answer.name] = maximum
+    sizes = maximum_sizes(scale_up)
     fewest, most = min(sizes.values()), max(sizes.values())
     nodes = format_range(fewest, most, format_count(most, "node"))
     if len(sizes) == 1:

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from typing import ClassVar, Generic, Self, TypeVar
 
 from kschedx.base.record import Record
-from kschedx.diagnosis.explain.autoscaling.refusal import refusal_clause
+from kschedx.diagnosis.explain.autoscaling.refusal import limit_clause, refusal_clause
 from kschedx.diagnosis.explain.diagnoses.foreign_rules import ForeignRule, foreign_rules
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import Outlook, default_outlook
@@ -81,6 +81,8 @@ class Diagnosis(BaseDiagnosis[Evidence]):
     """Whether the answer says what the scheduler would find if it tried the pod."""
     needs_nodes: ClassVar[bool] = False
     """Whether more nodes like those that the pod may use are the usual remedy."""
+    may_need_nodes: ClassVar[bool] = False
+    """Whether more such nodes are one remedy, so a pool's maximum is a part of the cause."""
     fixed_state: ClassVar[str] = ""
 
     @classmethod
@@ -101,7 +103,8 @@ class Diagnosis(BaseDiagnosis[Evidence]):
 
     def autoscaler_clause(self, evidence: Evidence) -> str:
         """Return the clause on the autoscaler that the verdict adds to the `reason`; often none."""
-        return refusal_clause(evidence)
+        at_limit = limit_clause(evidence) if self.needs_nodes or self.may_need_nodes else ""
+        return at_limit or refusal_clause(evidence)
 
     def needs(self, evidence: Evidence) -> Iterable[Need]:
         """Yield what the pod waits for. The investigation finds out who should provide it."""

@@ -14,6 +14,7 @@ from kschedx.diagnosis.explain.diagnoses.neighbours.scope import (
     node_of,
     on_all_available,
     pods_named,
+    source_of_ports,
 )
 from kschedx.diagnosis.explain.diagnoses.neighbours.spread import empty_tainted_nodes
 from kschedx.diagnosis.explain.evidence import Evidence
@@ -27,15 +28,16 @@ from kschedx.diagnosis.explain.situation import FITS_NO_NODE, Situation
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.diagnosis.rows.workloads import max_unavailable_row
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.accounting import is_extended
 from kschedx.model.cluster.clock import format_age, format_duration
 from kschedx.model.cluster.needs import RETRY_SECONDS, Need
-from kschedx.model.cluster.ownership import rollable_owner
+from kschedx.model.cluster.ownership import is_one_per_node, rollable_owner
 from kschedx.model.cluster.placement import HOSTNAME
 from kschedx.model.cluster.readiness import is_dead
-from kschedx.replay.autoscalers.scale_up import Obstacle
 from kschedx.replay.engine.causes import neighbours, room
 from kschedx.replay.engine.causes.cause import Cause
+from kschedx.replay.engine.causes.optional import TOO_FEW_DEVICES
 from kschedx.replay.engine.causes.room import InsufficientResource, TooManyPods
 
 
@@ -47,6 +49,7 @@ class RolloutStuck(Diagnosis):
     """
 
     code = "rollout-stuck"
+    may_need_nodes = True
     helps = (
         "Let the rollout stop an old pod first with maxSurge 0 and maxUnavailable 1, "
         "or add a node. With one replica, the first means downtime."
@@ -106,19 +109,11 @@ class RolloutStuck(Diagnosis):
                 also = f", and it has more replicas than {domain_noun(cause.topology_key)}s"
                 return f"anti-affinity keeps it away from {old}{also if self.domains else ''}"
             case neighbours.SkewTooLarge():
-                if tainted := empty_tainted_nodes(cause, evidence):
-                    domains = {
-                        evidence.cluster.nodes[n].labels[cause.topology_key] for n in tainted
-                    }
-                    empty = agree(len(domains), "an empty domain", "empty domains")
-                    counted = f"{format_count(len(tainted), 'tainted node')} as {empty}"
-                    return f"its spread rule counts {counted}, and also counts {old}"
-                return f"its spread rule also counts {old}"
+                return _spread_clause(cause, old, evidence)
+        if isinstance(cause, TOO_FEW_DEVICES.if_loaded):
+            return f"{holds} the devices that it needs"
         if _is_plain_room(cause):
-            scale_up = evidence.scale_up
-            at_limit = scale_up and scale_up.obstacle is Obstacle.LIMIT and scale_up.autoscaler
-            also = f", and {at_limit} is at its limit" if at_limit else ""
-            return f"no node{evidence.scope} has room for the extra pod of its rollout{also}"
+            return f"{_lack_of_room(evidence)} for the extra pod of its rollout"
         return f"{old} {agree(count, 'is', 'are')} in its way"
 
     @staticmethod
@@ -151,12 +146,14 @@ class RolloutStuck(Diagnosis):
         key = getattr(cause, "topology_key", HOSTNAME)
         match cause:
             case room.HostPortTaken():
-                yield Row(Label.NEEDS, cause.describe_port())
+                yield Row(Label.NEEDS, f"{cause.describe_port()}{source_of_ports(evidence)}")
             case neighbours.PodToBeApartFrom() | neighbours.RepelledByPod():
                 yield Row(Label.NEEDS, f"a {domain_noun(key)} without an old pod (anti-affinity)")
             case neighbours.SkewTooLarge():
                 text = f"an even spread over {domain_noun(key)}s (maxSkew {cause.max_skew})"
                 yield Row(Label.NEEDS, text)
+        if isinstance(cause, TOO_FEW_DEVICES.if_loaded):
+            yield Row(Label.NEEDS, cause.describe_requests())
         where = location(map(node_of, pods_named(self.old_pods, evidence)), evidence, key)
         yield Row(Label.FOUND, f"{agree(len(self.old_pods), 'the old pod', 'old pods')} {where}")
 
@@ -167,6 +164,32 @@ class RolloutStuck(Diagnosis):
         if not self.max_unavailable and (owner := rollable_owner(evidence.pod, evidence.snapshot)):
             return Row(Label.STRATEGY, f"{owner.why_none_unavailable}, so no old pod stops first")
         return max_unavailable_row(self.max_unavailable)
+
+
+def _spread_clause(cause: neighbours.SkewTooLarge, old_pods: str, evidence: Evidence) -> str:
+    """Say that a spread rule counts the `old_pods`, and tainted nodes if they add to the skew."""
+    tainted = empty_tainted_nodes(cause, evidence)
+    if not tainted:
+        return f"its spread rule also counts {old_pods}"
+    domains = {evidence.cluster.nodes[name].labels[cause.topology_key] for name in tainted}
+    empty = agree(len(domains), "an empty domain", "empty domains")
+    counted = f"{format_count(len(tainted), 'tainted node')} as {empty}"
+    return f"its spread rule counts {counted}, and also counts {old_pods}"
+
+
+def _lack_of_room(evidence: Evidence) -> str:
+    """Say what all usable nodes lack, such as "no node of pool web has enough free memory"."""
+    shortage = evidence.shortage
+    if shortage is None or shortage.others or not shortage.common:
+        lacking = "room"
+    elif PODS in shortage.common:
+        lacking = "a free pod slot"
+    else:
+        nouns = [evidence.unit(name).noun for name in shortage.common]
+        lacking = f"enough free {few_names(nouns)}"
+    if is_one_per_node(evidence.pod):
+        return f"its node does not have {lacking}"
+    return f"no node{evidence.scope} has {lacking}"
 
 
 def _too_few_domains(evidence: Evidence) -> int:

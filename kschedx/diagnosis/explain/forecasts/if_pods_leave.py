@@ -376,6 +376,11 @@ def what_if(attempt: Attempt, cluster: ClusterView, scheduler: Scheduler) -> Wha
     )
 
 
+def deadlock_of(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> Deadlock | None:
+    """Return the old pods that stay until this pod of their rollout runs, but hold its place."""
+    return _deadlock(pod, cluster, lambda view, without: scheduler.place(view, without).winners)
+
+
 def may_recover(cause: Cause) -> bool:
     """Return whether the cause is that a node is cordoned, unhealthy or starting."""
     if isinstance(cause, UntoleratedTaint):

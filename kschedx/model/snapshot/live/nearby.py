@@ -48,11 +48,13 @@ from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.job import CronJob
+from kschedx.model.ecosystem.event_phrases import Meaning, phrases_in
 from kschedx.model.snapshot.bare_names import BARE_KINDS, full_names
 from kschedx.model.snapshot.events import (
     FAILED_CREATE,
     PREEMPTED,
     SCALING,
+    TRIGGERED_SCALE_UP,
     event_subjects,
     short_workloads,
     with_relevant_events,
@@ -271,6 +273,11 @@ def _with_events(
     if owned := owned | (asked & warned) - {""}:
         place = "" if len(owned) > 1 else min(owned)
         events.update(lister.select(_EVENTS, place, f"reason={PREEMPTED}").objects or {})
+    # The scale-ups for other replicas show whose maximum an event means.
+    at_maximum = {each.namespace for each in events.values() if _reports_maximum(each)}
+    if at_maximum:
+        place = "" if len(at_maximum) > 1 else min(at_maximum)
+        events.update(lister.select(_EVENTS, place, f"reason={TRIGGERED_SCALE_UP}").objects or {})
     return replace(
         snapshot,
         objects={**snapshot.objects, Event: events},
@@ -279,6 +286,13 @@ def _with_events(
         read_in={**(snapshot.read_in or {}), Event: frozenset(places)},
         notes=(*snapshot.notes, *sorted(notes)),
     )
+
+
+def _reports_maximum(event: Object) -> bool:
+    """Return whether an Event says that Cluster Autoscaler has a node group at its maximum."""
+    if not isinstance(event, Event) or event.reason != "NotTriggerScaleUp":
+        return False
+    return any(phrase.meaning is Meaning.MAX_SIZE for phrase in phrases_in(event.message))
 
 
 def _read_events(

@@ -19,7 +19,7 @@ CASES: dict[str, Case] = {
                 "Deployment prod/x",
                 (
                     "no later rollout of Deployment prod/x could complete: "
-                    "both nodes have too little free cpu"
+                    "no node has enough free cpu for the extra pod of its rollout"
                 ),
             ),
         ],
@@ -42,8 +42,8 @@ CASES: dict[str, Case] = {
             (
                 "can-never-roll",
                 "Deployment prod/x",
-                "no later rollout of Deployment prod/x could complete: its anti-affinity allows "
-                "one replica per node, and every node has one",
+                "no later rollout of Deployment prod/x could complete: anti-affinity keeps it "
+                "away from the old pods of its rollout",
             )
         ],
     ),

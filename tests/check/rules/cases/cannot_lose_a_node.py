@@ -15,7 +15,7 @@ CASES: dict[str, Case] = {
                 "Deployment prod/x",
                 (
                     "no later rollout of Deployment prod/x could complete: "
-                    "both nodes have too little free cpu"
+                    "no node has enough free cpu for the extra pod of its rollout"
                 ),
             ),
             (

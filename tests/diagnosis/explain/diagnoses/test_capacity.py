@@ -253,7 +253,7 @@ CASES: dict[str, tuple[tuple[Object, ...], str, Values]] = {
     "the group is at its maximum": (
         (*FULL, event("NotTriggerScaleUp", "1 max node group size reached")),
         "autoscaler-held-back",
-        {"verdict": ("Cluster Autoscaler", "limit")},
+        {"verdict": ("Cluster Autoscaler", "maximum size")},
     ),
     "Karpenter serves what the other autoscaler declines": (
         (

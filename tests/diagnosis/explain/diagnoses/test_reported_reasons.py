@@ -78,7 +78,7 @@ CASES: dict[str, tuple[Sequence[Object], str, str]] = {
     ),
     "group at its maximum": (
         declined(f"{SELECTOR}, 1 max node group size reached"),
-        "at its limit",
+        "at its maximum size",
         "suits it",
     ),
     "no group suits": (

@@ -282,3 +282,17 @@ def test_note_on_many_forbidden_kinds_is_short() -> None:
         "forbidden: nodes and 4 more kinds (-v lists them); "
         "kschedx rbac prints the necessary rights",
     )
+
+
+def test_scale_ups_for_other_replicas_are_read_if_a_group_is_at_its_maximum() -> None:
+    owner = item("apps/v1", "ReplicaSet", "shop/web")
+    waiting = pending("shop/web-a", owner)
+    running = item("v1", "Pod", "shop/web-b", owner, status={"phase": "Running"})
+    message = "pod didn't trigger scale-up: 1 max node group size reached"
+    declined = event(waiting, "NotTriggerScaleUp", "Normal", message=message)
+    grown = event(running, "TriggeredScaleUp", "Normal")
+    server = ListingServer([owner, waiting, running, declined, grown])
+
+    snapshot = read(server, EventScope(None, "shop/web-a"))
+
+    assert "shop/web-b.TriggeredScaleUp" in snapshot.all(Event)

@@ -196,7 +196,7 @@ class AutoscalerHeldBack(LacksRoom):
         return lacking_nodes(evidence)
 
     def why_no_new_node(self, evidence: Evidence) -> str:
-        return held_back_clause(scale_up_of(evidence))
+        return held_back_clause(scale_up_of(evidence), evidence)
 
     def shared_reason(self, evidence: Evidence) -> str:
         pools = evidence.home.name(shortage_of(evidence).nodes)

@@ -24,6 +24,7 @@ from kschedx.diagnosis.explain.diagnoses.neighbours.scope import (
     owners,
     pods_named,
     selector_of,
+    source_of_ports,
     with_labels,
     workload_rows,
 )
@@ -44,6 +45,7 @@ class MoreReplicasThanDomains(Diagnosis):
     """The workload's anti-affinity allows one replica per node or zone, and all are taken."""
 
     code = "more-replicas-than-domains"
+    may_need_nodes = True
     helps = "Run fewer replicas, make the anti-affinity a preference, or add a node or zone."
 
     topology_key: str
@@ -96,6 +98,7 @@ class KeptApart(Diagnosis):
     """
 
     code = "kept-apart"
+    may_need_nodes = True
     helps = "Narrow the selector, add a node, or make the rule a preference."
 
     topology_key: str
@@ -166,6 +169,7 @@ class Repelled(Diagnosis):
     """
 
     code = "repelled"
+    may_need_nodes = True
     helps = "Narrow the other pods' rule, change this pod's labels, or add a node."
 
     topology_key: str
@@ -243,6 +247,7 @@ class HostPortInUse(Diagnosis):
     """
 
     code = "host-port-in-use"
+    may_need_nodes = True
     helps = "Use another port or a Service. If two installations do the same job, remove one."
 
     ports: tuple[int, ...]
@@ -304,7 +309,7 @@ class HostPortInUse(Diagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         causes = evidence.funnel.causes(HostPortTaken).values()
         ports = few_names(sorted({cause.describe_port() for cause in causes}))
-        yield Row(Label.NEEDS, f"{ports}{_source_of_ports(evidence)}")
+        yield Row(Label.NEEDS, f"{ports}{source_of_ports(evidence)}")
         pods = pods_named(self.holders, evidence)
         if self.service(evidence):
             where = location(map(node_of, pods), evidence)
@@ -314,12 +319,3 @@ class HostPortInUse(Diagnosis):
             yield from workload_rows(pods, evidence)
         if self.own_replicas:
             yield Row(Label.WHY, "each replica needs that port, so a node can run only one")
-
-
-def _source_of_ports(evidence: Evidence) -> str:
-    """Return why the pod has host ports, if its manifest does not name them as such."""
-    if service := service_of(evidence.pod):
-        return f", as k3s makes host ports of the ports of Service {evidence.name(service)}"
-    if evidence.pod.spec.host_network:
-        return ", as with hostNetwork each containerPort is a host port"
-    return ""

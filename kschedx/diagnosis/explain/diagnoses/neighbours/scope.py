@@ -17,6 +17,7 @@ from kschedx.model.cluster.ownership import top_controller_of
 from kschedx.model.cluster.placement import HOSTNAME
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
+from kschedx.model.ecosystem.service_pods import service_of
 from kschedx.replay.engine.causes.cause import Cause
 
 C = TypeVar("C", bound=Cause)
@@ -169,3 +170,12 @@ def avoided(selector: Selector) -> str:
     if selector.empty or any(rule.operator in _PRESENCE for rule in selector.requirements or ()):
         return f"pods {with_labels(selector)}"
     return str(selector)
+
+
+def source_of_ports(evidence: Evidence) -> str:
+    """Return why the pod has host ports, if its manifest does not name them as such."""
+    if service := service_of(evidence.pod):
+        return f", as k3s makes host ports of the ports of Service {evidence.name(service)}"
+    if evidence.pod.spec.host_network:
+        return ", as with hostNetwork each containerPort is a host port"
+    return ""

@@ -263,6 +263,7 @@ class SpreadBlocked(Diagnosis):
     """
 
     code = "spread-blocked"
+    may_need_nodes = True
     helps = (
         "Make a node in the emptiest zone usable, or leave tainted nodes out of the count with "
         "nodeTaintsPolicy: Honor. A higher maxSkew only helps for a while."
