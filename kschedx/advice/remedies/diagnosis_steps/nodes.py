@@ -31,6 +31,7 @@ from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_step, usual_steps
 from kschedx.advice.remedies.new_nodes.manual import with_first_node_group, with_profile
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.record import replace
 from kschedx.base.similar import near_names
 from kschedx.base.words import few_names
 from kschedx.diagnosis.explain.diagnoses.nodes.changed_rules import (
@@ -188,7 +189,8 @@ class NamedNodeMissingProposer(Proposer):
             return
         if not _has_node_joined_since(evidence):
             yield from self._removal(evidence)
-        data = Row(Label.NOTE, "another node does not have the data that the pod keeps on that one")
+        # The disk may have moved to the node that has taken its place.
+        data = Row(Label.UNSURE, "whether another node has the data that the pod kept on that one")
         has_data = any(v.host_path or v.persistent_volume_claim for v in evidence.pod.spec.volumes)
         other = CorrectValue(
             "node", self.diagnosis.names[0], "OTHER_NODE", r".*hostname|values/\d+"
@@ -196,7 +198,7 @@ class NamedNodeMissingProposer(Proposer):
         diff = edit_diff(evidence, other)
         yield ManualStep(
             f"Bring {few_names(self.diagnosis.names, 'or')} back, or name another node in the rule",
-            (data if has_data else data.as_detail(),),
+            (data,) if has_data else (),
             result="the rule matches a node",
             diff=diff if diff.lines else None,
             remedy=RemedyKind.OPEN_NODE,
@@ -572,16 +574,21 @@ class StartupTaintProposer(Proposer):
         actor = evidence.actor(found.need)
         if found.is_absent:
             few = len(found.nodes) <= _MAX_NODES_IN_COMMAND
+            is_unknown = found.is_left_behind(evidence)
+            agent = "its agent" if is_unknown else actor.name
+            source = found.source(evidence)
             yield ManualStep(
-                f"Remove the taint, if {actor.name} is no longer wanted",
-                (Row(Label.NOTE, "remove it from the node pool too, or new nodes get it again"),),
+                f"Remove the taint, if {agent} is no longer wanted",
+                (Row(Label.NOTE, f"remove it from {source} too, or new nodes get it again"),),
                 command=kubectl("taint", "nodes", *found.nodes, f"{found.key}-") if few else "",
                 confirm="" if few else checks.node_taints("").command,
                 look_for="the nodes that have it",
                 result=found.agree("the node accepts pods", "the nodes accept pods"),
                 remedy=RemedyKind.OPEN_NODE,
             )
-            yield ManualStep(f"Install {actor.name}", result="it removes the taint").with_check(
+            action = "Install its agent again" if is_unknown else f"Install {agent}"
+            install = ManualStep(action, result="it removes the taint")
+            yield replace(install, is_guess=is_unknown).with_check(
                 checks.get("daemonsets", checks.EVERYWHERE, look_for="one that is left of it")
             )
         elif actor.is_asker:

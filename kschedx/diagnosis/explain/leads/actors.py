@@ -31,6 +31,7 @@ from kschedx.model.cluster.programs import (
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.actors import KnownActor, known_actor
 from kschedx.model.ecosystem.event_phrases import Meaning, phrases_in
+from kschedx.model.ecosystem.taints import is_startup_taint
 from kschedx.model.snapshot.managed_fields import writers_of
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -114,7 +115,8 @@ def find_actor(need: Need, asker: Pod, cluster: ClusterView) -> Actor:
     ranked = list(_RANKINGS.get(need.kind, _by_name)(unknown, asker, snapshot))
     if not ranked:
         all_read = snapshot.only_namespace is None and snapshot.read(Pod, "kube-system")
-        absent = known.pods and all_read and not (known.may_be_hidden or snapshot.redacted)
+        would_be_found = bool(known.pods) or _is_overdue_startup_taint(need)
+        absent = would_be_found and all_read and not (known.may_be_hidden or snapshot.redacted)
         return replace(unknown, state=ActorState.ABSENT) if absent else unknown
     # Network plugins are chained, so a broken one counts even if the error names another.
     is_chained, order = need.kind is NeedKind.NETWORK, list(reversed(Certainty))
@@ -130,6 +132,13 @@ def find_actor(need: Need, asker: Pod, cluster: ClusterView) -> Actor:
         worst = replace(worst, state=ActorState.UNKNOWN, pod=None)  # similar words give no role
     is_remover = bool(known.remover) and asker.name.startswith(known.remover)
     return replace(worst, is_asker=is_remover or any(candidate.is_asker for candidate in found))
+
+
+def _is_overdue_startup_taint(need: Need) -> bool:
+    """Return whether a taint is meant to end, and any hidden agent would have removed it by now."""
+    if need.kind is not NeedKind.TAINT or not need.overdue:
+        return False
+    return is_startup_taint(need.name) and SAYS_TEMPORARY.search(need.name) is not None
 
 
 def _with_state(actor: Actor, asker: Pod, cluster: ClusterView) -> Actor:

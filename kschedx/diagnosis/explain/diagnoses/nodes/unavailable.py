@@ -7,6 +7,7 @@ from kschedx.base.published import Hidden
 from kschedx.diagnosis.explain.diagnoses.nodes.state import (
     NodeStateDiagnosis,
     State,
+    clause_on,
     condition_of,
     node_age,
     nodes_in,
@@ -19,6 +20,7 @@ from kschedx.diagnosis.explain.leads.actors import Actor, ActorState
 from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted
 from kschedx.diagnosis.explain.remark import Remark, remark
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.node import Taint
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.cluster.budgets import BudgetIndex
@@ -29,6 +31,7 @@ from kschedx.model.cluster.node_kinds import (
 )
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.ownership import is_one_per_node
+from kschedx.model.ecosystem.karpenter import NODE_POOL
 from kschedx.model.ecosystem.taints import (
     LEAVING,
     NOT_READY,
@@ -36,6 +39,7 @@ from kschedx.model.ecosystem.taints import (
     UNINITIALIZED,
     is_startup_taint,
 )
+from kschedx.replay.autoscalers.scale_up import Obstacle
 
 
 class DrainHeldUp(NodeStateDiagnosis):
@@ -328,8 +332,34 @@ class StartupTaint(NodeStateDiagnosis):
     def is_absent(self) -> bool:
         return self.agent_state == ActorState.ABSENT
 
+    def is_left_behind(self, evidence: Evidence) -> bool:
+        """Return whether the taint is overdue, and no workload has any link to its unknown key."""
+        return self.is_absent and not evidence.actor(self.need).known.name
+
+    def source(self, evidence: Evidence) -> str:
+        """Return the setting from which new nodes get the taint."""
+        name = evidence.cluster.nodes[self.nodes[0]].labels.get(NODE_POOL)
+        if name is None:
+            return "the node pool"
+        pool = evidence.snapshot.get(NodePool, name)
+        permanent = pool.spec.template.spec.taints if pool is not None else ()
+        field = "taints" if any(taint.key == self.key for taint in permanent) else "startupTaints"
+        return f"spec.template.spec.{field} of NodePool {name}"
+
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         yield self.need
+
+    def autoscaler_clause(self, evidence: Evidence) -> str:
+        # Karpenter keeps waiting for the tainted node, which is no fault of its own.
+        is_waiting = evidence.scale_up is not None and evidence.scale_up.obstacle is Obstacle.FAULT
+        is_of_karpenter = NODE_POOL in evidence.cluster.nodes[self.nodes[0]].labels
+        return "" if is_waiting and is_of_karpenter else super().autoscaler_clause(evidence)
+
+    def reason(self, evidence: Evidence) -> str:
+        if not self.is_left_behind(evidence):
+            return super().reason(evidence)
+        taint = f"still {self.agree('has', 'have')} the startup taint {self.key}"
+        return clause_on(self.nodes, f"{taint}, whose agent was not found", evidence)
 
     def node_state(self, evidence: Evidence) -> str:
         agent = evidence.actor(self.need).name
@@ -337,6 +367,14 @@ class StartupTaint(NodeStateDiagnosis):
         return f"still waiting for {agent}{absent}"
 
     def state_rows(self, evidence: Evidence) -> Iterator[Row]:
+        if self.is_left_behind(evidence):
+            age = format_duration(self.node_age_seconds or 0)
+            which = self.agree("the node", "the newest of these nodes")
+            yield Row(Label.FOUND, f"{which} joined {age} ago")
+            yield Row(
+                Label.FOUND, "no agent with a similar name, or with a toleration that names it"
+            )
+            return
         actor = evidence.actor(self.need)
         until = "works there" if actor.known.per_node else "has initialized the node"
         yield Row(Label.FOUND, f"taint {self.key}, which stays until {actor.name} {until}")
