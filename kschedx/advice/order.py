@@ -16,6 +16,7 @@ from kschedx.advice.trials.culprit import (
     blamed_pods,
     losses_of,
     outbids,
+    passes_shortage_on,
     pods_in_its_place,
     takes_back,
 )
@@ -68,7 +69,10 @@ def _priority(one: Candidate, _: Candidate, problem: ProblemFacts) -> bool:
     if not isinstance(edit, RaisePriority) or one.edits[1:] or outbids(edit, takers):
         return False
     loses_pod = any(each.is_harmed and each.workload.kind == BARE_POD for each in one.effects)
-    return bool(takers) or (problem.is_daemon_without_room and not loses_pod)
+    if problem.is_daemon_without_room:
+        return bool(takers) or not loses_pod
+    is_asked = one.edits == (problem.asked_priority,)  # no rule has judged its victims
+    return bool(takers) and not (is_asked and passes_shortage_on(one, problem))
 
 
 def _giving_back(one: Candidate, other: Candidate, problem: ProblemFacts) -> bool:
@@ -131,9 +135,13 @@ def corrects_mistake(candidate: Candidate) -> bool:
 
 
 def _rank_by_question(candidate: Candidate, problem: ProblemFacts) -> int:
-    """Return 2 for what the user has asked for or meant, 1 for a correction, and else 0."""
+    """Return 2 for what the user has asked for or meant, 1 for a correction, and else 0.
+
+    A priority that only moves the outage is not what the user of `preempt` is after.
+    """
     is_meant = candidate.keeps_purpose and not (candidate.drawbacks or candidate.evicts)
-    if is_meant or candidate.edits == (problem.asked_priority,):
+    is_asked = candidate.edits == (problem.asked_priority,)
+    if is_meant or (is_asked and not passes_shortage_on(candidate, problem)):
         return 2
     return int(corrects_mistake(candidate))
 

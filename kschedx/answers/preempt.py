@@ -13,12 +13,15 @@ from kschedx.advice.edits.priority import RaisePriority, priority_edit
 from kschedx.advice.fix import Fixes
 from kschedx.advice.pipeline import advise
 from kschedx.advice.problems.pod import PodProblem
+from kschedx.advice.trials.culprit import left_short
+from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.preempt_rows import with_rows
 from kschedx.answers.priority_trials import PriorityTrials
+from kschedx.answers.recorded_victims import report_without_pending_pod
 from kschedx.answers.replay import AllReplays
 from kschedx.answers.setup import Setup
-from kschedx.answers.targets import find_pod_named
+from kschedx.answers.targets import find_pod_named, find_workload_without_pending_pod
 from kschedx.answers.why import WhyQuestion, admissions_of, why
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
@@ -27,7 +30,7 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.higher_priority import Priority
 from kschedx.diagnosis.explain.investigation import Investigation, investigate
 from kschedx.diagnosis.explain.replay import nomination_of
-from kschedx.diagnosis.rows.row import in_label_order
+from kschedx.diagnosis.rows.row import Label, Row, in_label_order
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
@@ -62,11 +65,14 @@ class PreemptQuestion(Record):
 def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> PreemptReport:
     """Replay preemption for one pod, and simulate it for its workload.
 
-    A pod that is already on a node is treated as if it were not scheduled yet. Raises KschedxError
-    unless exactly one pod matches the target, and the PriorityClass exists.
+    A pod that is already on a node is treated as if it were not scheduled yet. A workload without
+    a Pending pod gets its recorded victims. Raises KschedxError unless exactly one pod or workload
+    matches the target, and the PriorityClass exists.
     """
     if not question.priority_class and (queued := _preempt_in_kueue(snapshot, question, setup)):
         return queued
+    if idle := find_workload_without_pending_pod(snapshot, question.target, question.namespace):
+        return report_without_pending_pod(idle, snapshot, setup)
     pod = find_pod_named(snapshot, question.target, question.namespace)
     setup.scheduler_for(pod).require(Ability.PREEMPT)
     if setup.read_metrics is not None:
@@ -88,6 +94,9 @@ def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> Pree
         )
     if not (assumed or attempt.winners or report.on_node):
         report = replace(report, outlook=explanation.diagnosis.outlook)
+    if (outcome := report.outcome_of_evictions) is not None:
+        facts = ProblemFacts(cluster=trials.cluster, culprit=found.culprit)
+        report = replace(report, left_short=tuple(left_short(outcome.effects, facts)))
     report = with_rows(report, explanation, Wording(trials.cluster, pod.namespace, pod))
     report = replace(report, rows=in_label_order((*report.rows, *setup.doubt_rows(snapshot))))
     if not with_fixes:
@@ -225,7 +234,12 @@ def _preempt_in_kueue(
         held=tuple(cause for each in report.explanations[:1] for cause in each.rejection),
         diagnosis=admission.diagnosis.reason,
         admission=admission,
-        rows=admission.diagnosis.rows,
+        rows=tuple(map(_shown_if_on_preemption, admission.diagnosis.rows)),
         outlook=admission.diagnosis.outlook,
         fixes=admission.fixes,
     )
+
+
+def _shown_if_on_preemption(row: Row) -> Row:
+    """Return a row of `why` for `preempt`, whose user has asked about preemption."""
+    return replace(row, is_detail=False) if row.label is Label.PREEMPTION else row

@@ -156,6 +156,22 @@ def _kind_in_any_group(snapshot: Snapshot, kind: Kind, key: str, namespace: str 
     return kind
 
 
+def find_workload_without_pending_pod(
+    snapshot: Snapshot, target: str, namespace: str | None
+) -> Workload | None:
+    """Return the workload that `target` names, if it has pods and none of them waits for a node."""
+    if namespace is None and snapshot.get(Pod, target) is not None:
+        return None
+    if snapshot.has_what_if_changes:  # no event records whom the simulated pods have preempted
+        return None
+    item = find_target(snapshot, target, namespace)
+    if isinstance(item, Pod):
+        return None
+    pods = pods_of(snapshot, item)
+    waits = any(pod.pending and not pod.spec.node_name for pod in pods)
+    return item if pods and not waits else None
+
+
 def find_pod_named(snapshot: Snapshot, target: str, namespace: str | None) -> Pod:
     """Find the pod named "POD", "NAMESPACE/POD" or "pod/POD", or a workload's first that waits.
 
@@ -167,14 +183,18 @@ def find_pod_named(snapshot: Snapshot, target: str, namespace: str | None) -> Po
         its_pods = sorted(
             pods_of(snapshot, pod), key=lambda each: (bool(each.spec.node_name), each.key)
         )
-        if its_pods and its_pods[0].pending and not its_pods[0].spec.node_name:
-            return its_pods[0]
+        if waiting := [each for each in its_pods if each.pending and not each.spec.node_name]:
+            return waiting[0]
         example = f", such as {its_pods[0].key}" if its_pods else ""
         hint = f"name one of its pods{example}"
+        if not its_pods:
+            hint = (
+                f"{kschedx('why', target, options=('-n', pod.namespace))} says why it has no pods"
+            )
         if file := added_manifest(pod, (), snapshot):
             command = kschedx("check", file, options=("-n", pod.namespace))
             hint = f"{command} simulates its pods, and says whom they evict"
-        raise UsageError("not-a-pod", f"{target} is not a pod", hint=hint)
+        raise UsageError("not-a-pod", f"{target} has no Pending pod", hint=hint)
     if pod.terminal:
         raise KschedxError(
             "pod-has-ended",

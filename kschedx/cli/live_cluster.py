@@ -65,7 +65,7 @@ class LiveCluster:
         display: Display,
         essential: "Collection[type[Object]]",
         namespaces: Sequence[str],
-        events: tuple[str | None, str | None, bool] | None = None,
+        events: tuple[str | None, str | None, bool, str] | None = None,
         *,
         with_operators: bool = True,
         listener: "PodListener | None" = None,

@@ -49,7 +49,8 @@ def preempt(
     Says how many waiting pods of its workload would get a node, which pods would be evicted for
     them, whether those come back, and which disruption budgets break. If it cannot preempt, names
     the lowest PriorityClass that helps, or says why none does. For a job that waits for Kueue, such
-    as job/train, it names the workloads that Kueue would evict.
+    as job/train, it names the workloads that Kueue would evict. For a workload without a Pending
+    pod, it names those that it has preempted.
 
     Examples:
       kschedx preempt prod/api-7
@@ -58,7 +59,9 @@ def preempt(
     """
     if fix is not None and output is PageFormat.HTML:
         raise UsageError("options-contradict", "--fix cannot be used with -o html")
-    snapshot, setup = read(sources, display, namespace=namespace, events=Events.ASKED)
+    snapshot, setup = read(
+        sources, display, namespace=namespace, events=Events.ASKED, preemptor=pod
+    )
     from kschedx.answers.preempt import PreemptQuestion
     from kschedx.answers.preempt import preempt as answer
     from kschedx.output.render.text.preempt import render_preempt
@@ -78,4 +81,5 @@ def preempt(
         write_fix(report, fix, output, repeatable_arguments())
     else:
         writer.write(report, render_preempt)
-    return EXIT_FINDING if exit_code and not report.winners else 0
+    lacks_room = report.has_pending_pod and not report.winners
+    return EXIT_FINDING if exit_code and lacks_room else 0

@@ -68,6 +68,7 @@ def read(
     with_head_start: bool = False,
     takes_excerpts: bool = False,
     with_reactions: bool = True,
+    preemptor: str = "",
     writes: bool = False,
     assumed: "Snapshot | None" = None,
     on_raw: "Callable[[Snapshot], None]" = lambda _: None,
@@ -81,7 +82,7 @@ def read(
     `assumed` cluster is used instead of reading one. `on_raw` gets the snapshot before defaults
     and admission, for `read_with_without`. Controllers react to --with and --without
     `with_reactions`. A command that `writes` manifests compares them with objects of any kind.
-    Raises KschedxError if an option or the input cannot be used.
+    For `preemptor`, see `EventScope`. Raises KschedxError if an option or the input cannot be used.
     """
     from kschedx.base.record import replace
     from kschedx.model.api.pod import Pod
@@ -113,7 +114,10 @@ def read(
             )
     else:
         tried = () if need is Input.REPLAY else _candidate_namespaces(target, default)
-        scopes = {Events.ASKED: (namespace, target, False), Events.ALL: (namespace, target, True)}
+        scopes = {
+            Events.ASKED: (namespace, target, False, preemptor),
+            Events.ALL: (namespace, target, True, preemptor),
+        }
         if need is Input.PODS:
             with_operators = find_kind((target or "").partition("/")[0]) in OPERATED
         base = live.read(

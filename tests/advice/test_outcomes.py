@@ -285,7 +285,7 @@ def test_workload_gets_one_answer_if_one_fix_helps_all_its_pods(why):
     assert "reasons" not in screen.verdict
 
 
-def test_preempt_has_a_priority_that_helps_a_part_before_the_nodes_that_help_all(tmp_path):
+def test_preempt_has_a_priority_that_moves_the_outage_after_the_nodes_that_help_all(tmp_path):
     high = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "value": 9}
     items = [node("a"), *deployment("cart", "3", "a"), *deployment("run", "3", "", "")]
     file = tmp_path / "cluster.json"
@@ -293,7 +293,7 @@ def test_preempt_has_a_priority_that_helps_a_part_before_the_nodes_that_help_all
 
     answer = ask("preempt", "deploy/run", "--priority-class", "high", "-f", str(file), "--complete")
 
-    priority, add = Screen.of(answer.out).fixes
-    assert add.action.startswith("Or add 2 nodes like a")
+    add, priority = Screen.of(answer.out).fixes
+    assert add.action.startswith("Add 2 nodes like a")
     assert "PriorityClass high" in priority.action
     assert "1 of the 2" in priority.rows["Result"]

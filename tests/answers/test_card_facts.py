@@ -139,7 +139,8 @@ def test_preemption_is_left_out_if_the_own_workload_is_in_the_way(avoided, has_r
     term = {"topologyKey": ZONE, "labelSelector": {"matchLabels": {"app": avoided}}}
     apart = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
     web = deployment("web", "1", *(("",) if has_row else ("n1", "")), affinity=apart, priority=9)
-    found = answer([pool("a"), web, pod("other", "1", on="n1", priority=9)], "why deploy/web")
+    others = [pod("other", "1", on="n1", priority=9), pod("outranked", "1", on="n1")]
+    found = answer([pool("a"), web, *others], "why deploy/web")
 
     assert ("Preemption" in found.screen.rows) is has_row
 

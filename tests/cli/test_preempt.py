@@ -2,42 +2,46 @@
 
 import json
 import re
+from pathlib import Path
 
 import pytest
 
 from tests.form import form_faults
 from tests.questions import ask
 from tests.replay.simulate.clusters import budget, deployment, node
+from tests.replay.simulate.drains import answer
 from tests.screens import Screen
 
+FIXTURES = Path(__file__).parents[1] / "fixtures"
 EXAMPLE = ("-f", "example:pools")
 
 
-def test_lowest_class_that_helps_is_named_with_its_victim_and_its_lost_work():
+def test_priority_that_only_moves_the_shortage_is_called_that_and_does_not_lead():
     screen = ask("preempt", "job/backfill", *EXAMPLE).out
 
     assert form_faults(screen) == []
     card = Screen.of(screen)
-    assert re.match(r"Only with a higher.* batch-low \(100\).* standard \(1000\)", card.verdict)
-    priority, harmless, *_ = card.fixes
+    assert card.verdict.startswith("A higher priority would only move the shortage to etl/reindex.")
+    assert "batch-low (100)" in card.verdict
+    harmless, priority = card.fixes
     assert "Harm" not in harmless.rows
-    assert re.search("Job backfill .*PriorityClass standard", priority.action)
+    assert re.search("Job backfill .*a new PriorityClass of value 101", priority.action)
     assert re.search("Job reindex.* stay Pending.* 5h of work", priority.rows["Harm"])
     details = Screen.of(ask("preempt", "job/backfill", *EXAMPLE, "--details").out)
     assert "critical" in details.rows["Preemption"]
 
 
 def test_fix_prints_the_command():
-    script = ask("preempt", "job/backfill", *EXAMPLE, "--fix", "1").out
+    script = ask("preempt", "job/backfill", *EXAMPLE, "--fix", "2").out
 
     assert script.splitlines()[-1].startswith("kubectl ")
-    assert '"value":"standard"' in script
+    assert '"value":"priority-101"' in script
 
 
 def test_assumed_class_is_replayed():
-    answer = ask("preempt", "job/backfill", *EXAMPLE, "--priority-class", "critical", "-o", "json")
+    asked = ask("preempt", "job/backfill", *EXAMPLE, "--priority-class", "critical", "-o", "json")
 
-    report = json.loads(answer.out)
+    report = json.loads(asked.out)
     assert re.match(r"Yes.* PriorityClass critical \(100000\).* etl/backfill", report["message"])
     assert (report["isClassAssumed"], len(report["evicted"])) == (True, 1)
 
@@ -75,7 +79,7 @@ def preempt(tmp_path):
     Two nodes are held with the class low, and one with the class middle.
     """
 
-    def answer(name, count, *options):
+    def ask_about(name, count, *options):
         items = [
             *map(node, "abc"),
             *map(priority_class, CLASSES, CLASSES.values()),
@@ -88,7 +92,7 @@ def preempt(tmp_path):
         file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
         return ask("preempt", "deploy/run", "-f", str(file), "--complete", *options).out
 
-    return answer
+    return ask_about
 
 
 def victims(outcome):
@@ -110,7 +114,7 @@ def test_priority_that_helps_all_is_offered_if_the_present_one_helps_some(preemp
     fixes = json.loads(preempt("middle", 3, "-o", "json"))["fixes"]["items"]
 
     (fix,) = (each for each in fixes if each["steps"][0]["code"] == "raise-priority")
-    assert "PriorityClass high" in fix["message"]
+    assert "a new PriorityClass of value 21" in fix["message"]
     assert fix["outcome"]["reachesGoal"]
 
 
@@ -124,16 +128,70 @@ def test_json_has_the_outcome_beside_the_dry_run_for_one_pod(preempt):
     assert len(report["evicted"]) == 1
 
 
-@pytest.mark.parametrize(
-    ("count", "name", "placed"), [(2, "middle", 2), (3, "high", 3), (4, "middle", 2)]
-)
+@pytest.mark.parametrize(("count", "value", "placed"), [(2, 20, 2), (3, 21, 3), (4, 20, 2)])
 def test_lowest_priority_that_helps_all_is_named_or_else_the_lowest_that_helps(
-    preempt, count, name, placed
+    preempt, count, value, placed
 ):
     higher = json.loads(preempt("low", count, "-o", "json"))["higherPriority"]
 
-    assert (higher["priorityClass"], higher["outcome"]["placed"]) == (name, placed)
+    assert (higher["priority"], higher["outcome"]["placed"]) == (value, placed)
 
 
 def test_page_has_the_victims_of_all_waiting_pods(preempt):
     assert "both pods of Deployment scorer" in preempt("middle", 3, "-o", "html")
+
+
+def test_first_sentence_says_that_the_present_priority_moves_the_outage(preempt):
+    verdict = Screen.of(preempt("middle", 2)).verdict
+
+    assert verdict.startswith("Yes, but that moves the outage to default/scorer: ")
+
+
+def test_priority_leads_if_its_victim_gets_another_node():
+    items = [node("a"), node("b", cpu="2"), deployment("old", "2", "a"), deployment("web", "3", "")]
+
+    screen = answer(items, "preempt deploy/web").screen
+
+    assert screen.verdict.startswith("Only with a higher priority: ")
+    assert screen.fixes[0].action.startswith("Raise the priority")
+
+
+URGENT_JOB = ("-f", str(FIXTURES / "reports" / "preempted-by-urgent-job.yaml"))
+
+
+def test_workload_without_a_pending_pod_gets_its_recorded_victims():
+    code, out, _ = ask("preempt", "job/backfill", "-n", "batch", *URGENT_JOB, "--exit-code")
+
+    screen = Screen.of(out)
+    assert code == 0
+    assert screen.verdict == (
+        "Job batch/backfill has no Pending pod, and has preempted 2 pods of shop/web."
+    )
+    assert screen.rows["Reported"] == "Deployment shop/web lost 2 pods, and has 2 Pending pods"
+
+
+def test_recorded_victims_are_in_json():
+    out = ask("preempt", "job/backfill", "-n", "batch", *URGENT_JOB, "-o", "json").out
+
+    (victim,) = json.loads(out)["recordedVictims"]
+    assert (victim["workload"]["name"], victim["preemptedCount"]) == ("web", 2)
+
+
+def test_workload_without_a_pending_pod_or_an_event_is_not_said_to_be_harmless():
+    screen = answer([node("a"), deployment("web", "1", "a")], "preempt deploy/web").screen
+
+    assert "has no Pending pod, and kschedx found no record" in screen.verdict
+    assert "for an hour" in screen.rows["Note"]
+
+
+def test_added_workload_gets_no_answer_from_events(tmp_path):
+    manifest = deployment("new", "1", "")[0]
+    del manifest["metadata"]["uid"]
+    file = tmp_path / "new.json"
+    file.write_text(json.dumps(manifest))
+
+    code, out, err = ask("preempt", "deploy/new", *EXAMPLE, "--with", str(file))
+
+    assert (code, out) == (2, "")
+    assert "has no Pending pod" in err
+    assert "kschedx check" in err

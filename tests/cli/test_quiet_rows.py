@@ -11,7 +11,7 @@ from kschedx.advice.edits.manual import APPLY
 from kschedx.changes.risks.assumption import Assumption, assumption_rows
 from kschedx.model.cluster.references import ObjectName
 from tests.questions import ask
-from tests.replay.simulate.clusters import Raw, deployment, node, pod
+from tests.replay.simulate.clusters import Raw, daemon_set, deployment, node, pod
 from tests.screens import flat
 
 
@@ -32,12 +32,37 @@ def why(folder: Path, items: list[Raw], *arguments: str) -> str:
 )
 def test_priority_row_says_where_it_ends(tmp_path: Path, others: list[Raw], end: str) -> None:
     items = [node("n1"), *others, *deployment("web", "3", "")]
-    screen = why(tmp_path, items)
+    details = why(tmp_path, items, "--details")
 
-    assert end in screen
-    assert ("only move the problem" in screen) == ("no node" in end)
-    assert "cannot help now" not in screen
-    assert "cannot help now" in why(tmp_path, items, "--details")
+    assert end in details
+    assert ("only move the problem" in details) == ("no node" in end)
+    assert "cannot help now" in details
+
+
+def test_preemption_is_a_detail_for_a_pod_that_only_finds_the_nodes_full(tmp_path: Path) -> None:
+    items = [node("n1"), *deployment("old", "2", "n1"), *deployment("web", "3", "")]
+
+    (explanation,) = json.loads(why(tmp_path, items, "deploy/web", "-o", "json"))["explanations"]
+
+    assert "Preemption" not in why(tmp_path, items)
+    assert "only move the problem" in explanation["priorityRows"][0]["text"]
+
+
+def test_card_says_why_a_pod_that_outranks_others_still_waits(tmp_path: Path) -> None:
+    running = [*deployment("low", "1", "n1"), *deployment("high", "3", "n1", priority=9)]
+    screen = why(tmp_path, [node("n1"), *running, *deployment("web", "3", "", priority=5)])
+
+    assert "Preemption cannot help now: evicting all pods of lower priority" in screen
+    assert "higher priority" not in screen
+
+
+def test_card_of_a_daemon_set_without_room_says_whom_a_priority_evicts(tmp_path: Path) -> None:
+    item, waiting = daemon_set("agent", "1", "n1")
+    del waiting["spec"]["nodeName"]
+    waiting["status"] = {"phase": "Pending"}
+    screen = why(tmp_path, [node("n1"), *deployment("web", "4", "n1"), item, waiting])
+
+    assert "Preemption a higher priority would only move the problem" in screen
 
 
 def test_shortened_fix_keeps_one_line(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

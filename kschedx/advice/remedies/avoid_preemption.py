@@ -18,12 +18,12 @@ from kschedx.advice.trials.search import Trial
 from kschedx.base.record import replace
 from kschedx.changes.risks.risk import RiskCode
 from kschedx.changes.safety.detectors.availability import preemptors_of
-from kschedx.diagnosis.explain.forecasts.higher_priority import MAX_USER_PRIORITY
+from kschedx.diagnosis.explain.forecasts.higher_priority import MAX_USER_PRIORITY, priority_for
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY, amount
 from kschedx.model.api.scheduling import PREEMPT_NEVER, PriorityClass
 from kschedx.model.api.workloads.workload import Rollable, Workload
-from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.ownership import Owner, pods_of
 from kschedx.model.cluster.round_amounts import smallest_amount
 from kschedx.model.cluster.views import ClusterView
 
@@ -74,8 +74,11 @@ def for_preemption(goal: Goal) -> Iterator[Proposal]:
             yield Trial((NeverPreempt(min(priority, MAX_USER_PRIORITY), ""),), owner=newcomer)
         if goal.risk.code is not RiskCode.LOSS:
             yield from more_room(goal)
-        if isinstance(goal.item(), Rollable) and priority <= MAX_USER_PRIORITY:
-            yield (RaisePriority(priority, live.pod.spec.priority_class_name),)
+        if isinstance(victim := goal.item(), Rollable) and priority <= MAX_USER_PRIORITY:
+            snapshot = world.initial.snapshot
+            for pod in pods_of(snapshot, victim)[:1]:
+                higher = priority_for(pod, priority, snapshot)
+                yield (RaisePriority(higher.priority, higher.priority_class),)
 
 
 def _smaller_requests(item: Workload, stored: Workload | None) -> Iterator[LowerRequest]:

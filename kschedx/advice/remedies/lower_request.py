@@ -1,8 +1,9 @@
 """Lower a request of the pod, so that it fits a node or a quota.
 
 A cut of over a quarter is on a card only if no empty node could hold the request, or if the
-workload's own change has raised it. No cut goes below twice the measured use. The earlier value is
-proposed by `put_back.py`, and a cut that the use justifies by `lower_idle_request`.
+workload's own change has raised it. No cut goes below twice the measured use, except to keep what
+the workload ran with. The earlier value is proposed by `put_back.py`, and a cut that the use
+justifies by `lower_idle_request`.
 """
 
 from collections.abc import Iterator, Sequence
@@ -63,6 +64,8 @@ from kschedx.replay.engine.causes.room import InsufficientResource
 
 _MAX_CONTAINERS: Final = 10
 """The search tries a lower request only for this many of the largest containers."""
+_NEARLY_USED_UP: Final = 0.8
+"""If pods use more than this share of an earlier request, it may have been raised for a reason."""
 
 
 def _for_full_node(cause: InsufficientResource, on: PodAndRejectingNode) -> Iterator[Edit]:
@@ -140,7 +143,7 @@ def _for_refusal(refusal: CreationRefusal, item: Workload, admission: Admission)
 def was_too_little(cut: LowerRequest, pod: Pod, cluster: ClusterView) -> bool:
     """Return whether the workload's pods show that the cut's earlier amount was not enough."""
     use = ContainerUse.of(pod, cut.container, cut.resource, cluster)
-    if use is not None and HEADROOM * use.highest > cut.after:
+    if use is not None and use.highest > _NEARLY_USED_UP * cut.after:
         return True
     item = template_owner(pod, cluster.snapshot)
     pods = pods_of(cluster.snapshot, item) if item and cut.resource == MEMORY else ()

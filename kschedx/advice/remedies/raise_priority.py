@@ -1,7 +1,7 @@
 """Give the pod a higher priority, so that it preempts others or gets a node before them.
 
 That is on a card only if the user asks `preempt`, if a DaemonSet's pod lacks room, if the pod's
-place was taken, or if a volume ties it to its nodes.
+place was taken, or if a volume ties it to its nodes and its own change is not to blame.
 """
 
 from collections.abc import Iterator
@@ -11,22 +11,20 @@ from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.priority import RaisePriority, priority_edit
 from kschedx.advice.remedies.remedy import Remedy
-from kschedx.advice.trials.culprit import blamed_workloads, outbids, pods_in_its_place
+from kschedx.advice.trials.culprit import outbids, passes_shortage_on, pods_in_its_place
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.fix_rule import DOES_NOT_HELP
 from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.base.work import less_extra_work
 from kschedx.diagnosis.explain.forecasts.higher_priority import (
     MAX_USER_PRIORITY,
-    Priority,
     higher_priorities,
-    preempting_classes,
+    priority_for,
 )
+from kschedx.diagnosis.explain.forecasts.priority_claim import has_claim_to_priority
 from kschedx.model.api.scheduling import PREEMPT_NEVER
-from kschedx.model.cluster.claims import affinity_of, bound_volumes
 from kschedx.model.cluster.home import Home
 from kschedx.model.cluster.names import top_workload
-from kschedx.model.cluster.ownership import workload_kind
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.simulate.chance import MAX_NODES
@@ -75,11 +73,7 @@ def _over_competitors(incident: Incident) -> Iterator[Proposal]:
         reason = f"a waiting pod has priority {highest}, the highest that a class can have"
         incident.note_failure(RaisePriority.code, "use a higher PriorityClass", reason)
         return
-    edit = priority_edit(Priority(value, ""), pod)
-    if outbids(edit, waiting):
-        existing = (each for each in preempting_classes(cluster.snapshot) if each[0] >= value)
-        edit = type(edit)(*next(existing, (value, "")))
-    yield (edit,)
+    yield (priority_edit(priority_for(pod, value, cluster.snapshot), pod),)
 
 
 def _as_in_preemption_row(incident: Incident) -> Iterator[Proposal]:
@@ -123,10 +117,12 @@ def has_no_claim_to_priority(candidate: Candidate, problem: ProblemFacts) -> boo
     """Return whether it raises the priority of a pod that could run anywhere, and lost no place."""
     if not (problem.pod and problem.cluster and _is_unasked_priority(candidate, problem)):
         return False
-    volumes = bound_volumes(problem.pod, problem.cluster.snapshot)
-    # If only its own old pod is in the way, the volume is no reason to outrank others.
-    is_tied = any(affinity_of(each) for _, each in volumes) and not problem.waits_for_old_pods
-    return not (pods_in_its_place(problem) or is_tied)
+    return not has_claim_to_priority(
+        problem.pod,
+        problem.cluster.snapshot,
+        problem.culprit,
+        waits_for_old_pods=problem.waits_for_old_pods,
+    )
 
 
 def overturns_ranking(candidate: Candidate, problem: ProblemFacts) -> bool:
@@ -140,12 +136,7 @@ def overturns_ranking(candidate: Candidate, problem: ProblemFacts) -> bool:
 
 def moves_outage(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether a priority costs others their pods, or the culprit its last one."""
-    if not _is_unasked_priority(candidate, problem):
-        return False
-    blamed = blamed_workloads(problem)
-    down = (e.workload for e in candidate.effects if e.workload in blamed and e.ends_down)
-    stops_culprit = any(not workload_kind(each.kind).runs_to_completion for each in down)
-    return stops_culprit or candidate.losses(blamed).short > 0
+    return _is_unasked_priority(candidate, problem) and passes_shortage_on(candidate, problem)
 
 
 REMEDY: Final = Remedy(

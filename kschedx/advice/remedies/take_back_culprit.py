@@ -44,6 +44,7 @@ from kschedx.replay.simulate.world import World
 _MAX_TRIALS: Final = 3
 """How many numbers of replicas are tried for one workload."""
 _MAX_LABELLED: Final = 5
+_MAY_PREEMPT_AGAIN: Final = Row(Label.NOTE, "when its pods come back, they may preempt again")
 
 
 def edits_to_take_back(
@@ -201,6 +202,7 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
         after = apply_all(edits, pod, cluster)[1]
         return bool(incident.scheduler.attempt(after.view(pod), after, dry_runs=False).winners)
 
+    was_preempted = any(change.code is ChangeCode.PREEMPTED for change in culprit.changes)
     for suspects in culprit.ways_back:
         is_cordon = [each.change.code for each in suspects] == [ChangeCode.CORDONED]
         if is_cordon and incident.has_fix(Uncordon.code):
@@ -211,7 +213,11 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
             if fix.complete:
                 yield fix
                 break
-        if fix and fix.is_partial:
+        if fix and fix.outcome and fix.outcome.may_fail and was_preempted:
+            # A preemptor's victims compete for the room that it gives back, so the order of events
+            # decides who gets it. The fix says so, and is still the obvious move.
+            yield fix.with_rows(_MAY_PREEMPT_AGAIN)
+        elif fix and fix.is_partial:
             incident.review.reject(fix, DOES_NOT_HELP)
             if incident.review.would_show(fix):
                 incident.review.futile.append(join_names([each.change.who for each in suspects]))

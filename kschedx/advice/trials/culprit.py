@@ -28,6 +28,7 @@ from kschedx.model.cluster.ownership import is_one_per_node, workload_kind
 from kschedx.model.cluster.placement import RequiredNodeAffinity
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.taints import DRAINING_MANAGERS
+from kschedx.replay.simulate.effect import Effect
 
 DROPS_NODE_RULE: Final = (DropNodeSelector, DropNodeAffinity, WidenNodeAffinity)
 KEEPS_PLACE: Final = Row(Label.RESULT, "pods of lower priority cannot take its place again")
@@ -98,6 +99,27 @@ def _workloads_of(pods: Iterable[Pod], problem: ProblemFacts) -> set[ObjectName]
     if problem.cluster is None:
         return set()
     return {top_workload(pod, problem.cluster.snapshot) for pod in pods}
+
+
+def left_short(effects: Iterable[Effect], problem: ProblemFacts) -> list[Effect]:
+    """Return the effects on the workloads to which evictions would only move the problem.
+
+    The culprit may end with fewer pods, but it keeps its last long-running one.
+    """
+    blamed = blamed_workloads(problem)
+
+    def is_left_short(effect: Effect) -> bool:
+        if effect.workload not in blamed:
+            return effect.is_harmed
+        return effect.ends_down and not workload_kind(effect.workload.kind).runs_to_completion
+
+    return list(filter(is_left_short, effects))
+
+
+def passes_shortage_on(candidate: Candidate, problem: ProblemFacts) -> bool:
+    """Return whether it costs other workloads their pods, or the culprit its last one."""
+    has_other_losses = candidate.losses(blamed_workloads(problem)).short > 0
+    return has_other_losses or bool(left_short(candidate.effects, problem))
 
 
 def losses_of(candidate: Candidate, problem: ProblemFacts) -> Losses:

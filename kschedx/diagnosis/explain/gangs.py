@@ -248,7 +248,10 @@ class GroupExplanation(Record):
             text = "cannot help: Volcano evicts nothing for a gang that it has not admitted"
             yield Row(Label.PREEMPTION, text, is_detail=True)
         elif self.state.finding and (self.could_go or self.protected):
-            yield Row(Label.PREEMPTION, f"cannot help: {self._why_no_preemption()}")
+            codes = {group.code for group in self.protected}
+            outranks_nobody = not self.could_go and codes == {PriorityNotLower.code}
+            text = f"cannot help: {self._why_no_preemption()}"
+            yield Row(Label.PREEMPTION, text, is_detail=outranks_nobody)
 
     def _why_no_preemption(self) -> str:
         if self.could_go:

@@ -24,6 +24,10 @@ from kschedx.diagnosis.explain.forecasts.preemption_rows import (
     preemption_rows,
     victim_rows,
 )
+from kschedx.diagnosis.explain.forecasts.priority_claim import (
+    has_claim_to_priority,
+    outranks_running_pods,
+)
 from kschedx.diagnosis.explain.history.change import ChangeCode, Suspect
 from kschedx.diagnosis.explain.history.displacement import displacement_of, workloads_of
 from kschedx.diagnosis.explain.leads.actors import ActorState
@@ -54,6 +58,7 @@ from kschedx.model.api.workloads.workload import Scalable, Workload
 from kschedx.model.cluster.accounting import is_extended
 from kschedx.model.cluster.names import object_key, object_name
 from kschedx.model.cluster.needs import Need, NeedKind
+from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.statements import Statement
 from kschedx.model.cluster.surroundings import own_objects
 from kschedx.model.snapshot.snapshot import key_of
@@ -112,7 +117,25 @@ class Investigation(TracedDiagnosis):
         """Whether a full answer says that preemption does not help at the pod's own priority."""
         if not (self.evidence.is_featured and may_need_priority(self.evidence)):
             return False
-        return any(row.label is Label.PREEMPTION and not row.is_detail for row in self.rows)
+        return any(row.label is Label.PREEMPTION for row in self.rows)
+
+    @cached_property
+    def has_claim_to_priority(self) -> bool:
+        """Whether the pod is a DaemonSet's without room, lost its place, or is tied down."""
+        evidence = self.evidence
+        if is_one_per_node(evidence.pod) and evidence.shortage:
+            return True
+        waits = bool(evidence.what_if.deadlock)
+        return has_claim_to_priority(
+            evidence.pod, evidence.snapshot, self.culprit, waits_for_old_pods=waits
+        )
+
+    @cached_property
+    def is_preemption_in_question(self) -> bool:
+        """Whether the reader may expect the pod to preempt, or may want it to."""
+        evidence = self.evidence
+        preempts = evidence.pod.status.nominated_node_name or victim_rows(evidence)
+        return bool(preempts) or outranks_running_pods(evidence) or self.has_claim_to_priority
 
     @cached_property
     def helpful_priority(self) -> HelpfulPriority | None:
@@ -213,7 +236,12 @@ class Investigation(TracedDiagnosis):
         rows += self.culprit.rows(evidence) if self.culprit else ()
         if self.second is not None:
             rows.append(self.second.row)
-        return within_card(rows, keep=(Label.PREEMPTION,))
+        return within_card(map(self._as_shown, rows), keep=(Label.PREEMPTION,))
+
+    def _as_shown(self, row: Row) -> Row:
+        """Return the row as a detail if it is about a preemption that nobody would think of."""
+        is_noise = row.label is Label.PREEMPTION and not self.is_preemption_in_question
+        return row.as_detail() if is_noise else row
 
     @property
     def _is_lead_declared(self) -> bool:

@@ -129,6 +129,12 @@ def is_one_per_node(pod: Pod) -> bool:
     return owner is not None and owner.kind in ONE_PER_NODE
 
 
+def ends_by_itself(pod: Pod) -> bool:
+    """Return whether a pod ends by itself, as those of Jobs and of build systems do."""
+    is_job = workload_kind(pod.metadata.controller).runs_to_completion
+    return is_job or pod.spec.restart_policy == "Never"
+
+
 def _controller_of(item: Object) -> Owner | None:
     return owner_of(item.metadata)
 

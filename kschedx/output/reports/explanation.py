@@ -18,6 +18,7 @@ from kschedx.diagnosis.explain.forecasts.preemption_rows import (
     low_priority_row,
     priority_row,
 )
+from kschedx.diagnosis.explain.forecasts.priority_claim import outranks_running_pods
 from kschedx.diagnosis.explain.history.change import RecentChange
 from kschedx.diagnosis.explain.leads.lead import Lead
 from kschedx.diagnosis.explain.obstacles import NO_LONGER_TRIED, filter_results, obstacles_of
@@ -110,7 +111,9 @@ class ReportedDiagnosis(Record):
     @classmethod
     def of(cls, found: Investigation, *, with_rows: bool = True) -> ReportedDiagnosis:
         """Build the report of a diagnosis, with its leads and all of its sentences."""
-        diagnosis, outlook = found.diagnosis, found.outlook
+        diagnosis, outlook, down = found.diagnosis, found.outlook, _down(found)
+        if outlook and down:
+            outlook = outlook.during_outage()
         return cls(
             diagnosis.code,
             diagnosis.state(found.evidence),
@@ -123,7 +126,7 @@ class ReportedDiagnosis(Record):
             found.clauses,
             found.shared_cause,
             found.culprit.changes if found.culprit else (),
-            _down(found),
+            down,
         )
 
 
@@ -408,9 +411,15 @@ def _with_higher_priority(explanation: Explanation, found: Investigation) -> Exp
     """Add what another priority would do. That takes replays, which only a full answer gets."""
     if not found.asks_for_priority:
         return explanation
-    row = priority_row(found.helpful_priority, found.evidence)
-    implied = None if found.helpful_priority is None else low_priority_row(found.evidence)
-    return replace(explanation, priority_rows=(row,), implied_row=implied)
+    row = priority_row(found.helpful_priority, found.evidence, found.displacement)
+    if found.helpful_priority is None:
+        row = replace(row, is_detail=not found.is_preemption_in_question)
+        return replace(explanation, priority_rows=(row,))
+    if not found.has_claim_to_priority:
+        row = row.as_detail()
+    if row.is_detail and outranks_running_pods(found.evidence):
+        return replace(explanation, priority_rows=(row,))  # the card says why it evicts nobody
+    return replace(explanation, priority_rows=(row,), implied_row=low_priority_row(found.evidence))
 
 
 def outline_of(found: Investigation) -> Explanation:

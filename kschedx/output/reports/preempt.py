@@ -27,11 +27,12 @@ from kschedx.model.cluster.references import ObjectName, PodReference
 from kschedx.output.reports.admission import AdmissionExplanation, QuotaHolder
 from kschedx.output.reports.candidates import RankedCandidate, Shortlist, may_nominate
 from kschedx.output.reports.report import PodReport, not_replayed
-from kschedx.output.reports.victims import EvictedPod, HigherPriority
+from kschedx.output.reports.victims import EvictedPod, HigherPriority, RecordedVictim
 from kschedx.replay.engine.attempt import Attempt, Preemption
 from kschedx.replay.engine.causes.cause import FilterResult
 from kschedx.replay.engine.causes.room import NO_DEVICES_CODE
 from kschedx.replay.engine.traces import NodeTrace
+from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.outcome import Outcome
 
 COMPARISON: Final = "Compared from left to right; the first difference decides"
@@ -125,6 +126,13 @@ class PreemptReport(PodReport, kw_only=True):
     """The lowest priority with which the pod would preempt; null unless it needs a higher one."""
     no_priority_helps: bool = False
     """Whether the pod would not preempt even with the highest priority that users may give it."""
+    recorded_victims: tuple[RecordedVictim, ...] | None = None
+    """The workloads whose pods it has preempted, as events record; null if it has a Pending pod.
+
+    Without a Pending pod, nothing is replayed, and `pod` has the name of the workload.
+    """
+    left_short: Hidden[tuple[Effect, ...]] = ()
+    """The effects on the workloads to which the evictions would move the problem."""
     nomination: Nomination | None = None
     """The node for which the pod has preempted others already; null if there is none."""
     fixes: Fixes | None = None
@@ -155,7 +163,12 @@ class PreemptReport(PodReport, kw_only=True):
         """Whether all waiting pods get a node, either now or after evictions."""
         if self.admission is not None:
             return bool(self.admission.evicts) or not self.admission.finding
-        return self._gets_node and not self.helps_only_some
+        return not self.has_pending_pod or (self._gets_node and not self.helps_only_some)
+
+    @property
+    def has_pending_pod(self) -> bool:
+        """Whether there is a pod to replay. A pod that the user has named counts as Pending."""
+        return self.recorded_victims is None
 
     @property
     def _gets_node(self) -> bool:
@@ -196,14 +209,39 @@ class PreemptReport(PodReport, kw_only=True):
 
     @published
     def message(self) -> str:
-        """The verdict, which begins with the answer, such as "Yes" or "Not needed"."""
+        """The verdict, whose first sentence has the answer, such as "Yes" or "Not needed"."""
         if self.admission is not None:
             return self._about_kueue(self.admission)
+        if self.recorded_victims is not None:
+            return self._without_pending_pod(self.recorded_victims)
         return self._if_not_tried() or (self._if_it_fits() if self._gets_node else self._if_not())
 
     @property
     def _subject(self) -> str:
         return str(self.workload or f"pod {self.pod.key}")
+
+    def _without_pending_pod(self, victims: Sequence[RecordedVictim]) -> str:
+        state = f"{self._subject} has no Pending pod"
+        if not victims:
+            return f"{state}, and kschedx found no record that it has preempted one."
+        pods = format_count(sum(victim.preempted_count for victim in victims), "pod")
+        names = few_names([victim.workload.key for victim in victims])
+        return f"{state}, and has preempted {pods} of {names}."
+
+    @property
+    def _moved_problem(self) -> str:
+        """Words such as "the outage to shop/cart", for the workloads of `left_short`."""
+        down = [effect for effect in self.left_short if effect.ends_down]
+        others = [effect for effect in self.left_short if not effect.ends_down]
+        names = few_names([effect.workload.key for effect in (*down, *others)])
+        return f"the {'outage' if down else 'shortage'} to {names}"
+
+    @property
+    def _surely_moves_problem(self) -> bool:
+        """Whether a victim stays without a node in every order of events."""
+        outcome = self.outcome_of_evictions
+        has_pending = outcome is not None and outcome.harm.fewest_pending > 0
+        return has_pending or any(effect.is_surely_short for effect in self.left_short)
 
     def _if_not_tried(self) -> str:
         """Return the verdict if no dry run decides; otherwise ""."""
@@ -237,11 +275,19 @@ class PreemptReport(PodReport, kw_only=True):
         evicts = f"{subject} would evict {_victim_count(outcome, self.nominated)}"
         if not self.helps_only_some:
             is_plain = outcome.waiting <= 1 and outcome.harm.most
-            return f"Yes: {evicts}." if is_plain else f"Yes: {evicts}, and {_progress(outcome)}."
+            result = evicts if is_plain else f"{evicts}, and {_progress(outcome)}"
+            return f"{self._with_price('Yes')}: {result}."
         if not outcome.best.placed:
             return f"No: {evicts}, but {_progress(outcome)}."
         answer = "Only in part" if outcome.best.placed < outcome.waiting else "Perhaps"
-        return f"{answer}: {evicts}, and {_progress(outcome)}."
+        return f"{self._with_price(answer)}: {evicts}, and {_progress(outcome)}."
+
+    def _with_price(self, answer: str) -> str:
+        """Return an answer such as "Yes", and say so if the evictions move the problem."""
+        if not self.left_short:
+            return answer
+        moves = "moves" if self._surely_moves_problem else "may move"
+        return f"{answer}, but that {moves} {self._moved_problem}"
 
     def _if_not(self) -> str:
         """Return the verdict if the dry run finds no node."""
@@ -253,6 +299,9 @@ class PreemptReport(PodReport, kw_only=True):
         at = "with PriorityClass" if self.is_class_assumed else "at its priority,"
         cannot = f"{self._subject} cannot evict anything {at} {self._priority}"
         higher, fixes = self.higher_priority, self.fixes.items if self.fixes else ()
+        if higher and self.left_short:
+            moves = "would only move" if self._surely_moves_problem else "may only move"
+            return f"A higher priority {moves} {self._moved_problem}. {begin_sentence(cannot)}"
         offered = (fix for fix in fixes if not fix.is_detail)
         if higher and any(isinstance(fix.edits[0], RaisePriority) for fix in offered):
             return f"Only with a higher priority: {cannot}. With {higher.words} it could."
@@ -350,6 +399,8 @@ class PreemptReport(PodReport, kw_only=True):
         if self.unchecked:
             yield Topic.NOT_CHECKED, "; ".join(cause.message for cause in self.unchecked)
         if self.winners or self.held or self.not_checked or not (self.eligible and self.node_count):
+            return
+        if not self.has_pending_pod:
             return
         yield (
             Topic.TRIED,

@@ -1,10 +1,11 @@
 """What becomes of the pods that a preemption evicts, at the pod's priority or at a higher one."""
 
-from kschedx.base.published import NodeNames, published
+from kschedx.base.published import Hidden, NodeNames, published
 from kschedx.base.record import Record
-from kschedx.base.words import join_names
+from kschedx.base.words import format_count, join_names
 from kschedx.diagnosis.explain.forecasts.higher_priority import class_in_words
-from kschedx.model.cluster.references import PodReference
+from kschedx.model.cluster.references import ObjectName, PodReference
+from kschedx.model.cluster.statements import Origin
 from kschedx.replay.simulate.outcome import Outcome
 
 
@@ -39,7 +40,7 @@ class HigherPriority(Record):
     """The lowest priority that helps all waiting pods of a workload, or else the one pod."""
 
     priority_class: str
-    """The name of the PriorityClass; empty if none exists that is high enough."""
+    """The name of the PriorityClass; empty if a new one has to be created."""
     priority: int
     node: str
     """The node that the scheduler would then nominate, or one of several that tie."""
@@ -55,3 +56,24 @@ class HigherPriority(Record):
     def words(self) -> str:
         """The priority as in "PriorityClass standard (1000)"."""
         return class_in_words(self.priority_class, self.priority)
+
+
+class RecordedVictim(Record):
+    """A workload that has lost pods to a preemption, as the scheduler's events record it."""
+
+    workload: ObjectName
+    preempted_count: int
+    """The number of its pods that were preempted."""
+    time: str
+    """The time of the last of these events; empty if it has none."""
+    pending_count: int
+    """The number of its pods that wait for a node now."""
+    source: Hidden[Origin | None] = None
+
+    @published
+    def message(self) -> str:
+        """One sentence on the loss, and on whether the workload still lacks a node."""
+        lost = f"{self.workload} lost {format_count(self.preempted_count, 'pod')}"
+        if not self.pending_count:
+            return f"{lost}, and has no Pending pod now"
+        return f"{lost}, and has {format_count(self.pending_count, 'Pending pod')}"

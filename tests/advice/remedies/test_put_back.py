@@ -75,8 +75,8 @@ def test_memory_does_not_go_back_to_where_the_old_pod_was_killed(command):
 
 
 @in_why_and_try
-@pytest.mark.parametrize(("use", "goes_back"), [("500Mi", True), ("600Mi", False)])
-def test_request_goes_back_only_if_at_most_half_of_it_was_used(command, use, goes_back):
+@pytest.mark.parametrize(("use", "goes_back"), [("800Mi", True), ("850Mi", False)])
+def test_request_goes_back_only_if_it_was_not_nearly_used_up(command, use, goes_back):
     others = [*NODES, metrics("web-old-0", memory=use)]
     new = with_new_image(with_memory("20Gi", ""))
 

@@ -1,8 +1,13 @@
 """A higher priority lets the pod preempt others, or get a node before them."""
 
+import pytest
+
+from kschedx.diagnosis.explain.forecasts.higher_priority import Priority, priority_for
 from kschedx.diagnosis.rows.row import Label
-from tests.advice.cards import in_why_and_try, of_new_workload
+from kschedx.model.api.pod import Pod
+from tests.advice.cards import in_why_and_try, of_new_workload, stuck_rollout, why
 from tests.advice.found import texts
+from tests.advice.objects import attached_disk, claim_volume
 from tests.replay.simulate.clusters import cluster, daemon_set, deployment, node, pod
 from tests.replay.simulate.stuck_restarts import (
     FULL_SET,
@@ -76,3 +81,75 @@ def test_pod_that_only_finds_the_nodes_full_gets_no_priority(command):
 
     assert card.shown
     assert "raise-priority" not in card.offered
+
+
+@pytest.mark.parametrize(("earlier_cpu", "is_offered"), [("1", False), ("3", True)])
+def test_volume_is_no_reason_for_a_priority_if_the_own_change_is_to_blame(earlier_cpu, is_offered):
+    claim, volume, driver = attached_disk("data")
+    in_zone = {"key": "zone", "operator": "In", "values": ["a"]}
+    volume["spec"]["nodeAffinity"] = {
+        "required": {"nodeSelectorTerms": [{"matchExpressions": [in_zone]}]}
+    }
+    nodes = [node("n1", labels={"zone": "a"}), node("n2")]
+    mounts = {"volumes": [claim_volume("data")]}
+    recreate = {"strategy": {"type": "Recreate"}}
+    old = deployment("web", earlier_cpu, "", workload_spec=recreate, **mounts)
+    item, old_set, _, *new = stuck_rollout(old, deployment("web", "3", "", **mounts))
+    old_set["spec"]["replicas"] = 0
+    others = [*nodes, claim, volume, driver, *deployment("other", "2", "n1")]
+
+    card = why([*others, item, old_set, *new])
+
+    assert ("raise-priority" in card.offered) is is_offered
+
+
+def priority_class(name, value, **more):
+    head = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass"}
+    return head | {"metadata": {"name": name}, "value": value} | more
+
+
+def user_of(name, kind, namespace="default"):
+    """Return a running pod with the PriorityClass `name`, whose controller is of this kind."""
+    user = pod(f"uses-{name}", "1", on="n1", owner=(kind, name), priorityClassName=name)
+    user["metadata"]["namespace"] = namespace
+    return user
+
+
+CLASSES = [
+    priority_class("low", 5),
+    priority_class("high", 100),
+    priority_class("top", 1000),
+    priority_class("polite", 50, preemptionPolicy="Never"),
+]
+NEW_CLASS = Priority(10, "")
+HIGH = Priority(100, "high")
+
+
+@pytest.mark.parametrize(
+    ("kind", "others", "chosen"),
+    [
+        pytest.param("StatefulSet", [], NEW_CLASS, id="unused"),
+        pytest.param(
+            "StatefulSet",
+            [user_of(name, "ReplicaSet") for name in ("low", "polite", "high", "top")],
+            HIGH,
+            id="lowest-of-peers",
+        ),
+        pytest.param("StatefulSet", [user_of("high", "ReplicaSet", "pay")], NEW_CLASS, id="team"),
+        pytest.param("StatefulSet", [user_of("high", "Job")], NEW_CLASS, id="class-of-jobs"),
+        pytest.param("Job", [user_of("high", "Job")], HIGH, id="job"),
+        pytest.param("DaemonSet", [user_of("high", "DaemonSet", "logs")], HIGH, id="agents"),
+        pytest.param("DaemonSet", [user_of("high", "ReplicaSet")], NEW_CLASS, id="no-agent"),
+        pytest.param(
+            "Job",
+            [priority_class("priority-10", 10)],
+            Priority(10, "priority-10"),
+            id="made-before",
+        ),
+        pytest.param("Job", [priority_class("priority-10", 7)], Priority(11, ""), id="name-taken"),
+    ],
+)
+def test_class_is_the_lowest_that_peers_use_or_else_new(kind, others, chosen):
+    snapshot = cluster(node("n1"), CLASSES, others, pod("own", "1", owner=(kind, "own")))
+
+    assert priority_for(snapshot.all(Pod)["default/own"], 10, snapshot) == chosen

@@ -129,3 +129,4 @@ def test_full_pool_does_not_get_the_lines_that_hold_for_every_full_pool():
 
     assert "together" not in Screen.of(screen).rows["Free"]
     assert "It waits until" not in screen
+    assert "It stays down until" not in screen

@@ -1,4 +1,4 @@
-"""Replays a pod as if its workload had a higher priority."""
+"""Chooses a higher priority for a pod's workload, and replays the pod as if it had that."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
@@ -9,7 +9,14 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.scheduling import PREEMPT_NEVER, PriorityClass
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.new_pod import recreated
-from kschedx.model.cluster.ownership import owner_of, pods_of, template_owner
+from kschedx.model.cluster.ownership import (
+    ends_by_itself,
+    is_one_per_node,
+    owner_of,
+    pods_in_namespace,
+    pods_of,
+    template_owner,
+)
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -107,29 +114,61 @@ def chosen_in(attempt: Attempt) -> Candidate | None:
     return preemption.candidates[preemption.best[0]] if preemption and preemption.best else None
 
 
-def preempting_classes(snapshot: Snapshot) -> list[tuple[int, str]]:
-    """Return the value and the name of each class that a workload may use to preempt, in order."""
-    return sorted(
-        (item.value, item.name)
-        for item in snapshot.all(PriorityClass).values()
-        if not item.name.startswith("system-") and item.preemption_policy != PREEMPT_NEVER
-    )
+def priority_for(pod: Pod, least: int, snapshot: Snapshot) -> Priority:
+    """Choose the PriorityClass that gives `pod` a priority of at least `least`.
+
+    That is the lowest class of the pod's peers that is high enough, or else a new one. A class that
+    only others use, or nobody, was made for a purpose that the objects do not show.
+    """
+    classes = snapshot.all(PriorityClass)
+    of_peers = [classes[name] for name in _classes_of_peers(pod, snapshot) if name in classes]
+    enough = [item for item in of_peers if _preempts(item) and item.value >= least]
+    if enough:
+        lowest = min(enough, key=lambda item: (item.value, item.name))
+        return Priority(lowest.value, lowest.name)
+
+    # An earlier fix may have created a class of that name, and `kubectl create` would then fail.
+    new = Priority(least, "")
+    while (namesake := classes.get(new.class_name)) is not None:
+        if namesake.value == new.priority and _preempts(namesake):
+            return Priority(namesake.value, namesake.name)
+        new = Priority(new.priority + 1, "")
+    return new
+
+
+def _preempts(item: PriorityClass) -> bool:
+    """Return whether any workload may use the class, and its pods may then preempt."""
+    return not item.name.startswith("system-") and item.preemption_policy != PREEMPT_NEVER
+
+
+def _classes_of_peers(pod: Pod, snapshot: Snapshot) -> set[str]:
+    """Return the names of the classes that the peers of `pod` use.
+
+    The peers of a Job are the Jobs of its namespace, and those of a service are the other services
+    there. The DaemonSets of all namespaces are peers of each other.
+    """
+    if is_one_per_node(pod):
+        peers = [other for other in snapshot.all(Pod).values() if is_one_per_node(other)]
+    else:
+        neighbours = pods_in_namespace(snapshot, pod.namespace)
+        peers = [
+            other
+            for other in neighbours
+            if ends_by_itself(other) == ends_by_itself(pod) and not is_one_per_node(other)
+        ]
+    return {peer.spec.priority_class_name for peer in peers}
 
 
 def higher_priorities(
     pod: PodView, cluster: ClusterView, nodes: Iterable[str]
 ) -> Iterator[Priority]:
-    """Yield the priorities with which the pod may evict more pods from these nodes, lowest first.
-
-    They are existing PriorityClasses, and then new ones for the pods that outrank them all.
-    """
-    never = pod.pod.spec.preemption_policy == PREEMPT_NEVER
+    """Yield the priorities that let the pod evict more pods from these nodes, lowest first."""
     running = {each.priority for name in nodes for each in cluster.nodes[name].pods}
-    classes = preempting_classes(cluster.snapshot)
-    new = sorted({pod.priority, *(value + 1 for value in running if value < MAX_USER_PRIORITY)})
-    outranked = 0 if never else sum(value < pod.priority for value in running)
-    for priority, name in (*classes, *((value, "") for value in new)):
-        count = sum(value < priority for value in running)
-        if priority >= pod.priority and count > outranked:
-            outranked = count
-            yield Priority(priority, name)
+    may_preempt = pod.pod.spec.preemption_policy != PREEMPT_NEVER
+    reached = pod.priority if may_preempt else None
+    for value in sorted(running):
+        is_outranked = reached is not None and value < reached
+        if value < MAX_USER_PRIORITY and not is_outranked:
+            higher = priority_for(pod.pod, max(value + 1, pod.priority), cluster.snapshot)
+            reached = higher.priority
+            yield higher

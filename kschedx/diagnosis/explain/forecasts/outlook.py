@@ -12,10 +12,9 @@ from kschedx.diagnosis.explain.rejections.blockers import is_cordon
 from kschedx.diagnosis.explain.situation import LACKS_A_NODE, Situation
 from kschedx.diagnosis.rows.outcomes import growth, scheduled_pods
 from kschedx.model.api.meta import Object
-from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.needs import Need, NeedKind
-from kschedx.model.cluster.ownership import pods_of, rollable_owner, workload_kind
+from kschedx.model.cluster.ownership import ends_by_itself, pods_of, rollable_owner
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.surroundings import has_unknown_event
 from kschedx.model.cluster.views import ClusterView
@@ -29,6 +28,7 @@ class Trend(enum.Enum):
 
     STAYS = "It will not fix itself."
     WAITS = "It waits until {}."
+    STAYS_DOWN = "It stays down until {}."
     ENDS = "It will fix itself: {}."
     ENDS_IN_PART = "It will fix itself only in part: {}."
     MAY_END = "It may fix itself: {}."
@@ -43,6 +43,10 @@ class Outlook(Record):
     @property
     def text(self) -> str:
         return self.trend.value.format(self.clause)
+
+    def during_outage(self) -> "Outlook":
+        """Return the outlook for a workload that is down, for which waiting is not harmless."""
+        return Outlook(Trend.STAYS_DOWN, self.clause) if self.trend is Trend.WAITS else self
 
 
 STAYS: Final = Outlook(Trend.STAYS)
@@ -145,13 +149,7 @@ def job_in_the_way(evidence: Evidence) -> str:
 
 
 def _pods_that_end(cluster: ClusterView, node: str) -> list[PodView]:
-    return [view for view in cluster.nodes[node].pods if _ends_by_itself(view.pod)]
-
-
-def _ends_by_itself(pod: Pod) -> bool:
-    """Return whether a pod ends by itself, as those of Jobs and of build systems do."""
-    is_job = workload_kind(pod.metadata.controller).runs_to_completion
-    return is_job or pod.spec.restart_policy == "Never"
+    return [view for view in cluster.nodes[node].pods if ends_by_itself(view.pod)]
 
 
 def controller_need(evidence: Evidence, *objects: Object, certain: bool = False) -> Need:

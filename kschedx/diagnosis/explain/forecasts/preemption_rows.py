@@ -10,6 +10,7 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.higher_priority import HelpfulPriority, PriorityReplay
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import ByHand, PreemptionVerdict
 from kschedx.diagnosis.explain.forecasts.victims_fate import Fate, fate_of
+from kschedx.diagnosis.explain.history.change import Suspect
 from kschedx.diagnosis.explain.rejections.funnel import Stage
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.evictions import eviction_rows, priority_rows
@@ -18,8 +19,9 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.scheduling import PREEMPT_NEVER
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.ownership import owner_of, pods_of, template_owner
+from kschedx.model.cluster.ownership import is_one_per_node, owner_of, pods_of, template_owner
 from kschedx.model.snapshot.unknown_fields import PRIORITY
+from kschedx.replay.engine.attempt import Candidate
 from kschedx.replay.engine.causes.claims import StorageExhausted
 from kschedx.replay.engine.causes.neighbours import (
     NoPodToBeNear,
@@ -139,8 +141,14 @@ def lowest_priority_that_helps(evidence: Evidence) -> HelpfulPriority | None:
     return replay.lowest(replay.above(evidence.attempt, evidence.funnel.left_nodes))
 
 
-def priority_row(helpful: HelpfulPriority | None, evidence: Evidence) -> Row:
-    """Return which priority would let the pod preempt, whom it would evict, and where that ends."""
+def priority_row(
+    helpful: HelpfulPriority | None, evidence: Evidence, displacement: Suspect | None
+) -> Row:
+    """Return which priority would let the pod preempt, whom it would evict, and where that ends.
+
+    The row is a detail if the problem only moves to pods other than those of the `displacement`,
+    which took the pod's place. A DaemonSet's pod has no other way to its node, so its row stays.
+    """
     if helpful is None:
         return _row("no priority would change that")
     assert evidence.waiting is not None
@@ -157,14 +165,22 @@ def priority_row(helpful: HelpfulPriority | None, evidence: Evidence) -> Row:
         return _row(evicts)
     which = "which" if end.count == len(chosen.victims) else f"of which {end.count}"
     verbs = _FATES[end.fate]
+    is_detail = False
     if end.fate is Fate.NO_NODE:
         if _has_old_pods(evidence):
             verbs = "then waits for room", "then wait for room"
         elif plane.autoscaling is not None:
             verbs = "then needs a new node", "then need a new node"
-        else:
+        elif _hits_bystanders(chosen, displacement, evidence):
             evicts = f"{priority} would only move the problem: it evicts {victims}"
-    return _row(f"{evicts}, {which} {agree(end.count, *verbs)}")
+            is_detail = not is_one_per_node(evidence.pod)
+    return replace(_row(f"{evicts}, {which} {agree(end.count, *verbs)}"), is_detail=is_detail)
+
+
+def _hits_bystanders(chosen: Candidate, displacement: Suspect | None, evidence: Evidence) -> bool:
+    """Return whether any victim belongs to a workload that did not take the pod's place."""
+    takers = set(map(evidence.workload_of, displacement.pods if displacement else ()))
+    return any(evidence.workload_of(victim.pod) not in takers for victim in chosen.victims)
 
 
 def _has_old_pods(evidence: Evidence) -> bool:

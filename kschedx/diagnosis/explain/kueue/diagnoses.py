@@ -307,7 +307,10 @@ class QuotaUsed(AdmissionDiagnosis):
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
         yield from quota_rows(evidence)
         yield from flavor_rows(evidence, self.flavor)
-        yield Row(Label.PREEMPTION, f"cannot help: {self.why_no_preemption(evidence)}")
+        in_use = (each for each in evidence.shortfalls if isinstance(each, QuotaInUse))
+        outranks_holders = any(sum(evidence.held_by_lower(each)) for each in in_use)
+        text = f"cannot help: {self.why_no_preemption(evidence)}"
+        yield Row(Label.PREEMPTION, text, is_detail=not outranks_holders)
         yield from place_rows(evidence)
 
     def why_no_preemption(self, evidence: AdmissionEvidence) -> str:

@@ -17,6 +17,7 @@ of its namespace from etcd. So only namespaces in which something is wrong are q
   two requests.
 * If a pod is Pending or missing, the Events on preempted pods and on the scaling of Deployments,
   in one request each.
+* If `preempt` names a workload without a Pending pod, the Events on preempted pods, in one request.
 
 For these commands, `read.py` sends two more requests: for CronJobs, and for Leases except those of
 nodes.
@@ -95,6 +96,8 @@ class EventScope(NamedTuple):
     """The object that the user has named, such as "prod/api-7" or "deploy/web"."""
     everything: bool = False
     """Whether to read what any question may need, as a snapshot does."""
+    preemptor: str = ""
+    """The target of `preempt`. If it is a workload without a Pending pod, its victims are read."""
 
     def parts(self, snapshot: Snapshot) -> tuple[str, str, str]:
         """Return the word for the kind, the namespace and the name. Each is empty if not stated."""
@@ -143,6 +146,7 @@ def with_nearby(snapshot: Snapshot, lister: Lister, scope: EventScope) -> Snapsh
     snapshot = _with_events(snapshot, lister, subjects, warned, asked)
     if scope.everything or any(isinstance(each, Pod) and each.pending for each in subjects):
         snapshot = _with_lost_nodes(snapshot, lister)
+    snapshot = _with_victims(snapshot, lister, scope)
     if scope.everything or is_troubled:
         snapshot = _with_scaling(snapshot, lister)
     if scope.everything:
@@ -154,6 +158,24 @@ def with_nearby(snapshot: Snapshot, lister: Lister, scope: EventScope) -> Snapsh
         snapshot = replace(snapshot, notes=(*snapshot.notes, note))
     snapshot = with_relevant_events(snapshot)
     return snapshot if scope.target else without_unrelated(snapshot)[0]
+
+
+def _with_victims(snapshot: Snapshot, lister: Lister, scope: EventScope) -> Snapshot:
+    """Add the Events on preempted pods of all namespaces, for a workload without a Pending pod."""
+    if not scope.preemptor:
+        return snapshot
+    word, namespace, name = EventScope(scope.namespace, scope.preemptor).parts(snapshot)
+    pods = [
+        each for each in _subjects(snapshot, (), word, namespace, name) if isinstance(each, Pod)
+    ]
+    if not pods or any(
+        pod.name == name or (pod.pending and not pod.spec.node_name) for pod in pods
+    ):
+        return snapshot
+    listed = lister.select(_EVENTS, snapshot.only_namespace or "", f"reason={PREEMPTED}")
+    if listed.objects is None:
+        return replace(snapshot, notes=(*snapshot.notes, f"{listed.reason}: events"))
+    return snapshot.with_objects(listed.objects.values())
 
 
 def _with_lost_nodes(snapshot: Snapshot, lister: Lister) -> Snapshot:

@@ -41,13 +41,17 @@ def _kueue_victims(report: PreemptReport) -> Iterator[Row]:
 
 
 def _tone(report: PreemptReport) -> Tone:
+    if not report.has_pending_pod:
+        return Tone.NEUTRAL
     if report.solved:
-        return Tone.RIGHT
+        return Tone.WAITS if report.left_short else Tone.RIGHT
     is_open = report.not_checked or report.undecided_by or report.under_way
     return Tone.WAITS if is_open or report.helps_only_some else Tone.WRONG
 
 
 def _replayed_with(report: PreemptReport) -> str:
+    if not report.has_pending_pod:
+        return "Nothing was replayed."
     if (queued := report.admission) is None:
         return f"Replayed with {report.scheduler_name}."
     if not queued.replayed_with:

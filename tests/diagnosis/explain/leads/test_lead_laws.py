@@ -70,7 +70,8 @@ def test_the_same_pod_is_named_if_every_product_is_renamed(part: int) -> None:
 PROMISE = re.compile(
     r"(?i)It (will|may) fix itself|(Karpenter|Cluster Autoscaler) (would add|is adding) a node"
     r"(?! in vain)"
-    r"|It waits until (preemption has|the scheduler's next attempt|Kubernetes binds|[\w ]+ added a)"
+    r"|It (?:waits|stays down) until"
+    r" (preemption has|the scheduler's next attempt|Kubernetes binds|[\w ]+ added a)"
     r"|reports that it is adding|would start once|gets the quota once|creates the pods next"
     r"|it is starting\b|to do 1\. Wait(?! for \w+ \S+, and ask)"
 )
@@ -110,7 +111,9 @@ def has_forecast(report: Raw) -> bool:
 def test_waiting_is_the_answer_before_the_deadline(name: str) -> None:
     screen = forecast(name).answer()
 
-    assert parts_of(screen)["outlook"].startswith(("It will fix itself:", "It waits until")), screen
+    assert parts_of(screen)["outlook"].startswith(
+        ("It will fix itself:", "It waits until", "It stays down until")
+    ), screen
     assert not DOUBT.search(flat(screen)), screen
 
 

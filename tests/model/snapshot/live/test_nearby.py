@@ -125,6 +125,23 @@ def test_only_the_events_near_the_question_are_listed(scope: EventScope, lists: 
     assert event_lists(server) == lists
 
 
+@pytest.mark.parametrize(
+    ("target", "is_read"), [("job/report", True), ("etl/report-a", False), ("deploy/web", False)]
+)
+def test_victims_in_all_namespaces_are_read_only_for_a_workload_without_a_pending_pod(
+    target: str, *, is_read: bool
+) -> None:
+    job = item("batch/v1", "Job", "etl/report")
+    running = item(
+        "v1", "Pod", "etl/report-a", job, spec={"nodeName": "n1"}, status={"phase": "Running"}
+    )
+    server = ListingServer([job, running, pending("many/web-0")])
+
+    read(server, EventScope(preemptor=target))
+
+    assert ("reason=Preempted" in event_lists(server)) is is_read
+
+
 def test_pods_that_the_scheduler_has_explained_cause_no_scan_of_all_events() -> None:
     others = [pending(f"team-{number}/web") for number in range(5)]
     server = ListingServer([pending("shop/one"), pending("agents/new", tried=False), *others])

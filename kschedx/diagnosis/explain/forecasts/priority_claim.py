@@ -1,0 +1,44 @@
+"""Whether priorities have anything to do with a pod's problem.
+
+In a full cluster, a higher priority would help almost any pod, at the cost of others. So a card
+mentions preemption, and offers a priority, only for the pods that have a claim to one.
+"""
+
+from typing import TYPE_CHECKING
+
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.claims import affinity_of, bound_volumes
+from kschedx.model.cluster.views import ClusterView
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.unknown_fields import PRIORITY
+
+if TYPE_CHECKING:
+    from kschedx.diagnosis.explain.history.culprit import Culprit
+
+
+def has_claim_to_priority(
+    pod: Pod, snapshot: Snapshot, culprit: "Culprit | None", *, waits_for_old_pods: bool
+) -> bool:
+    """Return whether another pod took the place of `pod`, or a volume ties it to its nodes."""
+    if culprit is not None and culprit.displacement is not None:
+        return True
+    # The volume is no reason to outrank others if only the workload's old pod is in the way, or if
+    # the pod would fit without the workload's own change.
+    suspects = culprit.suspects if culprit else ()
+    is_own_fault = any(each.is_own and each.revision and each.change.suffices for each in suspects)
+    if waits_for_old_pods or is_own_fault:
+        return False
+    return any(affinity_of(volume) for _, volume in bound_volumes(pod, snapshot))
+
+
+def outranks_running_pods(evidence: Evidence) -> bool:
+    """Return whether any pod on a node has, or may have, a lower priority than this pod."""
+    snapshot, priority = evidence.snapshot, evidence.pod.priority
+    if snapshot.lacks_pods or PRIORITY in snapshot.unknown_in(Pod):
+        return priority > 0
+    return evidence.cluster.cached_for_pods(_has_pod_below, priority)
+
+
+def _has_pod_below(cluster: ClusterView, priority: int) -> bool:
+    return any(view.priority < priority for node in cluster.nodes.values() for view in node.pods)
