@@ -10,7 +10,7 @@ from kschedx.advice.edits.added_nodes import AddedNodes
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.fix_facts import FixFacts
 from kschedx.advice.kubectl.checks import Check
-from kschedx.advice.kubectl.diffs import Diff
+from kschedx.advice.kubectl.diffs import Diff, with_each_diff_once
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.repetition import lasts_rows
 from kschedx.base.errors import KschedxError
@@ -93,6 +93,8 @@ class Fix(FixFacts):
         rows = self.notes
         if not self.title and isinstance(step := self.edits[0], ManualStep):
             rows = (*step.untested_rows, *rows, *step.diff_rows)
+        if len(self.diffs) > 1:
+            rows = tuple(with_each_diff_once(rows, self.diffs))
         hints = [row for step in self.steps if step.command for row in step.hints]
         commands = list(command_rows(self.steps))
         if self.remedy_kind is RemedyKind.NEW_POOL and self.replayed and not is_one_line(commands):

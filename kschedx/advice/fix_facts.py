@@ -11,7 +11,7 @@ from kschedx.advice.repetition import Repetition
 from kschedx.base.published import Hidden, NodeNames, published
 from kschedx.base.record import Record, replace
 from kschedx.diagnosis.rows.outcomes import Dip
-from kschedx.diagnosis.rows.row import Row
+from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.attachments import unattachable_nodes
 from kschedx.model.cluster.ownership import Owner
@@ -148,7 +148,7 @@ class FixFacts(Record):
         """Return it with diffs instead of patch commands, because the user edits the manifests."""
         made = (replace(e, command="") if e.patch or e.owner else e for e in self.steps)
         rows = (
-            replace(r, text=r.without_patch or r.text, is_detail=r.is_detail and not r.lines)
+            replace(r, text=r.without_patch or r.text, is_detail=r.is_detail and not _is_diff(r))
             for r in self.notes
         )
         return replace(self, steps=tuple(made), notes=tuple(rows))
@@ -286,3 +286,7 @@ class FixFacts(Record):
     @property
     def commands(self) -> tuple[str, ...]:
         return commands(self.steps)
+
+
+def _is_diff(row: Row) -> bool:
+    return row.label is Label.IN_GIT and bool(row.lines)

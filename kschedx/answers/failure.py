@@ -147,7 +147,8 @@ def _outlook(run: SimulatedFailure, step: FailNodes) -> Iterator[str]:
     nodes = agree(len(step.names), "that node", f"those {len(step.names)} nodes")
     yield f"{format_count(lost, 'pod')} {agree(lost, 'is', 'are')} on {nodes}."
     if seconds := max((event.at for event in events if event.code == "ready"), default=0):
-        yield f"In the simulation, the last new pod is Ready after about {format_roughly(seconds)}."
+        assumed = run.world.timing.assumed_start
+        yield f"The last new pod is Ready after about {format_roughly(seconds)} {assumed}."
 
 
 def selects_zone(selector: str) -> bool:

@@ -42,7 +42,7 @@ from kschedx.replay.simulate.unready_pods import Recovery
 
 REPLICAS: Final = "replicas"
 _MAX_DOUBLINGS: Final = 40
-_LIMITING: Final = (Label.QUOTA, Label.AUTOSCALER, Label.UNSURE)
+_LIMITING: Final = (Label.QUOTA, Label.LIMIT, Label.AUTOSCALER, Label.UNSURE)
 """The rows of the failing step that say which limit ends the search."""
 
 

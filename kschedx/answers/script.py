@@ -139,7 +139,7 @@ def _prediction(result: ChangeResult, run: SimulatedScript) -> str:
     ]:
         return (
             f"{subject} would complete, and the last new pod is "
-            f"Ready after about {format_rounded(max(ready))}"
+            f"Ready after about {format_rounded(max(ready))} {run.world.timing.assumed_start}"
         )
     if result.effects:
         return f"{subject} would complete"

@@ -5,13 +5,13 @@ It covers one pod, the pods of one workload, or all Pending pods.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
-from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 from kschedx.answers.grouping import grouped_report, grouping_key, groups_of
 from kschedx.answers.limited import with_work_limit
+from kschedx.answers.overview_notes import crash_rows, crashing_pods, held_node_rows, nodes_held_by
 from kschedx.answers.replay import AllReplays, Explained, Replay, map_pending, pods_in
 from kschedx.answers.resource_pods import ResourcePods, find_resource
 from kschedx.answers.setup import Setup
@@ -32,8 +32,6 @@ from kschedx.base.record import Record, field, replace
 from kschedx.base.words import (
     OnProgress,
     agree,
-    few_names,
-    format_count,
     no_progress,
     noun_and_names,
 )
@@ -54,11 +52,9 @@ from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import REVISION_LABEL, PodOwner
 from kschedx.model.cluster.claims import claim_name
 from kschedx.model.cluster.dead_nodes import DeadNodes
-from kschedx.model.cluster.health import Fault, fault_of
 from kschedx.model.cluster.names import BARE_POD, top_workload
 from kschedx.model.cluster.surroundings import Surroundings
 from kschedx.model.cluster.workload import jobs_of
-from kschedx.model.cluster.workload_progress import unready
 from kschedx.model.snapshot.bare_names import BARE_KINDS
 from kschedx.model.snapshot.kinds import KUEUE
 from kschedx.model.snapshot.other_objects import with_full_kind
@@ -78,7 +74,6 @@ if TYPE_CHECKING:
     from kschedx.answers.admission import Admissions
     from kschedx.diagnosis.explain.kueue.owners import Queued
 
-_MAX_CRASH_ROWS: Final = 3
 _UNKNOWN_RULES_NOTE: Final = (
     "a field that the input lacks, such as an affinity or a sidecar, may change the replay"
 )
@@ -416,23 +411,6 @@ def _with_siblings(report: WhyReport, pod: Pod, replays: AllReplays) -> WhyRepor
     return replace(report, alike_count=alike, stands_for_workload=stands_for_all)
 
 
-def _crashes(pods: Sequence[Pod], replays: AllReplays) -> Iterator[tuple[str, Fault]]:
-    """Yield the started pods that crash. Without a word on them, silence would read as health."""
-    for pod in unready(pods):
-        if (fault := fault_of(pod, replays.any_cluster)) and fault.container:
-            yield pod.key, fault
-
-
-def _crash_rows(crashes: Mapping[str, Fault], *, has_others: bool) -> Iterator[Row]:
-    listed = islice(crashes.items(), _MAX_CRASH_ROWS)
-    rows = [Row.of(Label.FOUND, fault.clause(f"pod {key}")) for key, fault in listed]
-    if others := list(crashes)[_MAX_CRASH_ROWS:]:
-        more = f"{format_count(len(others), 'more pod')} {agree(len(others), 'crashes', 'crash')}"
-        rows.append(Row(Label.FOUND, f"{more}: {few_names(others)}"))
-    for row in rows:
-        yield row.as_detail() if has_others else row
-
-
 def _why_pending(question: WhyQuestion, replays: AllReplays) -> WhyReport:
     """Explain all Pending pods that the question's namespace and selector match."""
     snapshot = replays.snapshot
@@ -461,13 +439,16 @@ def _why_pending(question: WhyQuestion, replays: AllReplays) -> WhyReport:
         listed = {f"{each.kind} {each.namespace}/{each.name}" for each in faulty}
         is_said = bool(dead.waiting) and listed.issuperset(dead.waiting)
         notes += tuple(dead_node_rows(dead, has_others=has_others, is_said=is_said))
-    crashes = dict(_crashes(pods, replays))
-    notes += tuple(_crash_rows(crashes, has_others=has_others))
+    crashes = dict(crashing_pods(pods, replays))
+    notes += tuple(crash_rows(crashes, has_others=has_others))
+    held = nodes_held_by(pods, snapshot)
+    notes += tuple(held_node_rows(held, has_others=has_others))
     return replace(
         report,
         asked=asked,
         dead_nodes=dead,
         crashing=tuple(crashes),
+        held_nodes=held,
         all_namespaces=namespace is None,
         note_rows=notes,
         is_empty=is_empty,

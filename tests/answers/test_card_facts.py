@@ -123,10 +123,10 @@ def test_outlook_of_a_running_rollout_counts_the_old_pods_that_serve() -> None:
 
 def test_selected_nodes_with_a_taint_need_a_toleration_or_a_pool_with_the_label() -> None:
     screen = case("reports/selected-nodes-tainted")
-    sides = {"Needs": ["toleration", "dedicated=edge"], "Found": ["dedicated=edge", "pool=edge"]}
+    sides = {"Found": ["dedicated=edge", "pool=edge"]}
 
-    assert screen.lacks((), sides) == []
-    assert "pool=edge" not in screen.rows["Needs"]
+    assert screen.lacks(["dedicated=edge", "does not tolerate"], sides) == []
+    assert "Needs" not in screen.rows
     (only,) = screen.fixes
     assert "dedicated=edge" in only.action
     report = json.loads(answer_to("reports/selected-nodes-tainted", "-o", "json").out)

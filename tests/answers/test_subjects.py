@@ -367,4 +367,7 @@ def test_second_edit_of_a_job_keeps_what_the_first_has_set(tmp_path):
 
     found = incidents.asker(tmp_path)(items, "job/setup")
 
-    assert "limits: {cpu: 100m, memory: 128Mi}" in found["screen"]
+    screen = " ".join(found["screen"].split())
+    assert "limits.cpu to 100m and limits.memory to 128Mi" in screen
+    assert '/limits","value":{"cpu":"100m"}}' in screen
+    assert '/limits/memory","value":"128Mi"}' in screen

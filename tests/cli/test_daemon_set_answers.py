@@ -36,7 +36,9 @@ def why(tmp_path):
 
 
 def test_the_headline_says_whose_node_it_names(why):
-    assert "has 2 Pending pods, such as agent-n0: n0," in why("ds/agent", "3200m", "3200m")
+    screen = why("ds/agent", "3200m", "3200m")
+
+    assert "has 2 Pending pods, such as agent-n0: its node, n0," in screen
 
 
 def test_partial_fix_that_places_the_most_pods_comes_first(why):

@@ -72,7 +72,8 @@ def test_fix_of_a_drain_completes_together_with_the_drain():
 
     assert (code, screen.verdict) == (
         0,
-        "OK: the script would complete, and the last new pod is Ready after about 10s.",
+        "OK: the script would complete, and the last new pod is Ready after about 10s "
+        "(assuming that a pod starts in 10s).",
     )
 
 

@@ -78,7 +78,9 @@ def _add(step: Step, edit: AddNode, added: Sequence[AddNode], words: Wording) ->
     else:
         step = pool.fill(step, (pool.kind.resize,), {"size": size})
         if more := pool.kind.with_maximum.format(size=size):
-            rows.append(Row(Label.NOTE, f"if the group's maximum is lower, append {more}"))
+            # Without it, the cloud refuses the command and says why.
+            note = f"if the group's maximum is lower, append {more}"
+            rows.append(Row(Label.NOTE, note, is_detail=True))
     if growth.added > count:
         note = f"GKE gives each zone that size, and so adds {growth.added} nodes"
         rows.append(Row(Label.NOTE, note))

@@ -1,7 +1,7 @@
 """The Run, Wait and Check rows of a fix's steps, and the same commands as a script."""
 
 from collections.abc import Iterator, Sequence
-from itertools import groupby
+from itertools import groupby, takewhile
 from typing import Final
 
 from kschedx.advice.edits.deletions import RecreatePods
@@ -9,6 +9,7 @@ from kschedx.advice.edits.edit import Step
 from kschedx.advice.edits.manual import APPLY
 from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.kubectl.shell import in_sequence, pasted_lines
+from kschedx.base.words import join_all
 from kschedx.diagnosis.rows.row import Label, Row
 
 _HELD: Final = "Do the steps that have no command first. Only then run this:"
@@ -73,7 +74,7 @@ def _parts(steps: Sequence[Step]) -> Iterator[tuple[Label, str]]:
         more_follows = any({*pair} - done for pair in pairs[place + 1 :])
         is_by_hand = not step.command and step.code != RecreatePods.code  # a Note has that
         if is_by_hand or step.scaled_by or (more_follows and (step.wait or not step.command)):
-            yield Label.WAIT, _wait_for(step)
+            yield Label.WAIT, _wait_for(step, steps, place)
 
 
 def _commands_of(step: Step, later: Sequence[Step]) -> tuple[str, str]:
@@ -84,7 +85,7 @@ def _commands_of(step: Step, later: Sequence[Step]) -> tuple[str, str]:
     return step.prerequisite, step.joint_command if is_last else ""
 
 
-def _wait_for(step: Step) -> str:
+def _wait_for(step: Step, steps: Sequence[Step], place: int) -> str:
     if step.scaled_by:
         return f"until {step.scaled_by} has changed the number of replicas"
     if step.deployed_by and not step.command:
@@ -92,5 +93,21 @@ def _wait_for(step: Step) -> str:
     if step.wait:
         return step.wait
     if step.target is not None:
-        return f"until you have changed {step.owner or f'{step.target.kind} {step.target.name}'}"
+        return f"until you have changed {_changed_together(steps, place)}"
     return f"until you have done this: {step.message}"
+
+
+def _changed_together(steps: Sequence[Step], place: int) -> str:
+    """Name the object of the step at `place`, and those of its neighbours that a person edits."""
+
+    def is_edit(step: Step) -> bool:
+        has_other_wait = step.scaled_by or step.deployed_by or step.wait
+        is_by_hand = not step.command and step.code != RecreatePods.code
+        return is_by_hand and step.target is not None and not has_other_wait
+
+    together = [steps[place]]
+    if is_edit(steps[place]):
+        before = list(takewhile(is_edit, reversed(steps[:place])))
+        together = [*reversed(before), *takewhile(is_edit, steps[place:])]
+    names = (e.owner or f"{e.target.kind} {e.target.name}" for e in together if e.target)
+    return join_all(list(dict.fromkeys(map(str, names))))

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Self
+from typing import Final, Self
 
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Edits, Step, kind_of
@@ -21,6 +21,11 @@ from kschedx.model.ecosystem.karpenter import NODE_POOL
 from kschedx.model.ecosystem.machine_api import MACHINE_KINDS
 from kschedx.model.ecosystem.node_kinds import AUTOPILOT_LABEL, MADE_BY_PROVIDER, kind_labels
 from kschedx.model.snapshot.snapshot import Snapshot
+
+_KNOWN_TO_OPERATORS: Final = frozenset(
+    {"cluster_name", "location", "project", "region", "resource_group", "subscription"}
+)
+"""The placeholders that whoever may change a pool can fill in without being told how."""
 
 
 def names_of(cloud: Cloud, node: Node, snapshot: Snapshot, group: str = "") -> Names:
@@ -92,7 +97,8 @@ def lookup_rows(cloud: Cloud, command: str, values: Values) -> Iterator[Row]:
         if names and lookup.look_for:
             yield from Check(shows, f"{names}: {lookup.look_for}").rows
         elif names:
-            yield Row(Label.NOTE, "", (f"{names}: see {shows}",))
+            is_known = _KNOWN_TO_OPERATORS.issuperset(lookup.names)
+            yield Row(Label.NOTE, "", (f"{names}: see {shows}",), is_detail=is_known)
 
 
 def _kind(node: Node, group: str, *, has_total: bool) -> PoolKind | None:

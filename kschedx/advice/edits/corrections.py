@@ -24,7 +24,6 @@ class CorrectNodeLabel(MeantLabel, PodEdit):
     code: ClassVar[str] = "correct-node-label"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.CORRECT_VALUE
     cost: ClassVar[Cost] = Cost.REPAIRED
-    needs_diff: ClassVar[bool] = True
     proviso: ClassVar[str] = "if those are the right nodes"
     is_guess: bool = False
     """Whether the new value is merely the only one that the nodes have."""

@@ -102,7 +102,6 @@ class SetResources(PodEdit):
 
     code: ClassVar[str] = "set-resources"
     usual_kind: ClassVar[RemedyKind] = RemedyKind.CREATE_MISSING
-    needs_diff: ClassVar[bool] = True
     side: str
     """The field: "requests" or "limits"."""
     resource: str
@@ -117,8 +116,15 @@ class SetResources(PodEdit):
         return self.message
 
     def describe_with(self, others: Any, words: Wording) -> str:
-        fields = dict.fromkeys(f"{edit.side}.{edit.resource}" for edit in (self, *others))
-        return f"set {join_names(list(fields))} in {words.workload}"
+        amounts: dict[str, set[str]] = {}
+        for edit in (self, *others):
+            field = f"{edit.side}.{edit.resource}"
+            amounts.setdefault(field, set()).update(str(amount) for _, amount in edit.amounts)
+        fields = [
+            f"{field} to {min(values)}" if len(values) == 1 else field
+            for field, values in amounts.items()
+        ]
+        return f"set {join_names(fields)} in {words.workload}"
 
     @property
     def proviso(self) -> str:

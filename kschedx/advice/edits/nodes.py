@@ -141,13 +141,16 @@ class LabelNode(NodeEdit):
         return f"label {self.node} {self.key}={self.value}"
 
     def describe_with(self, others: Sequence[Self], words: Wording) -> str:
+        if others and all((other.key, other.value) == (self.key, self.value) for other in others):
+            nodes = join_names([each.node for each in (self, *others)])
+            return f"label {nodes} with {self.key}={self.value}"
         if any(other.node != self.node for other in others):
             return ""
         labels = join_names([f"{each.key}={each.value}" for each in (self, *others)])
         return f"label {self.node} with {labels}"
 
     def rows(self, words: Wording) -> Iterator[Row]:
-        yield Row(Label.ASK, f"{self.ask}, whether {self.node} is meant for such pods")
+        yield Row(Label.ASK, f"{self.ask}, whether such pods may run there")
 
     def apply_to_node(self, node: Node) -> Node:
         return node.with_label(self.key, self.value)

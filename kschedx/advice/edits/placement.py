@@ -62,7 +62,6 @@ class AddToleration(PodEdit):
     ask: ClassVar[str] = NODE_OWNER
     question: ClassVar[str] = "whether the pod may use them"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
-    needs_diff: ClassVar[bool] = True
     taint: Taint
 
     @property

@@ -1,12 +1,13 @@
 """Small YAML diffs that show what a JSON patch changes in a manifest."""
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from difflib import SequenceMatcher
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
+from kschedx.base.words import join_all
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.managed_by import ManagedBy
 
@@ -40,6 +41,23 @@ class Diff(Record):
     @property
     def row(self) -> Row:
         return Row(Label.IN_GIT, "", (self.place, *self.lines))
+
+
+def with_each_diff_once(rows: Sequence[Row], diffs: Sequence[Diff]) -> Iterator[Row]:
+    """Yield the rows. A diff that an earlier workload has too is named there, and is a detail."""
+    if sum(row.label is Label.IN_GIT and bool(row.text) for row in rows) > 1:
+        yield from rows  # each diff has to stay below the row that names its place in git
+        return
+    alike: dict[tuple[str, tuple[str, ...]], list[Diff]] = {}
+    for diff in dict.fromkeys(diffs):
+        if diff.row in rows:
+            alike.setdefault((diff.path, diff.lines), []).append(diff)
+    repeated = {first.row: others for first, *others in alike.values()}
+    hidden = {diff.row for others in repeated.values() for diff in others}
+    for row in rows:
+        yield row.as_detail() if row in hidden else row
+        if others := repeated.get(row):
+            yield Row(Label.IN_GIT, f"the same in {join_all([diff.owner for diff in others])}")
 
 
 def diff_of(owner: str, before: Any, after: Any, path: str = "") -> Diff:

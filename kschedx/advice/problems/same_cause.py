@@ -7,10 +7,11 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.trials.goal import Goal, Tried
 from kschedx.advice.wording.joint_fixes import with_parts, with_result_row
 from kschedx.base.record import replace
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.words import agree, few_names
 from kschedx.changes.risks.risk import RiskCode
 from kschedx.changes.safety.runs import drain_in
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.diagnosis.rows.outcomes import both_or_all
 from kschedx.diagnosis.rows.row import Label, Row
 
 _MAX_EDITED_BYSTANDERS: Final = 8
@@ -56,6 +57,6 @@ def for_all(fix: Fix, parts: Sequence[Fix], tried: Tried) -> Fix:
         stay = agree(len(left), "stays", "stay")
         fix = fix.with_rows(Row(Label.NOTE, f"{few_names(left)} {stay} stuck"))
     elif is_rollout and tried.others:
-        fix = with_result_row(fix, f"all {format_count(len(tried.others) + 1, 'rollout')} complete")
+        fix = with_result_row(fix, f"{both_or_all(len(tried.others) + 1)} rollouts complete")
     edited = tried.goal.edits_of_others(tried.trial)
     return with_parts(fix, parts, [each.name for each in tried.goal.alike if each.owner in edited])

@@ -63,10 +63,11 @@ def script_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool)
         from kschedx.advice.problems.helm_values import HelmProblem
 
         problem = HelmProblem(problem, next(iter(worst), issues[0]), result, run, corrected)
+    named = result.assessment.leading_risk.workload if result.assessment.risks else None
     return replace(
         ChangeFixes.of(advise(problem)),
         blamed=corrected.blamed,
-        rows=tuple(blame_rows(corrected.blamed, has_lines=run.has_lines)),
+        rows=tuple(blame_rows(corrected.blamed, named, has_lines=run.has_lines)),
     )
 
 

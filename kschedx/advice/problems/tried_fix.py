@@ -35,10 +35,12 @@ from kschedx.advice.wording.fixes import worded, wording_for
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import agree, few_names, format_count, join_names
 from kschedx.changes.risks.risk import Risk, RiskCode
+from kschedx.changes.risks.same_risk import grouped_risks, shared_clause
 from kschedx.changes.safety.runs import script_in
 from kschedx.changes.scenarios.drain.damage import long_grace_period
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.diagnosis.rows.effects import workload_name
+from kschedx.diagnosis.rows.outcomes import both_or_all
 from kschedx.diagnosis.rows.row import Label, Row, simulated
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.pod import Pod
@@ -410,6 +412,8 @@ def _result(tried: Tried) -> Iterator[Row]:
     }
     if helped := len(others - {risk.key for risk in tried.risks}):
         text += f", and {format_count(helped, 'more workload')} {agree(helped, 'is', 'are')} helped"
+        if goal.risk.code is RiskCode.NO_RESTART and helped == len(others):
+            text = f"{both_or_all(helped + 1)} workloads could get new pods"
     yield simulated(text)
     if placed := tried.outcome.others_placed:
         yield Row(Label.RESULT, f"also schedules {few_names(placed)}", is_replayed=True)
@@ -434,7 +438,7 @@ def _added_harm(
         if risk.workload == tried.goal.risk.workload:
             yield Row(Label.NOTE, f"it is still {risk.note}")
     clauses = [f"the rollout of {owner} would get stuck" for owner in tried.unfinished]
-    clauses += dict.fromkeys(risk.clause for risk in added)
+    clauses += dict.fromkeys(map(shared_clause, grouped_risks(added)))
     if rest := clauses[_MAX_HARM_ROWS:]:
         clauses[_MAX_HARM_ROWS - 1] += f", and it adds {format_count(len(rest), 'more risk')}"
     for place, clause in enumerate(clauses):

@@ -80,9 +80,11 @@ from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.scenario import PlainChange
 
 _MAX_EDITS: Final = 8
-_BACKOFF: Final = Row(Label.RESULT, "at the controller's next try, which comes within 17m")
+_BACKOFF: Final = Row(
+    Label.RESULT, "at the controller's next try, which comes within 17m", is_said_once=True
+)
 _SHORT_MEANWHILE: Final = Row(
-    Label.HARM, "it runs short at once, and for the whole wait until that try"
+    Label.HARM, "the old pod stops at once, and the new one comes only at the controller's next try"
 )
 _MAX_PODS_OF_SECOND_STEP: Final = 500
 """A larger workload gets no second step, whose search would add a node for each pod."""

@@ -9,15 +9,24 @@ from kschedx.base.record import Record, replace
 from kschedx.base.words import agree, as_sentence, begin_sentence, format_count, join_all
 from kschedx.changes.risks.assumption import Assumption, assumption_rows
 from kschedx.changes.risks.risk import Doubt, Issue, Risk, RiskCode, Verdict
+from kschedx.changes.risks.same_risk import (
+    grouped_risks,
+    is_same_risk,
+    same_risk_clause,
+    shared_clause,
+)
 from kschedx.diagnosis.rows.effects import EffectTable, table_of
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.events import Disruption
 
 IF_HARMLESS: Final = "If what is unknown does no harm"
 _MAX_ROWS: Final = 3
 """Further risks and doubts are left to --details."""
+_MAX_WORDS_BEFORE_NAMES: Final = 32
+"""A longer verdict only counts the other workloads, so that it stays within 45 words."""
 _STOPPING: Final = (Verdict.REFUSED, Verdict.STUCK)
 _LASTING: Final = (RiskCode.LOSS, RiskCode.NO_RESTART)
 
@@ -116,11 +125,33 @@ class Assessment(Record):
         worst = self.risks[0]
         if destroyed := self._destroyed():
             return as_sentence(destroyed.part_of or destroyed.clause)
-        alike = {risk.workload for risk in self.risks if risk.verdict is worst.verdict}
-        if count := len(alike - {worst.workload, None}):
+        if same := self._named_in_verdict:
+            return f"{same_risk_clause(worst, same)}."
+        if count := len(self._other_workloads):
             others = format_count(count, "more workload" if worst.workload else "workload")
             return f"{others} {agree(count, 'is', 'are')} affected."
         return ""
+
+    @property
+    def _other_workloads(self) -> set[ObjectName]:
+        """The workloads with a risk as bad as the worst, apart from the one that has that."""
+        worst = self.risks[0]
+        alike = (risk.workload for risk in self.risks if risk.verdict is worst.verdict)
+        return {workload for workload in alike if workload and workload != worst.workload}
+
+    @property
+    def _named_in_verdict(self) -> list[Risk]:
+        """The risks of the other workloads if all are the same as the worst, and there is room."""
+        worst, *others = self.risks
+        if (
+            self._destroyed()
+            or worst.part_of
+            or len(worst.message.split()) > _MAX_WORDS_BEFORE_NAMES
+        ):
+            return []
+        same = [risk for risk in others if is_same_risk(worst, risk)]
+        is_all = {risk.workload for risk in same} == self._other_workloads
+        return same if is_all and len(same) <= _MAX_ROWS else []
 
     def _destroyed(self) -> Risk | None:
         """Return the harm that must not hide behind "Refused" or "Stuck"."""
@@ -167,24 +198,46 @@ class Assessment(Record):
         yield from worst.rows
         explained = {worst.workload}
         causes = {"", worst.cause}
+        # The line on the stuck rollout of such a workload has the cause of its loss.
+        stuck = {risk.workload for risk in others if risk.code is RiskCode.STUCK and risk.cause}
         for risk in (each for each in others if each.effect and each.code in _LASTING):
             if risk.workload not in explained and risk.cause not in causes:
                 text = f"{risk.workload}: {risk.cause}"
                 is_detail = len(explained) > 1 or risk.code is RiskCode.NO_RESTART
                 if risk.effect and Disruption.PREEMPTED in risk.effect.disruptions:
                     is_detail = True  # the table says so
+                is_detail = is_detail or risk.workload in stuck
                 # As a Why row, it would seem to explain what stops the change.
                 label = Label.HARM if worst.verdict in _STOPPING else Label.WHY
                 yield Row(label, text, is_detail=is_detail, is_replayed=True)
                 explained.add(risk.workload)
                 causes.add(risk.cause)
+        yield from self._harm_rows()
+
+    def _harm_rows(self) -> Iterator[Row]:
+        """Yield a line for each further risk, or one for all workloads that share it."""
+        worst, *others = self.risks
         said = {risk.clause for risk in (worst, self._destroyed()) if risk}
-        unlisted = [risk for risk in others if not risk.effect and risk.clause not in said]
+        unlisted = [risk for risk in others if risk.clause not in said]
+        if not self._stops_no_pod:
+            unlisted = [risk for risk in unlisted if not risk.effect]
         is_harm = worst.verdict not in _STOPPING and worst.code is not RiskCode.HELD
+        alone = []
+        (_, *same), *groups = grouped_risks([worst, *unlisted])
+        if same and not self._named_in_verdict:
+            yield Row(Label.HARM, same_risk_clause(worst, same), is_replayed=True)
+        for group in groups[:_MAX_ROWS]:
+            first = group[0]
+            if len(group) > 1 or first.code is RiskCode.HELD:
+                is_explained = all(risk.cause for risk in group)
+                cause = (first.shared_cause or first.cause) if is_explained else ""
+                text = ": ".join(filter(None, (shared_clause(group), cause)))
+                yield Row(Label.HARM, _with_line(text, first.line), is_replayed=True)
+            else:
+                alone.append(first)
         for risk in self.risks if is_harm else others:
             text = _with_line(risk.clause if risk.effect else risk.message, risk.line)
-            is_shown = risk in unlisted[:_MAX_ROWS]
-            yield Row(Label.HARM, text, is_detail=not is_shown, is_replayed=True)
+            yield Row(Label.HARM, text, is_detail=risk not in alone, is_replayed=True)
 
     def table(self, effects: Sequence[Effect]) -> EffectTable:
         """Return the table of Ready pods, which begins with the workloads that have a risk."""
@@ -195,7 +248,24 @@ class Assessment(Record):
                 listed.setdefault(risk.effect.owner, risk.effect)
                 notes.setdefault(risk.effect.owner, []).append(risk.note)
         others = (each for each in effects if each.owner not in listed)
-        return table_of((*listed.values(), *others), notes)
+        table = table_of((*listed.values(), *others), notes)
+        if self._stops_no_pod and not table.rest:
+            shown = [line for line in table.lines if not line.is_detail]
+            if len(shown) == len(listed):
+                return replace(table, lines=tuple(replace(e, is_detail=True) for e in table.lines))
+        return table
+
+    @property
+    def _stops_no_pod(self) -> bool:
+        """Whether the risks' lines in the table would be few, and each have three equal numbers."""
+        listed = [risk for risk in self.risks if risk.effect]
+        if not 0 < len(listed) <= _MAX_ROWS + 1 or self.risks[0].code is not RiskCode.NO_RESTART:
+            return False
+        if any(risk.code is not RiskCode.NO_RESTART for risk in listed):
+            return False
+        if any(risk.effect.dips for risk in listed if risk.effect):
+            return False
+        return len(grouped_risks(self.risks[1:])) <= _MAX_ROWS  # the Harm rows can name them all
 
 
 def _with_line(clause: str, line: int) -> str:

@@ -1,5 +1,6 @@
 """BlamedPart: a part of a change without which its worst risk is gone."""
 
+from kschedx.base.published import Hidden
 from kschedx.base.record import Record
 from kschedx.model.cluster.references import ObjectName
 
@@ -14,3 +15,5 @@ class BlamedPart(Record):
     """Its path, such as "spec.template.spec.nodeSelector.pool"; empty for the whole object."""
     message: str
     """What the change does, such as "changes nodeSelector.pool of Deployment a/b to appz"."""
+    short_message: Hidden[str] = ""
+    """`message` without the object, for a card whose verdict has named it."""

@@ -237,6 +237,8 @@ class Risk(Record):
     """A clause on the larger deletion to which it belongs. The verdict begins with that."""
     refused: Hidden[tuple[tuple[ObjectName, str], ...]] = ()
     """The objects that the API server refuses, each with its field, if that is the risk."""
+    shared_cause: Hidden[str] = ""
+    """A shorter `cause` that other workloads can share, without pod and node; may be empty."""
 
     @classmethod
     def of(cls, code: RiskCode, topic: RiskTopic, origin: RiskOrigin) -> Self:

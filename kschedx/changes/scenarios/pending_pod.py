@@ -82,7 +82,8 @@ def pending_summary(evidence: Evidence, name: str, today: ClusterView | None = N
         lack = too_little(shortage, evidence)
         every = *rows, Row(Label.NODES, found.reason, is_replayed=True)
         return Summary(f"the nodes that it may use have {lack}", every, symptom=symptom)
-    return Summary(found.reason, tuple(rows), symptom=symptom)
+    shared = found.diagnosis.shared_reason(evidence)
+    return Summary(found.reason, tuple(rows), symptom=symptom, shared_cause=shared)
 
 
 def _about_later_state(evidence: Evidence, today: ClusterView) -> Iterator[Label]:

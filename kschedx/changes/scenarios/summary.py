@@ -30,6 +30,8 @@ class Summary(Record):
 
     dips: tuple[Row, ...] = ()
     """The rows on a passing drop in Ready pods, which the verdict or the table may have too."""
+    shared_cause: str = ""
+    """`cause` without the names of the pod and its node; empty if it has none."""
 
     @property
     def reason(self) -> str:

@@ -96,16 +96,23 @@ class Dip(Record):
     def clause(self) -> str:
         """The drop in words, such as "web drops from 3 to 2 Ready pods until it recovers"."""
         if self.lowest:
-            when = "during the rollout" if self.in_rollout else "until it recovers"
             drop = drop_in_words(self.before, self.lowest, is_certain=self.is_certain)
-            return f"{self.workload} {drop} {when}"
+            return f"{self.workload} {drop} {self._when}"
         pod = "Ready pod" if self.has_more else "pod"
         pods = agree(self.before, f"only {pod} restarts", f"{self.before} {pod}s restart")
         return f"{self.workload} {'is' if self.is_certain else 'may be'} down while its {pods}"
 
     @property
     def row(self) -> Row:
-        return Row(Label.HARM, self.clause)
+        if not self.lowest:
+            return Row(Label.HARM, self.clause)
+        verb = "each drop" if self.is_certain else "may each drop"
+        drop = f"{verb} from {self.before} to {format_count(self.lowest, 'Ready pod')} {self._when}"
+        return Row(Label.HARM, self.clause, of_workload=(self.workload, drop))
+
+    @property
+    def _when(self) -> str:
+        return "during the rollout" if self.in_rollout else "until it recovers"
 
 
 def drop_in_words(before: int, lowest: int, *, is_certain: bool = True) -> str:

@@ -62,8 +62,7 @@ def class_rows(refusal: CreationRefusal, snapshot: Snapshot) -> Iterator[Row]:
 
 def _resource_rows(refusal: ResourceRefusal) -> Iterator[Row]:
     if refusal.bound:
-        yield Row(Label.NEEDS, refusal.asked)
-        yield Row(Label.QUOTA, refusal.bound)
+        yield Row(Label.LIMIT, f"{refusal.asked}, but {refusal.bound}")
     elif refusal.name and not refusal.injected:
         text = f"the template sets no limit, so it gets the default of LimitRange {refusal.name}"
         yield Row(Label.FOUND, text)

@@ -26,6 +26,7 @@ class Label(enum.StrEnum):
     NODES = "Nodes"
     ROOM = "Room"
     QUOTA = "Quota"
+    LIMIT = "Limit"
     STRATEGY = "Strategy"
     AUTOSCALER = "Autoscaler"
     PREEMPTION = "Preemption"
@@ -69,6 +70,10 @@ class Row(Record):
     is_detail: bool = False
     """Whether only --details shows the row."""
     is_replayed: Hidden[bool] = False
+    is_said_once: Hidden[bool] = False
+    """Whether only the first of a card's fixes with this row shows it, for all of them."""
+    of_workload: Hidden[tuple[str, str] | None] = None
+    """The workload that the row is about, and the words that would follow the names of several."""
     usage: Hidden[Usage | None] = None
     without_patch: Hidden[str] = ""
     """The text for an answer that offers no patches, if `text` says what becomes of one."""

@@ -88,6 +88,11 @@ class Timing(Record):
             self, start_seconds=2 * self.start_seconds, stop_seconds=self.stop_seconds or 0
         )
 
+    @property
+    def assumed_start(self) -> str:
+        """The words that follow a predicted time. No object says how long an app needs to start."""
+        return f"(assuming that a pod starts in {float(self.start_seconds):.12g}s)"
+
     def stop(self, pod: Pod) -> Seconds:
         if self.stop_seconds is not None:
             return self.stop_seconds

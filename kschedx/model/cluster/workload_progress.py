@@ -163,12 +163,18 @@ def summary_of(item: Object, pods: Sequence[Pod], cluster: ClusterView) -> str:
     if isinstance(item, PersistentVolumeClaim):
         return _of_claim(item, count, cluster.snapshot)
     if isinstance(item, PodDisruptionBudget):
-        down = len(unready(pods))
         allows = format_count(item.status.disruptions_allowed, "disruption")
-        return f"it covers {some}{f' with {down} not Ready' if down else ''}, and allows {allows}"
+        return f"it covers {covered_pods(pods)}, and allows {allows}"
     if isinstance(item, Node):
         return f"it {obstacle_of(item, cluster) or f'has {some}'}"
     return agree(count, "its only pod runs", f"all its {count} pods run")
+
+
+def covered_pods(pods: Sequence[Pod]) -> str:
+    """Count the pods of a budget, in words such as "3 pods with 1 not Ready"."""
+    count = format_count(len(living(pods)), "pod")
+    down = len(unready(pods))
+    return f"{count} with {down} not Ready" if down else count
 
 
 def obstacle_of(node: Node, cluster: ClusterView) -> str:

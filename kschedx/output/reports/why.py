@@ -14,6 +14,7 @@ from kschedx.base.words import (
     few_names,
     format_count,
     join_names,
+    noun_and_names,
 )
 from kschedx.diagnosis.explain.rejections.node_report import PodOnNode
 from kschedx.diagnosis.explain.reported.agreement import AgreementStatus
@@ -23,6 +24,7 @@ from kschedx.diagnosis.explain.topic import Topic, TopicParagraph
 from kschedx.diagnosis.rows.effects import loss_clause
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.dead_nodes import DeadNodes, silence_of
+from kschedx.model.cluster.held_nodes import HeldNode
 from kschedx.model.cluster.names import BARE_POD
 from kschedx.model.cluster.ownership import workload_kind
 from kschedx.model.cluster.surroundings import AlsoReported
@@ -80,6 +82,11 @@ class WhyReport(Report, kw_only=True):
 
     Set only if the user asked about all Pending pods.
     """
+    held_nodes: tuple[HeldNode, ...] = ()
+    """The cordoned nodes whose last pods a disruption budget holds. They are not a finding.
+
+    Set only if the user asked about all Pending pods.
+    """
     admissions: tuple[AdmissionExplanation, ...] = ()
     """The workloads that wait for Kueue. Those with the same cause share one explanation."""
     gated: Hidden[frozenset[str]] = frozenset()
@@ -130,7 +137,7 @@ class WhyReport(Report, kw_only=True):
     @published
     def notes(self) -> tuple[str, ...]:
         """Clauses on the input, and on what else it shows."""
-        return tuple(row.text for row in self.note_rows)
+        return tuple(row.text for row in self.note_rows if row.text)
 
     @published
     def finding(self) -> bool:
@@ -245,7 +252,9 @@ class WhyReport(Report, kw_only=True):
             none = f"No pod {'was found' if self.is_empty else 'is Pending'}{where}"
             silence = silence_of(self.dead_nodes.nodes) if self.dead_nodes else ""
             crashes = _clauses((len(self.crashing), "pod", "crashes", "crash"))
-            signs = self.shown_instead or silence, *crashes, loss_clause(self.effects)
+            held = noun_and_names("node", [node.name for node in self.held_nodes])
+            drain = f"{held} cannot be drained now" if self.held_nodes else ""
+            signs = self.shown_instead or silence, drain, *crashes, loss_clause(self.effects)
             others = others or list(filter(None, signs))
             return f"{none}, but {join_names(others)}." if others else f"{none}."
         if len(others) > 1:  # the number of reasons would make the sentence too long

@@ -17,6 +17,7 @@ from kschedx.base.words import agree, capitalized, few_names, format_count, noun
 from kschedx.changes.risks.assessment import Assessment
 from kschedx.changes.risks.blamed_part import BlamedPart
 from kschedx.changes.risks.risk import Doubt, Issue, Risk, RiskCode, RiskTopic, Verdict
+from kschedx.changes.risks.same_risk import grouped_risks, shared_clause
 from kschedx.changes.safety.result import ChangeResult
 from kschedx.changes.scenarios.rollout.description import workload_outcome
 from kschedx.diagnosis.rows.row import Label, Row, simulated
@@ -25,7 +26,7 @@ from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.model.api.validation import dotted
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.printed_commands import compact_json, join_commands, kubectl
-from kschedx.model.cluster.references import ObjectIdentity
+from kschedx.model.cluster.references import ObjectIdentity, ObjectName
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.corrections import Correction, corrected
 from kschedx.replay.simulate.outcome import Outcome
@@ -82,26 +83,57 @@ class Replacement(Record):
 
 def blamed_part(part: ChangePart) -> BlamedPart:
     """Return the published form of a part."""
-    old, new, where = part.shown(part.old), part.shown(part.new), f"{part.field} of {part.name}"
+    message = _what_it_does(part, f"{part.field} of {part.name}")
+    short_message = _what_it_does(part, part.field)
+    return BlamedPart(part.line, part.name, dotted(part.path), message, short_message)
+
+
+def _what_it_does(part: ChangePart, field: str) -> str:
+    """Return words such as "changes replicas from 2 to 3". `field` names the part's field."""
     if not part.path:
-        message = f"{'deletes' if part.is_deletion else 'writes'} {part.name}"
-    elif part.new is None:
-        message = f"removes {where}"
-    elif part.old is None or not (old and new):
+        return f"{'deletes' if part.is_deletion else 'writes'} {part.name}"
+    if part.new is None:
+        return f"removes {field}"
+    old, new = part.shown(part.old), part.shown(part.new)
+    if part.old is None or not (old and new):
         verb = "sets" if part.old is None else "changes"
-        message = f"{verb} {where}{f' to {new}' if new else ''}"
+        return f"{verb} {field}{f' to {new}' if new else ''}"
+    return f"changes {field} from {old} to {new}"
+
+
+def blame_rows(
+    blamed: Sequence[BlamedPart], named: ObjectName | None, *, has_lines: bool
+) -> Iterator[Row]:
+    """Yield the row that names the first part, and details for the others.
+
+    `named` is the workload that the verdict is about. The row does not repeat it.
+    """
+    if not blamed:
+        return
+    first, *others = blamed
+
+    def subject(part: BlamedPart) -> str:
+        return f"line {part.line}" if has_lines else "the command"
+
+    is_one_edit = len({(part.line, part.short_message) for part in blamed}) == 1
+    if others and is_one_edit:
+        text = f"{subject(first)} {first.short_message} in {_objects_in_words(blamed)}"
+        others = list(blamed)
     else:
-        message = f"changes {where} from {old} to {new}"
-    return BlamedPart(part.line, part.name, dotted(part.path), message)
+        is_named = all(part.object == named for part in blamed)
+        text = f"{subject(first)} {first.short_message if is_named else first.message}"
+        if others:
+            text += f", and {format_count(len(others), 'more part')} of the change too"
+    yield Row(Label.CAUSE, text, is_replayed=True)
+    for part in others:
+        yield Row(Label.CAUSE, f"{subject(part)} {part.message}", is_detail=True, is_replayed=True)
 
 
-def blame_rows(blamed: Sequence[BlamedPart], *, has_lines: bool) -> Iterator[Row]:
-    """Yield the row that names the first part, and details for the others."""
-    for place, part in enumerate(blamed):
-        text = f"{f'line {part.line}' if has_lines else 'the command'} {part.message}"
-        if not place and blamed[1:]:
-            text += f", and {format_count(len(blamed) - 1, 'more part')} of the change too"
-        yield Row(Label.CAUSE, text, is_detail=place > 0, is_replayed=True)
+def _objects_in_words(blamed: Sequence[BlamedPart]) -> str:
+    """Return words such as "3 Deployments", or "3 objects" if their kinds differ."""
+    kinds = {part.object.kind for part in blamed}
+    is_regular = len(kinds) == 1 and not min(kinds).endswith(("s", "y"))
+    return format_count(len(blamed), min(kinds) if is_regular else "object")
 
 
 class TriedCorrection(Record, dict=True):
@@ -175,10 +207,21 @@ def with_result(fix: Fix, issue: Issue, before: ChangeResult, after: ChangeResul
 def _what_is_left(before: Assessment, after: Assessment) -> Iterator[Row]:
     """Yield the risks and doubts that a fix adds, and the risks that it does not remove."""
     known = {each.key for each in before.issues}
-    left = [f"with it too, {risk.clause}" for risk in after.risks if risk.key in known]
+    left = [risk for risk in after.risks if risk.key in known]
     yield from harm_rows(added_risks(before, after))
-    yield from _few_rows(Label.NOTE, left)
+    # The card has said that a rollout is held on purpose, and no correction is meant to end that.
+    held = [risk for risk in left if risk.code is RiskCode.HELD]
+    # The pods that a stuck rollout loses need no line of their own either.
+    stuck = {risk.workload for risk in left if risk.code is RiskCode.STUCK}
+    implied = [risk for risk in left if risk.effect and risk.workload in stuck]
+    yield from _left_rows([risk for risk in left if risk not in (*held, *implied)])
+    yield from (row.as_detail() for row in _left_rows([*held, *implied]))
     yield from _few_rows(Label.UNSURE, [d.message for d in after.doubts if d.key not in known])
+
+
+def _left_rows(risks: Sequence[Risk]) -> Iterator[Row]:
+    clauses = [f"even then, {shared_clause(group)}" for group in grouped_risks(risks)]
+    return _few_rows(Label.NOTE, clauses)
 
 
 def added_risks(before: Assessment, after: Assessment) -> list[Risk]:
@@ -188,8 +231,8 @@ def added_risks(before: Assessment, after: Assessment) -> list[Risk]:
 
 
 def harm_rows(risks: Sequence[Risk]) -> Iterator[Row]:
-    """Return a row for each risk that a fix adds."""
-    return _few_rows(Label.HARM, [risk.clause for risk in risks])
+    """Return a row for each risk that a fix adds. Workloads with the same risk share it."""
+    return _few_rows(Label.HARM, [shared_clause(group) for group in grouped_risks(risks)])
 
 
 def _few_rows(label: Label, texts: list[str]) -> Iterator[Row]:

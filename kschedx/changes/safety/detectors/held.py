@@ -16,7 +16,9 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
         if each.outcome is RolloutOutcome.HELD:
             pods = f"{each.run.updated} of {format_count(each.run.wanted, 'pod')}"
             clause = f"{each.subject} would be held after {pods}"
-            yield Risk(RiskCode.HELD, each.name, clause, change.summaries[owner].reason, part=owner)
+            summary = change.summaries[owner]
+            risk = Risk(RiskCode.HELD, each.name, clause, summary.reason, part=owner)
+            yield replace(risk, shared_cause=summary.cause)
         elif each.outcome is RolloutOutcome.COMPLETES and each.needs_deletions:
             clause = f"{each.subject} completes only if somebody deletes the old pods one by one"
             risk = Risk(RiskCode.HELD, each.name, clause, "its strategy is OnDelete", part=owner)

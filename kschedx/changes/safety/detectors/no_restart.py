@@ -61,7 +61,9 @@ def _cannot_replace(
         pods = f"{replaced_pods} of its {effect.wanted} pods"
         clause = f"{effect.workload} keeps running, but could replace only {pods} afterwards"
     risk = Risk(RiskCode.NO_RESTART, effect.workload, clause, why.reason, rows=why.rows)
-    return replace(risk, effect=effect, note="cannot restart", weight=weight)
+    return replace(
+        risk, effect=effect, note="cannot restart", weight=weight, shared_cause=why.shared_cause
+    )
 
 
 def _failing_runs(change: ChangeResult) -> Iterator[Risk]:
@@ -71,7 +73,8 @@ def _failing_runs(change: ChangeResult) -> Iterator[Risk]:
         is_affordable = run.job_refusal or run.refusal or run.lack or place < _MAX_EXPLAINED
         why = run.why() if change.options.explains and is_affordable else Summary()
         clause = f"the next Job of {name} could not start"
-        yield Risk(RiskCode.NO_RESTART, name, clause, why.reason, rows=why.rows, weight=(0, 0))
+        risk = Risk(RiskCode.NO_RESTART, name, clause, why.reason, rows=why.rows, weight=(0, 0))
+        yield replace(risk, shared_cause=why.shared_cause)
 
 
 def _refused_already(change: ChangeResult) -> Iterator[Risk]:

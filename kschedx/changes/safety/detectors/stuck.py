@@ -59,8 +59,9 @@ def _rollouts(change: ChangeResult) -> Iterator[Risk]:
         owner, is_certain = each.worst.owner, each.outcome is RolloutOutcome.DEADLOCK
         when = " if another pod arrives" if each.stuck.new_pod else each.run.deadlock_point
         clause = f"{each.subject} {would(is_certain=is_certain)} deadlock{when}"
-        cause = change.summaries[owner].reason
-        yield Risk(RiskCode.STUCK, each.name, clause, cause, is_certain, part=owner)
+        summary = change.summaries[owner]
+        risk = Risk(RiskCode.STUCK, each.name, clause, summary.reason, is_certain, part=owner)
+        yield replace(risk, shared_cause=summary.shared_cause)
 
 
 def _unfinished(change: ChangeResult) -> Iterator[Risk]:

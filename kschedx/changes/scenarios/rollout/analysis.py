@@ -28,6 +28,7 @@ from kschedx.model.cluster.ownership import is_custom_workload
 from kschedx.model.cluster.pod_creation import invalid_resources
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.model.snapshot.admission.start_settings import start_settings_of
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.change import waits_for_deletion
 from kschedx.replay.simulate.effect import Effect
@@ -200,6 +201,12 @@ class RolloutAnalysis(Record, dict=True):
         events = (e for e in self.worst.own_events if e.workload == self.worst.owner)
         return max((event.at for event in events if event.code == "ready"), default=0)
 
+    @property
+    def _waits_for_probes(self) -> bool:
+        """Whether the app itself decides when a new pod is Ready, which no object can tell."""
+        settings = start_settings_of(self.worst.item, self.worst.world.snapshot)
+        return settings is not None and any(each.probes for each in settings.containers)
+
     def prediction(self, effects: Sequence[Effect]) -> str:
         """Return what the rollout does if it has no risk."""
         if self.stored and not (differences(self.stored, self.worst.item) or self.run.timeline):
@@ -207,6 +214,8 @@ class RolloutAnalysis(Record, dict=True):
         clause = f"{self.subject} would complete"
         if seconds := self.predicted_seconds:
             clause += f" in about {format_rounded(seconds)}"
+            if self._waits_for_probes:
+                clause += f" {self.worst.world.timing.assumed_start}"
         for own in (each for each in effects if each.owner == self.worst.owner and each.expected):
             clause += f", {ready_clause(own)}"
         return clause

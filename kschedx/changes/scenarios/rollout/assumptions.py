@@ -3,14 +3,19 @@
 from collections.abc import Iterator
 from typing import Final
 
+from kschedx.base.record import replace
 from kschedx.base.words import agree, few_names, join_names
 from kschedx.changes.scenarios.rollout.change import RESTARTED, differences
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.diagnosis.explain.evidence import plain_evidence
 from kschedx.model.api.workloads.workload import Rollable, as_rollable
 from kschedx.model.cluster.clock import format_duration, grace_period
+from kschedx.model.cluster.daemon_pods import pin_to_node
 from kschedx.model.cluster.ownership import Owner
+from kschedx.replay.simulate.autoscaler import cluster_now
 from kschedx.replay.simulate.change import waits_for_deletion
 from kschedx.replay.simulate.controllers.facts import Basis
+from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.rollout import SimulatedRollout
 
 NEVER_READY = "pods of the new revision never become Ready"
@@ -18,6 +23,8 @@ NEVER_READY = "pods of the new revision never become Ready"
 
 _LONG_GRACE_SECONDS: Final = 600
 """A longer grace period is a safety limit, such as RabbitMQ's 7 days, which pods rarely use up."""
+_MAX_REPLAYED_NODES: Final = 30
+"""With more nodes, the assumption on a DaemonSet's order is stated instead of tested."""
 
 
 def deciding_assumptions(simulated: SimulatedRollout, outcome: RolloutOutcome) -> Iterator[str]:
@@ -28,7 +35,7 @@ def deciding_assumptions(simulated: SimulatedRollout, outcome: RolloutOutcome) -
         yield from controller.stated_assumptions()
     if not outcome.finding:
         yield from controller.update_assumptions()
-    if outcome.stops:
+    if outcome.stops and not _stops_in_any_order(simulated):
         yield from _assumption_on_order(simulated)
     if simulated.rollout.never_ready:
         yield NEVER_READY
@@ -64,6 +71,40 @@ def _assumption_on_order(simulated: SimulatedRollout) -> Iterator[str]:
     has_no_order = simulated.item.one_per_node and simulated.wanted <= 1
     if simulated.controller.assumption and not has_no_order:
         yield simulated.controller.assumption
+
+
+def _stops_in_any_order(simulated: SimulatedRollout) -> bool:
+    """Return whether a DaemonSet is sure to get just as far if it takes its nodes in another order.
+
+    That holds if it has no old pods to replace, or if no node would run a new pod.
+    """
+    if not simulated.item.one_per_node:
+        return False
+    world = simulated.world
+    if not world.initial.store.pods_of_workload(simulated.owner):
+        return True
+    if any(live.ready for live in simulated.new):
+        return False
+    stuck = simulated.stuck_pod
+    if stuck is None:
+        return any(simulated.refusals)
+    if stuck.node:
+        return stuck.uid in world.cannot_start and stuck in simulated.new
+    old_pods = [live for live in simulated.old if live.node]
+    if len(old_pods) > _MAX_REPLAYED_NODES or not world.scheduler.serves(stuck.view):
+        return False
+    return not any(_fits_instead(stuck, old, simulated) for old in old_pods)
+
+
+def _fits_instead(stuck: LivePod, old: LivePod, simulated: SimulatedRollout) -> bool:
+    """Return whether the Pending pod of a DaemonSet would get the node of an old pod."""
+    world, pod = simulated.world, stuck.view.pod
+    spec = replace(pod.spec, affinity=pin_to_node(old.node, pod.spec.affinity))
+    cluster = cluster_now(world)
+    if not simulated.item.needs_spare_capacity:
+        cluster = cluster.without_pods([old.key])
+    attempt = plain_evidence(world.scheduler, replace(pod, spec=spec), cluster).attempt
+    return bool(attempt.feasible or (attempt.preemption and attempt.preemption.candidates))
 
 
 def _assumptions_on_pods(simulated: SimulatedRollout) -> Iterator[str]:

@@ -104,7 +104,7 @@ class DeadlockCause(Record, dict=True):
             return Summary("its controller does not create the next pod")
         if not live.node:
             summary = self._taken(live) if self._holders else self._pending(live)
-            if not self._holders and (where := self._where_it_stops(live)):
+            if not self._holders and (where := self._where_it_stops(live, summary.cause)):
                 return replace(summary, symptom=where)
             # That a nameless pod stays Pending follows from the cause.
             return summary if self._names.has_name(live) else replace(summary, symptom="")
@@ -202,13 +202,18 @@ class DeadlockCause(Record, dict=True):
             rows += (Row(Label.WHY, "without it, other waiting pods would take that room"),)
         return Summary(cause, rows, symptom=symptom)
 
-    def _where_it_stops(self, live: LivePod) -> str:
-        """Return on which nodes, or after how many pods, the room ends; empty at the first pod."""
+    def _where_it_stops(self, live: LivePod, cause: str) -> str:
+        """Return on which nodes, or after how many pods, the room ends.
+
+        Return "" at the first pod, or if `cause` names the only node.
+        """
         rollout = self.rollout
         if rollout.item.one_per_node:
             waiting = (each.pod for each in rollout.not_ready if not each.node)
-            names = few_names(sorted(filter(None, map(target_node_of, waiting))))
-            return names and f"it stops at {names}"
+            nodes = sorted(filter(None, map(target_node_of, waiting)))
+            if not nodes or (len(nodes) == 1 and nodes[0] in cause):
+                return ""
+            return f"it stops at {few_names(nodes)}"
         count = sum(each.active and bool(each.node) for each in rollout.new)
         if not count or live not in rollout.new or self._names.has_name(live):
             return ""
@@ -231,7 +236,9 @@ class DeadlockCause(Record, dict=True):
         rollout, item, stuck = self.rollout, self.rollout.item, self.rollout.stuck_pod
         old = sum(live.active and live != stuck for live in rollout.old)
         step, limits = self.run.strategy_step, item.replica_limits
-        needs_room = stuck in rollout.new or any(
+        # A pod that has a node and cannot start would be stuck with any strategy.
+        is_kept_off = stuck is not None and (not stuck.node or any(rollout.blocking_volumes(stuck)))
+        needs_room = (stuck in rollout.new and is_kept_off) or any(
             isinstance(refusal, QuotaRefusal) and refusal.need and refusal.resource != REPLICA_SETS
             for refusal in self.run.refusals
         )

@@ -142,7 +142,9 @@ class RolloutSummarizer(Record, dict=True):
         displaced = world.store.pods.with_keys(self.run.end_state.displaced)
         if pods := [live for live in displaced if world.store.workload_of(live) in world.subjects]:
             names = name_pods(pods, world, self._words.namespace)
-            yield Row(Label.HARM, f"{names} {agree(len(pods), 'stays', 'stay')} Pending")
+            text = f"{names} {agree(len(pods), 'stays', 'stay')} Pending"
+            # Beside a stuck rollout, the card names the other stuck workloads as risks.
+            yield Row(Label.HARM, text, is_detail=self.outcome.finding)
 
     def _dip(self) -> Iterator[Row]:
         """Yield a passing drop in Ready pods."""

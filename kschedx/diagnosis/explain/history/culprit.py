@@ -89,7 +89,7 @@ class Culprit(Record):
     def _changed_rows(self) -> tuple[Row, ...]:
         clauses = [change.clause for change in self.changes]
         if self.displacement and self.suspects:
-            clauses = [f"{clauses[0]}, and {self.displacement.change.what}"]
+            clauses = [f"{clauses[0]}. It {self.displacement.change.what}"]
         others = len(self.suspects[1:])
         if self.result and not others:
             clauses[-1] += f". Without that, {self.result}"

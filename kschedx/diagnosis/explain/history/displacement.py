@@ -84,7 +84,7 @@ def _taken_place(evidence: Evidence) -> Suspect | None:
             needed = _needed(pods, fits_without, evidence.snapshot)
             what = f"got {name} when this pod was replaced"
             if (waited := _waited(needed[0])) > _MAX_GAP_SECONDS:
-                what += f", with a pod that had been Pending for {format_nearest(int(waited))}"
+                what = f"had a pod Pending for {format_nearest(int(waited))}, which {what}"
             suspect = _suspect(ChangeCode.PLACE_TAKEN, needed, what, evidence)
             change = suspect.change.dated(needed[0].status.start_time, cluster.calendar)
             return replace(suspect, change=replace(change, suffices=True))

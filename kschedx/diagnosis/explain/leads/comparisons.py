@@ -325,7 +325,7 @@ def _last_change(owner: Object | None, evidence: Evidence, facts: str) -> Lead |
         ready += f", and {old} of the previous one {agree(old, 'is', 'are')}"
     rows = (
         _change_row(revision, changes, rollout, blame),
-        Row(Label.FOUND, ready, is_detail=not blame.in_headline),
+        Row(Label.FOUND, ready, is_detail=bool(mistake) or not blame.in_headline),
     )
     meant = mistake[1] if mistake else None
     return Lead(

@@ -175,14 +175,15 @@ def _closest_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
         if name == PODS:
             amounts.append(f"no pod slot (maximum {cause.allocatable})")
         elif (free := cause.allocatable - cause.used) > 0:
-            amounts.append(f"only {evidence.unit(name).amount(free)}")
+            amounts.append(f"{'' if amounts else 'only '}{evidence.unit(name).amount(free)}")
         else:
             amounts.append(f"no {evidence.unit(name).noun}")
     text = f"{join_all(amounts)} on the closest node, {shortage.closest}{_basis(lacks)}"
     yield Row(Label.FREE, text, is_replayed=True)
     if shortage.is_scattered:
-        text = f"enough for the pod in total, but split over {len(shortage.nodes)} nodes"
-        yield Row(Label.FREE, text, is_replayed=True)
+        text = f"the {len(shortage.nodes)} nodes have enough in total, but no single one has"
+        # If every node lacks the same resource, the total would distract from that.
+        yield Row(Label.FREE, text, is_detail=bool(shortage.common), is_replayed=True)
 
 
 def _basis(resources: Iterable[str]) -> str:

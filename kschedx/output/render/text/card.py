@@ -251,9 +251,11 @@ def _rows_of_each(shown: Sequence[tuple[int, Fix]], to_do: WhatToDo, page: Page)
     rows: list[list[Row]] = []
     for place, (number, fix) in enumerate(shown):
         is_brief = 0 < to_do.in_full <= place
-        if is_brief and is_one_line(fix.rows):
-            brief = _with_command(fix, [row for each in rows for row in each])
-            rows.append(brief if to_do.keeps_notes else _without_notes(brief))
+        brief = _with_command(fix, [row for each in rows for row in each])
+        note_count = sum(row.label in (Label.NOTE, Label.IN_GIT) for row in brief)
+        # A command is never shown without its notes.
+        if is_brief and is_one_line(fix.rows) and (to_do.keeps_notes or note_count <= 1):
+            rows.append(brief)
         else:
             option = f"--fix {number}" if to_do.has_scripts else "--details"
             rows.append(_rows_of(fix, option, page, is_brief=is_brief))
@@ -270,15 +272,6 @@ def _with_command(fix: Fix, above: Sequence[Row]) -> list[Row]:
         spare += (row for row in fix.rows if row.label is Label.WAIT)
     rows = (row for row in fix.rows if not (row.is_detail or row in spare))
     return [row for row in rows if row.label in always or row not in above]
-
-
-def _without_notes(rows: Sequence[Row]) -> list[Row]:
-    """Return the rows with one that refers to the details, in place of several notes."""
-    notes = [row for row in rows if row.label in (Label.NOTE, Label.IN_GIT)]
-    if len(notes) <= 1:
-        return list(rows)
-    hint = Row(Label.NOTE, "before you run this, read its notes with --details")
-    return [hint if row is notes[0] else row for row in rows if row not in notes[1:]]
 
 
 def _rows_of(fix: Fix, option: str, page: Page, *, is_brief: bool) -> list[Row]:

@@ -1,11 +1,11 @@
 """The card: an answer as people read it, in any format. See docs/reference/answers.md."""
 
 import enum
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from kschedx.advice.fix import Fix, Fixes
-from kschedx.base.record import Record
-from kschedx.base.words import as_sentence
+from kschedx.base.record import Record, replace
+from kschedx.base.words import agree, as_sentence, join_all
 from kschedx.diagnosis.rows.effects import EffectTable
 from kschedx.diagnosis.rows.row import Row
 
@@ -62,7 +62,7 @@ class WhatToDo(Record):
     in_full: int = 0
     """The number of fixes that have all their rows, if the card is too long for all to."""
     keeps_notes: bool = True
-    """Whether the shortened fixes still have the notes on their commands."""
+    """Whether a shortened fix keeps a command that needs several notes."""
 
     def left_out(self) -> Iterator[str]:
         """Yield a sentence for each fix that is not on the card, with the rule that it breaks."""
@@ -75,12 +75,29 @@ class WhatToDo(Record):
             yield f"{as_sentence(each.message)} {each.reason} [{each.rule}]"
 
     def shown(self, *, details: bool) -> Iterator[tuple[int, Fix]]:
-        """Yield the fixes to show, each with its number."""
+        """Return the fixes to show, each with its number."""
         items = self.fixes.items
         numbered = zip(self.numbers or range(1, len(items) + 1), items, strict=True)
-        for number, fix in numbered:
-            if details or self.fixes.shows_all or not fix.is_detail:
-                yield number, fix
+        if details or self.fixes.shows_all:
+            return numbered
+        return _without_repetition([(n, fix) for n, fix in numbered if not fix.is_detail])
+
+
+def _without_repetition(numbered: Sequence[tuple[int, Fix]]) -> Iterator[tuple[int, Fix]]:
+    """Leave a row that is said once to the first fix that has it, where it names the others."""
+    for number, fix in numbered:
+        notes = []
+        for row in fix.notes:
+            sharing = [n for n, other in numbered if row.is_said_once and row in other.notes]
+            if len(sharing) <= 1:
+                notes.append(row)
+            elif number == sharing[0]:
+                later = join_all([str(n) for n in sharing[1:]])
+                fixes = agree(len(sharing) - 1, "fix", "fixes")
+                notes.append(replace(row, text=f"{row.text} (also for {fixes} {later})"))
+            else:
+                notes.append(row.as_detail())
+        yield number, replace(fix, notes=tuple(notes))
 
 
 class Card(Record, kw_only=True):

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Self
 
-from kschedx.base.words import MAX_NAMES_LISTED, agree, format_count, join_names
+from kschedx.base.words import MAX_NAMES_LISTED, agree, few_names, format_count, join_names
 from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
     LacksRoom,
     about_nodes,
@@ -12,6 +12,7 @@ from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
     shortage_of,
     too_little,
 )
+from kschedx.diagnosis.explain.diagnoses.neighbours.scope import is_sibling
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import PreemptionVerdict
 from kschedx.diagnosis.explain.forecasts.outlook import is_worth_waiting
@@ -167,10 +168,31 @@ class DaemonNodeFull(LacksRoom):
         return cls(shortage.resource, shortage.closest) if tied else None
 
     def lack(self, evidence: Evidence) -> str:
-        return (
-            f"{self.node}, the node of this DaemonSet pod, "
-            f"has {too_little(shortage_of(evidence), evidence)}"
-        )
+        # The verdict of a change has not spoken of a pod that "its" could refer to.
+        node = f"node {self.node}" if evidence.planned else f"its node, {self.node},"
+        return f"{node} has {too_little(shortage_of(evidence), evidence)}"
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        yield from super().rows(evidence)
+        if nodes := self._other_full_nodes(evidence):
+            lack = agree(len(nodes), "also lacks", "also lack")
+            text = f"{few_names(nodes)} {lack} room for such a pod, even without the old one"
+            yield Row(Label.NODES, text)
+
+    def _other_full_nodes(self, evidence: Evidence) -> list[str]:
+        """Return the nodes on which the pod would not fit in place of a smaller pod of its set."""
+        requests = evidence.cluster.view(evidence.pod).requests
+        full = []
+        for name, node in evidence.cluster.nodes.items():
+            short = [resource for resource, need in requests.items() if need > node.free(resource)]
+            if name == self.node or not short:
+                continue
+            for old in (view for view in node.pods if is_sibling(view.pod, evidence)):
+                growth = {each: requests[each] - old.requests.get(each, 0) for each in short}
+                if any(more > max(0, node.free(each)) for each, more in growth.items()):
+                    full.append(name)
+                    break
+        return sorted(full)
 
     def shared_reason(self, evidence: Evidence) -> str:
         lacks = "no free pod slot" if self.resource == PODS else f"too little free {self.resource}"

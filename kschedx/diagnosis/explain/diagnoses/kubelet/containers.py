@@ -232,6 +232,13 @@ class MissingConfiguration(PlacedDiagnosis):
             return f"{self._object()} lacks {f'the key {self.key}' if self.key else 'a key'}"
         return f"{self._object()} does not exist"
 
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        # If the verdict names both the object and the key, the kubelet's words add nothing.
+        is_current = not symptom_of(evidence).is_stale(evidence.cluster.calendar)
+        is_said = is_current and bool(self.name and self.key)
+        for row in super().rows(evidence):
+            yield row.as_detail() if is_said else row
+
     def outlook(self, evidence: Evidence) -> Outlook | None:
         if symptom_of(evidence).is_stale(evidence.cluster.calendar):
             return None

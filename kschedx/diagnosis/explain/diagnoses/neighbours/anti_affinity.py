@@ -316,6 +316,9 @@ class HostPortInUse(Diagnosis):
             text = f"the pods that k3s generates for {self._holder(evidence)}, {where}"
             yield Row(Label.FOUND, text)
         else:
-            yield from workload_rows(pods, evidence)
+            # For a DaemonSet's pod, the verdict has named the holder and the node.
+            is_said = is_one_per_node(evidence.pod) and len(pods) == 1
+            rows = workload_rows(pods, evidence)
+            yield from (row.as_detail() if is_said else row for row in rows)
         if self.own_replicas:
             yield Row(Label.WHY, "each replica needs that port, so a node can run only one")

@@ -73,7 +73,11 @@ def _taint_rows(evidence: Evidence, which: str = "") -> Iterator[Row]:
     for taint, group in pairs[:_MAX_TAINT_ROWS]:
         nodes = named_or_counted(group.nodes, evidence)
         name = f"taint {taint}" if _has_one_taint(group) else f"taints with the key {taint.key}"
-        yield Row(Label.FOUND, f"{name} on {nodes}{which}{_purpose(taint, group)}")
+        more = f"{which}{_purpose(taint, group)}"
+        # Of a single ordinary taint on a single node, the verdict has said all but the effect.
+        is_single = len(pairs) == len(group.nodes) == 1 and taint.key not in CONTROL_PLANE
+        is_said = is_single and _has_one_taint(group) and not more
+        yield Row(Label.FOUND, f"{name} on {nodes}{more}", is_detail=is_said)
     if rest := sum(len(group.nodes) for _, group in pairs[_MAX_TAINT_ROWS:]):
         yield Row(Label.FOUND, f"other taints on {format_count(rest, 'more node')}")
     if miss := near_miss(evidence):
@@ -258,7 +262,9 @@ class SelectedNodesTainted(Diagnosis):
         else:
             yield needs_row(self.wanted, evidence)
         taints = [str(taint) if _has_one_taint(group) else taint.key for taint, group in pairs]
-        yield Row(Label.NEEDS, f"a toleration for {few_names(taints, 'or')}")
+        # For a single taint, the verdict and the Found row have said this.
+        text = f"a toleration for {few_names(taints, 'or')}"
+        yield Row(Label.NEEDS, text, is_detail=len(taints) == 1)
         yield from _taint_rows(evidence, which)
 
     def meant_values(self, evidence: Evidence) -> Iterator[MeantValue]:

@@ -156,6 +156,11 @@ class VolumeInZone(Diagnosis):
             pools = evidence.home.name(evidence.funnel.left_nodes)
             which = f"of {pools} there" if pools else "there that it may use"
         why, cause = obstacle(groups, evidence), groups[0].cause
+        if why and isinstance(cause, NodeAffinityMismatch) and len(groups) == 1:
+            if pools := _pools_elsewhere(evidence):
+                return f"no node of {pools} is there"
+            if count > 1:
+                return f"no node {which} has the labels that it requires"
         if why and count > 1 and isinstance(cause, InsufficientResource):
             return f"no node {which} has {requested(cause.resource, evidence)} free"
         if why and count > 1 and isinstance(cause, NodeAffinityMismatch):
@@ -226,6 +231,16 @@ class VolumeInZone(Diagnosis):
             where = f"a node in {zone}, where the volume cannot attach"
         free = evidence.unit(resource).amount(node.free(resource))
         yield Row(Label.FREE, f"{free} on {where}", is_replayed=True)
+
+
+def _pools_elsewhere(evidence: Evidence) -> str:
+    """Name the pools that the pod selects, if none of their nodes reaches its volume; else ""."""
+    selected = evidence.home.access.selected
+    pools = evidence.home.all_pools.containing(selected)
+    excluded = out_of_reach(evidence)
+    if all(node in excluded for pool in pools for node in pool.nodes):
+        return evidence.home.name(selected)
+    return ""
 
 
 def _groups_there(evidence: Evidence) -> list[NodeGroup]:

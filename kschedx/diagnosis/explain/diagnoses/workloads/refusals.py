@@ -118,7 +118,10 @@ class Refused(WorkloadDiagnosis):
         yield from self.refusal_rows(evidence)
         if self.holds_rollout(evidence):
             old = format_count(subject_of(evidence).state.existing, "pod")
-            yield Row(Label.STRATEGY, f"needs a new pod first, and keeps its {old} until then")
+            text = f"needs a new pod first, and keeps its {old} until then"
+            # Only against a quota would it help to stop an old pod first.
+            is_quota = isinstance(self.refusal(evidence), QuotaRefusal)
+            yield Row(Label.STRATEGY, text, is_detail=not is_quota)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         return STAYS

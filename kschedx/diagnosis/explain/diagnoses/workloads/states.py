@@ -17,14 +17,17 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.other_object import OtherObject
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.job import CronJob, Job
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import Rollable, Scalable, Workload, is_suspended
 from kschedx.model.cluster import workload_progress as progress
+from kschedx.model.cluster.budgets import format_budget_limit
 from kschedx.model.cluster.clock import CONTROLLER_SECONDS, age_of
 from kschedx.model.cluster.daemon_pods import misspelled_selector, nearest_node, why_excluded
 from kschedx.model.cluster.health import CRASHED_ONCE, Fault, fault_of
+from kschedx.model.cluster.held_nodes import held_nodes
 from kschedx.model.cluster.needs import Need, NeedKind
 from kschedx.model.cluster.ownership import Owner, ordinal, pods_by_owner
 from kschedx.model.cluster.placement import RequiredNodeAffinity
@@ -476,12 +479,31 @@ class NoPendingPod(WorkloadDiagnosis):
         return cls()
 
     def state(self, evidence: Evidence) -> str:
-        where = " in the input" if evidence.snapshot.lacks_pods else ""
-        return f"has no Pending pod{where}"
+        return self._words(evidence)[0]
 
     def reason(self, evidence: Evidence) -> str:
+        return self._words(evidence)[1]
+
+    def _words(self, evidence: Evidence) -> tuple[str, str]:
+        """Return the state and the reason. Of a node or a budget, people ask what it allows."""
         item, pods = subject_of(evidence).item, subject_of(evidence).pods
-        return progress.summary_of(item, pods, evidence.cluster)
+        summary = progress.summary_of(item, pods, evidence.cluster)
+        if evidence.snapshot.lacks_pods:
+            return "has no Pending pod in the input", summary
+        if isinstance(item, PodDisruptionBudget):
+            allowed = item.status.disruptions_allowed
+            evictions = format_count(allowed, "eviction") if allowed else "no eviction"
+            covered = progress.covered_pods(pods)
+            limit = format_budget_limit(item.spec)
+            return f"allows {evictions} now", f"it has {limit}, and covers {covered}"
+        if not isinstance(item, Node):
+            return "has no Pending pod", summary
+        for held in held_nodes(evidence.snapshot):
+            if held.name == item.name:
+                return "cannot be drained now", f"it is cordoned, and {held.clause}"
+        if progress.obstacle_of(item, evidence.cluster):
+            return "is closed to ordinary pods", summary
+        return "has no Pending pod", summary
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         item = subject_of(evidence).item

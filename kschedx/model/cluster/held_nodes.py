@@ -1,0 +1,69 @@
+"""The cordoned nodes whose last pods a PodDisruptionBudget holds, as in a drain that hangs."""
+
+from collections.abc import Iterator
+from typing import Self
+
+from kschedx.base.record import Record
+from kschedx.base.words import agree, few_names, noun_and_names
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import MIRROR, Pod
+from kschedx.model.api.policy import PodDisruptionBudget
+from kschedx.model.cluster.budgets import BudgetIndex
+from kschedx.model.cluster.ownership import is_one_per_node
+from kschedx.model.snapshot.snapshot import Snapshot
+
+
+class HeldNode(Record):
+    """A cordoned node on which budgets keep every pod that a drain would still have to evict."""
+
+    name: str
+    pods: tuple[str, ...]
+    """The keys of those pods, as "namespace/name"."""
+    budgets: tuple[str, ...]
+    """The keys of the PodDisruptionBudgets that allow no eviction of them."""
+
+    @classmethod
+    def of(cls, name: str, pods: list[Pod], spent: BudgetIndex) -> Self | None:
+        """Return the node if a budget of `spent` holds each of its last `pods`; else None."""
+        budgets: set[str] = set()
+        for pod in pods:
+            # The API server may evict a pod that is not Ready, whatever its budget allows.
+            if not (pod.ready and spent.of(pod)):
+                return None
+            budgets.update(spent.of(pod))
+        return cls(name, tuple(sorted(pod.key for pod in pods)), tuple(sorted(budgets)))
+
+    @property
+    def clause(self) -> str:
+        """Words such as "PodDisruptionBudget a/b allows no eviction of its last pod, a/b-0"."""
+        budgets = noun_and_names(PodDisruptionBudget.kind_name, self.budgets)
+        allows = agree(len(self.budgets), "allows", "allow")
+        last = agree(len(self.pods), "pod", "pods")
+        return f"{budgets} {allows} no eviction of its last {last}, {few_names(self.pods)}"
+
+
+def held_nodes(snapshot: Snapshot) -> Iterator[HeldNode]:
+    """Yield the nodes whose drain cannot go on now. A cordon does not prove that one runs."""
+    cordoned = {name for name, node in snapshot.all(Node).items() if node.spec.unschedulable}
+    if not cordoned or snapshot.lacks_pods:
+        return
+    budgets = snapshot.all(PodDisruptionBudget)
+    spent = BudgetIndex({key: budget for key, budget in budgets.items() if _is_spent(budget)})
+    last_pods: dict[str, list[Pod]] = {}
+    for pod in snapshot.all(Pod).values():
+        if pod.spec.node_name in cordoned and _needs_eviction(pod):
+            last_pods.setdefault(pod.spec.node_name, []).append(pod)
+    for name in sorted(last_pods):
+        if held := HeldNode.of(name, last_pods[name], spent):
+            yield held
+
+
+def _is_spent(budget: PodDisruptionBudget) -> bool:
+    # A budget from a manifest has no status, which must not read as "allows 0".
+    return budget.status.expected_pods > 0 and budget.status.disruptions_allowed == 0
+
+
+def _needs_eviction(pod: Pod) -> bool:
+    """Return whether a drain has yet to evict the pod. It leaves daemons and static pods alone."""
+    stays = is_one_per_node(pod) or MIRROR in pod.metadata.annotations
+    return not (stays or pod.terminating or pod.terminal)
