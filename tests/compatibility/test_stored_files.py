@@ -44,6 +44,7 @@ SNAPSHOTS = {
     "f8bf77e5/options.json": ("f8bf77e5/options.json", 0),
     "1f361cf8/use.json": ("1f361cf8/use.json", 1),
     "12b08a36/conditions.json": ("12b08a36/conditions.json", 1),
+    "e9ed7ccc/scaler.json": ("e9ed7ccc/scaler.json", 1),
 }
 
 

@@ -136,7 +136,14 @@ def overturns_ranking(candidate: Candidate, problem: ProblemFacts) -> bool:
 
 def moves_outage(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether a priority costs others their pods, or the culprit its last one."""
-    return _is_unasked_priority(candidate, problem) and passes_shortage_on(candidate, problem)
+    if problem.pod is None or problem.asked_priority:
+        return False
+    # A DaemonSet may push others out, unless it ran well before its own change.
+    is_own_fault = problem.culprit is not None and problem.culprit.is_own
+    if problem.is_daemon_without_room and not is_own_fault:
+        return False
+    raises_priority = any(isinstance(edit, RaisePriority) for edit in candidate.edits)
+    return raises_priority and passes_shortage_on(candidate, problem)
 
 
 REMEDY: Final = Remedy(

@@ -1,19 +1,18 @@
-"""The fixes for a pod that the labels, taints or states of the nodes keep out."""
+"""The fixes for a pod whose nodeSelector or node affinity matches no node."""
 
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.advice.commands.stopping import with_looser_budget, with_removal
+from kschedx.advice.commands.stopping import with_removal
 from kschedx.advice.edits.added_nodes import AddNode
-from kschedx.advice.edits.corrections import CorrectNodeLabel, CorrectTaint, CorrectValue
-from kschedx.advice.edits.edit import Edit, Edits, PodEdit
+from kschedx.advice.edits.corrections import CorrectNodeLabel, CorrectValue
+from kschedx.advice.edits.edit import Edits, PodEdit
 from kschedx.advice.edits.manual import ManualStep, RemoveOwnWorkload
-from kschedx.advice.edits.nodes import LabelNode, LabelNodes, RemoveTaint, Uncordon
+from kschedx.advice.edits.nodes import LabelNode, LabelNodes
 from kschedx.advice.edits.placement import AddToleration
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.diffs import Diff
 from kschedx.advice.remedies.diagnosis_steps.common_steps import (
-    check_step,
     recreate_step,
     with_node_label,
 )
@@ -23,15 +22,11 @@ from kschedx.advice.remedies.diagnosis_steps.foreign_rules import (
 )
 from kschedx.advice.remedies.diagnosis_steps.own_spec import (
     edit_diff,
-    metadata_diff,
     spec_diff,
-    toleration_diff,
 )
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_step, usual_steps
-from kschedx.advice.remedies.new_nodes.manual import with_first_node_group, with_profile
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.base.record import replace
 from kschedx.base.similar import near_names
 from kschedx.base.words import few_names
 from kschedx.diagnosis.explain.diagnoses.nodes.changed_rules import (
@@ -50,53 +45,23 @@ from kschedx.diagnosis.explain.diagnoses.nodes.labels import (
     unmet_requirements,
 )
 from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import label_values
-from kschedx.diagnosis.explain.diagnoses.nodes.taints import (
-    AllTainted,
-    ControlPlaneOnly,
-    FargateOnly,
-    SelectedNodesTainted,
-    left_by_taint,
-    near_miss,
-    opts_out,
-)
-from kschedx.diagnosis.explain.diagnoses.nodes.unavailable import (
-    DrainHeldUp,
-    LeavingNodes,
-    NoNetworkPlugin,
-    StartupTaint,
-    UnhealthyNodes,
-)
-from kschedx.diagnosis.explain.diagnoses.scheduler.other_schedulers import unsupported_by_fargate
 from kschedx.diagnosis.explain.diagnoses.scheduler.recorded_reasons import needed_resources
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
-from kschedx.diagnosis.explain.leads.actors import ActorState
-from kschedx.diagnosis.explain.meant_values import MeantTaint, MeantValue
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.node import NO_SCHEDULE, Taint
 from kschedx.model.api.pod_fields import RuleKind
-from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.cluster.names import domain_word
-from kschedx.model.cluster.needs import NeedKind
-from kschedx.model.cluster.node_kinds import is_control_plane, is_made_by_provider
 from kschedx.model.cluster.operated.pod_sets import REQUIRED
 from kschedx.model.cluster.operators import operator_of_pod
-from kschedx.model.cluster.ownership import is_custom_workload, is_one_per_node, rollable_owner
+from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.placement import REGION, ZONE
-from kschedx.model.cluster.printed_commands import compact_json, delete_command, kschedx, kubectl
-from kschedx.model.ecosystem.actors import known_actor
+from kschedx.model.cluster.printed_commands import delete_command, kubectl
 from kschedx.model.ecosystem.node_groups import POOL_KEY
 from kschedx.model.ecosystem.node_kinds import POOL_LABELS
-from kschedx.model.ecosystem.node_selectors import OPENSHIFT_MACHINES, OPENSHIFT_SCHEDULER
-from kschedx.model.ecosystem.scheduler_advice import INSTALL_NETWORK
 from kschedx.model.ecosystem.taints import (
     CONTROL_PLANE,
-    FARGATE_OPT_OUT,
-    NOT_READY,
-    TROUBLES,
-    purpose_of,
 )
 from kschedx.replay.engine.causes.placement import FailedRequirement
 
@@ -353,252 +318,3 @@ class OutdatedRevisionProposer(Proposer):
     diagnosis: OutdatedRevision
 
     useless = (AddNode, LabelNode, LabelNodes)  # they would only start the old revision
-
-
-# The fixes for permanent taints that keep a pod off the nodes.
-
-
-def _corrected_toleration(evidence: Evidence) -> Iterator[Edits]:
-    match near_miss(evidence):
-        case MeantTaint(wrong, right, nodes), _:
-            yield (CorrectTaint(wrong, right, nodes),)
-        case MeantValue() as meant, _:
-            yield (CorrectValue.of(meant),)
-
-
-class FargateOnlyProposer(Proposer):
-    diagnosis: FargateOnly
-
-    useless = (Edit,)  # no change lets a second pod onto a Fargate node
-
-    def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        if not any(unsupported_by_fargate(evidence)):
-            yield with_profile(_profile_step(evidence), evidence.pod.namespace, evidence.cluster)
-        step = ManualStep(
-            "Add a node group of EC2 instances",
-            result="the pod can run there",
-            remedy=RemedyKind.NEW_POOL,
-        ).with_check(
-            checks.get("nodes", look_for="a new node whose name does not begin with fargate")
-        )
-        yield with_first_node_group(step, evidence.cluster)
-
-
-def _profile_step(evidence: Evidence) -> ManualStep:
-    """Return the advice to create a profile, with what gets the pod onto Fargate afterwards."""
-    pod, owner = evidence.pod, rollable_owner(evidence.pod, evidence.snapshot)
-    profile = f"Create a Fargate profile for namespace {pod.namespace} if none matches"
-    result = "new pods run on Fargate"
-    if opts_out(pod):
-        action = f"{profile}, then remove the annotation {FARGATE_OPT_OUT[0]} from its template"
-        diff = metadata_diff(evidence, "annotations", FARGATE_OPT_OUT[0], None)
-        return ManualStep(action, diff=diff, result=result, remedy=RemedyKind.CORRECT_VALUE)
-    if not evidence.exists:
-        return ManualStep(profile, result=result, remedy=RemedyKind.CREATE_MISSING)
-    if owner is not None and owner.replaces_waiting_pods and not is_custom_workload(owner.kind):
-        name, item = f"{owner.kind} {owner.name}", f"{owner.kind.lower()}/{owner.name}"
-        return ManualStep(
-            f"{profile}, then restart {name}",
-            (Row(Label.HARM, f"restarts all pods of {name}"),),
-            kubectl("rollout", "restart", item, "-n", pod.namespace),
-            result=result,
-            remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
-        )
-    return recreate_step(evidence, verb=f"{profile}, then delete", result=result)
-
-
-class ControlPlaneOnlyProposer(Proposer):
-    diagnosis: ControlPlaneOnly
-
-    def allows(self, edits: Edits) -> bool:
-        return not (
-            self.diagnosis.is_restored and any(isinstance(edit, RemoveTaint) for edit in edits)
-        )
-
-    def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        if not self.diagnosis.is_restored:
-            return
-        machines = checks.get(*OPENSHIFT_MACHINES, look_for="a worker that is not Running")
-        action = "Find out why no worker has joined, or add one"
-        yield ManualStep(
-            action, result="the pod can run on a worker", remedy=RemedyKind.ADD_MACHINES
-        ).with_check(machines)
-        patch = compact_json({"spec": {"mastersSchedulable": True}})
-        yield ManualStep(
-            "Let OpenShift schedule pods on the control plane",
-            (Row(Label.HARM, "any pod may then use these nodes"),),
-            kubectl("patch", *OPENSHIFT_SCHEDULER, "--type=merge", "-p", patch),
-            result="OpenShift removes the taint",
-            remedy=RemedyKind.OPEN_NODE,
-        )
-
-    def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        if len(self.diagnosis.nodes) == 1:
-            node = evidence.cluster.nodes[self.diagnosis.nodes[0]]
-            taints = [taint for taint in node.node.spec.taints if taint.key in CONTROL_PLANE]
-            yield tuple(RemoveTaint(node.name, t) for t in taints)
-
-
-_MAX_TAINTS = 2
-
-
-class SelectedNodesTaintedProposer(Proposer):
-    diagnosis: SelectedNodesTainted
-
-    def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        yield from _corrected_toleration(evidence)
-        for taint, _ in left_by_taint(evidence)[:_MAX_TAINTS]:
-            yield (AddToleration(taint),)
-
-
-class AllTaintedProposer(Proposer):
-    diagnosis: AllTainted
-
-    def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        return _corrected_toleration(evidence)
-
-    def allows(self, edits: Edits) -> bool:
-        """Veto fixes that remove a well-known taint, because the provider would restore it."""
-        return not any(
-            isinstance(edit, RemoveTaint) and purpose_of(edit.taint.key, edit.taint.value)
-            for edit in edits
-        )
-
-
-# The fixes for nodes that are unhealthy, cordoned, leaving, or still wait for an agent.
-
-
-class DrainHeldUpProposer(Proposer):
-    diagnosis: DrainHeldUp
-
-    def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        """Propose adding a node. Unlike uncordoning the old node, this lets its drain continue."""
-        node = evidence.cluster.nodes[self.diagnosis.nodes[0]]
-        if not is_control_plane(node.node) and not is_made_by_provider(node.node):
-            yield (AddNode.of(node),)
-
-    def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
-        step = ManualStep(
-            f"If {found.names} is being drained, loosen PodDisruptionBudget "
-            f"{evidence.name(found.budget)}",
-            (
-                Row(
-                    Label.HARM,
-                    f"evicts {name_pods(found.pods, evidence)}, which may cause downtime",
-                ),
-            ),
-            result=f"the drain ends, so that {found.names} can be uncordoned or replaced",
-            confirm="" if evidence.snapshot.unknown else kschedx("simulate-drain", found.nodes[0]),
-            remedy=RemedyKind.LOOSEN_BUDGET,
-        )
-        views = evidence.cluster.nodes[found.nodes[0]].pods
-        pods = [view.pod for view in views if view.pod.key in found.pods]
-        budget = evidence.snapshot.all(PodDisruptionBudget)[found.budget]
-        yield with_looser_budget(step, budget, pods, evidence.snapshot)
-
-
-def unhealthy_nodes_steps(found: UnhealthyNodes, evidence: Evidence) -> Iterator[ManualStep]:
-    if not found.is_new(evidence):
-        yield ManualStep(
-            TROUBLES[found.key].remedy.format(nodes=found.names),
-            result="the taint goes once the node has recovered",
-            confirm=kubectl("describe", "node", found.nodes[0]),
-            look_for="its other conditions, and its events",
-            remedy=RemedyKind.OPEN_NODE,
-        )
-
-
-class LeavingNodesProposer(Proposer):
-    diagnosis: LeavingNodes
-
-    def allows(self, edits: Edits) -> bool:
-        return not any(
-            isinstance(edit, Uncordon) and edit.node in self.diagnosis.nodes for edit in edits
-        )
-
-
-class NoNetworkPluginProposer(Proposer):
-    diagnosis: NoNetworkPlugin
-
-    def allows(self, edits: Edits) -> bool:
-        """Veto a new node, unless the plugin works on some node."""
-        return self.diagnosis.works_elsewhere or not any(
-            isinstance(edit, AddNode) for edit in edits
-        )
-
-    def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
-        if found.needs_no_plugin(evidence) or found.actor(evidence).is_asker:
-            installs = found.may_install(evidence)
-            when = "installs the plugin" if installs else "must run before the plugin works"
-            yield ManualStep(
-                f"Let {evidence.own_workload} tolerate {NOT_READY} with every effect, if it {when}",
-                result="its pods may run on nodes that are not ready",
-                edits=(AddToleration(Taint(NOT_READY)),),
-                in_template=True,
-                remedy=RemedyKind.REPAIR_COMPONENT if installs else RemedyKind.ADD_TOLERATION,
-            )
-        ready = found.agree("the node becomes Ready", "the nodes become Ready")
-        if found.actor(evidence).program is None:
-            yield ManualStep(INSTALL_NETWORK, result=ready).with_check(
-                checks.on_node(found.nodes[0], "ls -l /etc/cni/net.d", "a file of a plugin")
-            )
-        elif found.agent_state == ActorState.READY:
-            yield ManualStep(
-                f"Check the plugin's configuration in /etc/cni/net.d on {found.nodes[0]}, "
-                "and restart the container runtime if it is valid",
-                result=f"{found.nodes[0]} becomes Ready",
-            ).with_check(
-                checks.on_node(
-                    found.nodes[0], "ls -l /etc/cni/net.d", "a missing, empty or leftover file"
-                )
-            )
-
-
-_MAX_NODES_IN_COMMAND: Final = 5
-
-
-class StartupTaintProposer(Proposer):
-    diagnosis: StartupTaint
-
-    def allows(self, edits: Edits) -> bool:
-        """Veto adding a node if the new node would be stuck with the same startup taint."""
-        everywhere = (
-            self.diagnosis.is_absent or not known_actor(NeedKind.TAINT, self.diagnosis.key).per_node
-        )
-        return not (everywhere and any(isinstance(edit, AddNode) for edit in edits))
-
-    def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        found = self.diagnosis
-        actor = evidence.actor(found.need)
-        if found.is_absent:
-            few = len(found.nodes) <= _MAX_NODES_IN_COMMAND
-            is_unknown = found.is_left_behind(evidence)
-            agent = "its agent" if is_unknown else actor.name
-            source = found.source(evidence)
-            yield ManualStep(
-                f"Remove the taint, if {agent} is no longer wanted",
-                (Row(Label.NOTE, f"remove it from {source} too, or new nodes get it again"),),
-                command=kubectl("taint", "nodes", *found.nodes, f"{found.key}-") if few else "",
-                confirm="" if few else checks.node_taints("").command,
-                look_for="the nodes that have it",
-                result=found.agree("the node accepts pods", "the nodes accept pods"),
-                remedy=RemedyKind.OPEN_NODE,
-            )
-            action = "Install its agent again" if is_unknown else f"Install {agent}"
-            install = ManualStep(action, result="it removes the taint")
-            yield replace(install, is_guess=is_unknown).with_check(
-                checks.get("daemonsets", checks.EVERYWHERE, look_for="one that is left of it")
-            )
-        elif actor.is_asker:
-            action = f"Let {evidence.own_workload} tolerate that taint, if it has to remove it"
-            yield ManualStep(
-                action,
-                result="its pods may run on these nodes",
-                in_template=True,
-                diff=toleration_diff(evidence, found.key),
-                remedy=RemedyKind.ADD_TOLERATION,
-            )
-        elif actor.state is ActorState.UNKNOWN:
-            yield check_step(actor)

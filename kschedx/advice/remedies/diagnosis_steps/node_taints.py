@@ -1,0 +1,147 @@
+"""The fixes for permanent taints that keep a pod off the nodes."""
+
+from collections.abc import Iterator
+
+from kschedx.advice.edits.corrections import CorrectTaint, CorrectValue
+from kschedx.advice.edits.edit import Edit, Edits
+from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.edits.nodes import RemoveTaint
+from kschedx.advice.edits.placement import AddToleration
+from kschedx.advice.kubectl import checks
+from kschedx.advice.remedies.diagnosis_steps.common_steps import (
+    recreate_step,
+)
+from kschedx.advice.remedies.diagnosis_steps.own_spec import (
+    metadata_diff,
+)
+from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
+from kschedx.advice.remedies.new_nodes.manual import with_first_node_group, with_profile
+from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.diagnosis.explain.diagnoses.nodes.taints import (
+    AllTainted,
+    ControlPlaneOnly,
+    FargateOnly,
+    SelectedNodesTainted,
+    left_by_taint,
+    near_miss,
+    opts_out,
+)
+from kschedx.diagnosis.explain.diagnoses.scheduler.other_schedulers import unsupported_by_fargate
+from kschedx.diagnosis.explain.evidence import Evidence
+from kschedx.diagnosis.explain.meant_values import MeantTaint, MeantValue
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.ownership import is_custom_workload, rollable_owner
+from kschedx.model.cluster.printed_commands import compact_json, kubectl
+from kschedx.model.ecosystem.node_selectors import OPENSHIFT_MACHINES, OPENSHIFT_SCHEDULER
+from kschedx.model.ecosystem.taints import (
+    CONTROL_PLANE,
+    FARGATE_OPT_OUT,
+    purpose_of,
+)
+
+
+def _corrected_toleration(evidence: Evidence) -> Iterator[Edits]:
+    match near_miss(evidence):
+        case MeantTaint(wrong, right, nodes), _:
+            yield (CorrectTaint(wrong, right, nodes),)
+        case MeantValue() as meant, _:
+            yield (CorrectValue.of(meant),)
+
+
+class FargateOnlyProposer(Proposer):
+    diagnosis: FargateOnly
+
+    useless = (Edit,)  # no change lets a second pod onto a Fargate node
+
+    def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
+        if not any(unsupported_by_fargate(evidence)):
+            yield with_profile(_profile_step(evidence), evidence.pod.namespace, evidence.cluster)
+        step = ManualStep(
+            "Add a node group of EC2 instances",
+            result="the pod can run there",
+            remedy=RemedyKind.NEW_POOL,
+        ).with_check(
+            checks.get("nodes", look_for="a new node whose name does not begin with fargate")
+        )
+        yield with_first_node_group(step, evidence.cluster)
+
+
+def _profile_step(evidence: Evidence) -> ManualStep:
+    """Return the advice to create a profile, with what gets the pod onto Fargate afterwards."""
+    pod, owner = evidence.pod, rollable_owner(evidence.pod, evidence.snapshot)
+    profile = f"Create a Fargate profile for namespace {pod.namespace} if none matches"
+    result = "new pods run on Fargate"
+    if opts_out(pod):
+        action = f"{profile}, then remove the annotation {FARGATE_OPT_OUT[0]} from its template"
+        diff = metadata_diff(evidence, "annotations", FARGATE_OPT_OUT[0], None)
+        return ManualStep(action, diff=diff, result=result, remedy=RemedyKind.CORRECT_VALUE)
+    if not evidence.exists:
+        return ManualStep(profile, result=result, remedy=RemedyKind.CREATE_MISSING)
+    if owner is not None and owner.replaces_waiting_pods and not is_custom_workload(owner.kind):
+        name, item = f"{owner.kind} {owner.name}", f"{owner.kind.lower()}/{owner.name}"
+        return ManualStep(
+            f"{profile}, then restart {name}",
+            (Row(Label.HARM, f"restarts all pods of {name}"),),
+            kubectl("rollout", "restart", item, "-n", pod.namespace),
+            result=result,
+            remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM,
+        )
+    return recreate_step(evidence, verb=f"{profile}, then delete", result=result)
+
+
+class ControlPlaneOnlyProposer(Proposer):
+    diagnosis: ControlPlaneOnly
+
+    def allows(self, edits: Edits) -> bool:
+        return not (
+            self.diagnosis.is_restored and any(isinstance(edit, RemoveTaint) for edit in edits)
+        )
+
+    def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
+        if not self.diagnosis.is_restored:
+            return
+        machines = checks.get(*OPENSHIFT_MACHINES, look_for="a worker that is not Running")
+        action = "Find out why no worker has joined, or add one"
+        yield ManualStep(
+            action, result="the pod can run on a worker", remedy=RemedyKind.ADD_MACHINES
+        ).with_check(machines)
+        patch = compact_json({"spec": {"mastersSchedulable": True}})
+        yield ManualStep(
+            "Let OpenShift schedule pods on the control plane",
+            (Row(Label.HARM, "any pod may then use these nodes"),),
+            kubectl("patch", *OPENSHIFT_SCHEDULER, "--type=merge", "-p", patch),
+            result="OpenShift removes the taint",
+            remedy=RemedyKind.OPEN_NODE,
+        )
+
+    def edits(self, evidence: Evidence) -> Iterator[Edits]:
+        if len(self.diagnosis.nodes) == 1:
+            node = evidence.cluster.nodes[self.diagnosis.nodes[0]]
+            taints = [taint for taint in node.node.spec.taints if taint.key in CONTROL_PLANE]
+            yield tuple(RemoveTaint(node.name, t) for t in taints)
+
+
+_MAX_TAINTS = 2
+
+
+class SelectedNodesTaintedProposer(Proposer):
+    diagnosis: SelectedNodesTainted
+
+    def edits(self, evidence: Evidence) -> Iterator[Edits]:
+        yield from _corrected_toleration(evidence)
+        for taint, _ in left_by_taint(evidence)[:_MAX_TAINTS]:
+            yield (AddToleration(taint),)
+
+
+class AllTaintedProposer(Proposer):
+    diagnosis: AllTainted
+
+    def edits(self, evidence: Evidence) -> Iterator[Edits]:
+        return _corrected_toleration(evidence)
+
+    def allows(self, edits: Edits) -> bool:
+        """Veto fixes that remove a well-known taint, because the provider would restore it."""
+        return not any(
+            isinstance(edit, RemoveTaint) and purpose_of(edit.taint.key, edit.taint.value)
+            for edit in edits
+        )
