@@ -36,6 +36,7 @@ from kschedx.model.cluster.accounting import (
     pod_requests,
     thousandths,
 )
+from kschedx.model.cluster.critical_pods import lacks_quota_for_system_class
 from kschedx.model.cluster.events import Reported
 from kschedx.model.cluster.mutations.addition import Addition, additions_of, is_injected
 from kschedx.model.cluster.mutations.injection import container_with_net_admin
@@ -145,6 +146,8 @@ def refusals(pod: Pod, admission: Admission, source: Object) -> Iterator[Creatio
         yield CreationRefusal("pod-invalid", invalid, about="invalid")
     yield from _missing_objects(pod, source, admission.snapshot)
     yield from _other_priority(pod, admission)
+    if lacks_quota_for_system_class(pod, admission.snapshot):
+        yield _system_class_refusal(pod)
     yield from _other_runtime(pod, template_of(source).spec, admission.snapshot)
     yield from _pod_security(pod, admission, source)
     limit_ranges = admission.limit_ranges.get(pod.namespace, ())
@@ -187,6 +190,15 @@ def _other_priority(pod: Pod, admission: Admission) -> Iterator[CreationRefusal]
             holder = f"PriorityClass {name}" if name else "a pod without a PriorityClass"
             message = f"its {field} is {value}, and {holder} has {its}"
             yield CreationRefusal("pod-invalid", message, about=field)
+
+
+def _system_class_refusal(pod: Pod) -> CreationRefusal:
+    """Return a refusal that is not certain, since no object shows the API server's setting."""
+    message = (
+        f"GKE probably refuses its pods, because namespace {pod.namespace} has no "
+        f"ResourceQuota for {pod.spec.priority_class_name}"
+    )
+    return CreationRefusal("pod-invalid", message, about="priorityClassName", is_certain=False)
 
 
 def _other_runtime(pod: Pod, stated: PodSpec, snapshot: Snapshot) -> Iterator[CreationRefusal]:
