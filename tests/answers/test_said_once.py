@@ -9,7 +9,9 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.reports.cards.card import WhatToDo
 from tests.advice.cards import manifest_of, output_of
 from tests.advice.objects import cron_job, with_container
+from tests.questions import ask_about
 from tests.replay.simulate.clusters import daemon_set, deployment, node, stateful_set
+from tests.replay.simulate.drains import ZONE, with_volumes
 from tests.screens import Screen, flat
 
 NODES = [node("n1"), node("n2")]
@@ -111,3 +113,18 @@ def test_row_that_fixes_share_stands_under_the_first_and_names_the_others():
 
     assert texts(details=False) == [[], ["at the next try (also for fix 3)"], []]
     assert texts(details=True) == [[], ["at the next try"], ["at the next try"]]
+
+
+def test_volume_in_a_zone_without_a_node_of_the_pool_names_the_pool(tmp_path):
+    label = "eks.amazonaws.com/nodegroup"
+    zones = {"general": "a", "data": "b"}
+    nodes = [
+        node(f"{pool}-{number}", labels={label: pool, ZONE: zone})
+        for pool, zone in zones.items()
+        for number in range(5)
+    ]
+    database = with_volumes(stateful_set("db", "1", "", nodeSelector={label: "data"}), ZONE, "a")
+
+    verdict = Screen.of(ask_about(tmp_path, [*nodes, *database], "why", "sts/db").out).verdict
+
+    assert verdict.endswith("its volume is in zone a, and no node of pool data is there.")

@@ -117,7 +117,8 @@ def test_selector_of_a_replaced_pool_gets_its_successor(tmp_path):
 
     fix = Screen.of(ask("why", "stale", *changed(tmp_path, new, stale)).out).fixes[0]
 
-    assert "+ eks.amazonaws.com/nodegroup: web-v3" in fix.rows["In git"]
+    assert "eks.amazonaws.com/nodegroup=web-v3 instead" in fix.action
+    assert '"value":"web-v3"' in fix.rows["Run"]
 
 
 def test_request_of_a_large_init_container_is_lowered(tmp_path):
@@ -143,4 +144,5 @@ def test_selector_of_an_unknown_pool_gets_the_only_open_one(tmp_path):
 
     fix = Screen.of(ask("why", "stale", *changed(tmp_path, stale)).out).fixes[0]
 
-    assert "+ eks.amazonaws.com/nodegroup: general" in fix.rows["In git"]
+    assert "eks.amazonaws.com/nodegroup=general instead" in fix.action
+    assert '"value":"general"' in fix.rows["Run"]

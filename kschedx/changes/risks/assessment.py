@@ -249,11 +249,18 @@ class Assessment(Record):
                 notes.setdefault(risk.effect.owner, []).append(risk.note)
         others = (each for each in effects if each.owner not in listed)
         table = table_of((*listed.values(), *others), notes)
-        if self._stops_no_pod and not table.rest:
+        if (self._stops_no_pod or self._says_who_is_down) and not table.rest:
             shown = [line for line in table.lines if not line.is_detail]
             if len(shown) == len(listed):
                 return replace(table, lines=tuple(replace(e, is_detail=True) for e in table.lines))
         return table
+
+    @property
+    def _says_who_is_down(self) -> bool:
+        """Whether the only harm to pods is that a stuck workload has none, as the verdict says."""
+        if not self.risks or not self.risks[0].says_is_down:
+            return False
+        return all(risk.workload == self.risks[0].workload for risk in self.risks if risk.effect)
 
     @property
     def _stops_no_pod(self) -> bool:

@@ -237,6 +237,8 @@ class Risk(Record):
     """A clause on the larger deletion to which it belongs. The verdict begins with that."""
     refused: Hidden[tuple[tuple[ObjectName, str], ...]] = ()
     """The objects that the API server refuses, each with its field, if that is the risk."""
+    says_is_down: Hidden[bool] = False
+    """Whether the clause of a stuck rollout says that it is left with no Ready pod."""
     shared_cause: Hidden[str] = ""
     """A shorter `cause` that other workloads can share, without pod and node; may be empty."""
 

@@ -28,6 +28,8 @@ def card_rows(result: ChangeResult, *more: Row) -> tuple[Row, ...]:
     main, assessment, world = main_summary(result), result.assessment, result.world
     of_doubts = [row for doubt in assessment.doubts for row in doubt.rows]
     rows = [row for row in (main or Summary()).rows if row not in of_doubts]
+    if _is_held_and_cannot_restart(result):  # the verdict has what would stop its new pods
+        rows = [row.as_detail() if row.label is Label.THEN else row for row in rows]
     is_said = not assessment.risks or any(risk.effect for risk in assessment.risks)
     rows += (replace(row, is_detail=is_said) for row in (main or Summary()).dips)
     if world.failed_nodes:
@@ -45,6 +47,14 @@ def card_rows(result: ChangeResult, *more: Row) -> tuple[Row, ...]:
     if result.is_one_of_many:
         rows.append(ONE_ORDER)
     return within_card(rows, keep=[Label.PREEMPTION])
+
+
+def _is_held_and_cannot_restart(result: ChangeResult) -> bool:
+    """Return whether the verdict is on the next pod of a workload whose rollout is held."""
+    risks = result.assessment.risks
+    if not risks or risks[0].code is not RiskCode.NO_RESTART:
+        return False
+    return any(risk.code is RiskCode.HELD and risk.workload == risks[0].workload for risk in risks)
 
 
 def answer_rows(result: ChangeResult, *more: Row) -> tuple[Row, ...]:
@@ -74,7 +84,9 @@ def outlook_of(result: ChangeResult) -> str:
     risks = result.assessment.risks
     if any(risk.code is RiskCode.UNDONE for risk in risks[:1]):
         return ""  # that state does not last
-    sentences = [(main_summary(result) or Summary()).outlook, result.flow]
+    # A Harm row has said after how many pods such a rollout is held.
+    main = None if _is_held_and_cannot_restart(result) else main_summary(result)
+    sentences = [(main or Summary()).outlook, result.flow]
     if not any(risk.effect for risk in risks) and (dip := dip_clause(result.effects)):
         sentences.append(as_sentence(dip))
     return " ".join(filter(None, sentences))

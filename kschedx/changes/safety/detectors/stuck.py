@@ -61,7 +61,8 @@ def _rollouts(change: ChangeResult) -> Iterator[Risk]:
         clause = f"{each.subject} {would(is_certain=is_certain)} deadlock{when}"
         summary = change.summaries[owner]
         risk = Risk(RiskCode.STUCK, each.name, clause, summary.reason, is_certain, part=owner)
-        yield replace(risk, shared_cause=summary.shared_cause)
+        is_down = not each.stuck.new_pod and each.run.deadlocks_without_pods
+        yield replace(risk, says_is_down=is_down, shared_cause=summary.shared_cause)
 
 
 def _unfinished(change: ChangeResult) -> Iterator[Risk]:

@@ -249,7 +249,8 @@ class DeadlockCause(Record, dict=True):
             if down >= limit:
                 pods = f"{format_count(down, 'pod')} {agree(down, 'is', 'are')} down"
                 text = f"maxUnavailable {limit} lets no more old pods stop while {pods}"
-                yield Row(Label.STRATEGY, text)
+                # That a rollout ends at the first pod that does not start surprises nobody.
+                yield Row(Label.STRATEGY, text, is_detail=limit == 1)
         elif step is not None and step.name and needs_room:
             new = agree(step.new_pods, "the new one is", f"{step.new_pods} new ones are")
             yield Row(Label.STRATEGY, f"keeps {format_count(old, 'old pod')} until {new} Ready")

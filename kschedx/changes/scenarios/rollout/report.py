@@ -208,8 +208,12 @@ class RolloutRun(Record):
     @property
     def deadlock_point(self) -> str:
         """The words after "would deadlock": `where`, and whether the workload is then down."""
-        is_down = self.end_state.ready_before and self.wanted and not self.end_state.ready_after
-        return f"{self.where}, with no Ready pod" if is_down else self.where
+        return f"{self.where}, with no Ready pod" if self.deadlocks_without_pods else self.where
+
+    @property
+    def deadlocks_without_pods(self) -> bool:
+        """Whether a workload that had Ready pods, and wants some, is left with none."""
+        return bool(self.end_state.ready_before and self.wanted and not self.end_state.ready_after)
 
     @property
     def where(self) -> str:
