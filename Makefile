@@ -78,7 +78,7 @@ generated: $(VENV)/.installed-dev
 	$(VENV)/bin/python -m tests.output.render.test_schema
 	$(VENV)/bin/python -m tests.output.render.test_screens
 	$(VENV)/bin/python -m tests.output.render.test_schedulers_page
-	$(VENV)/bin/python -m tests.check.test_rule_table
+	$(VENV)/bin/python -m tests.findings.test_rule_table
 	$(VENV)/bin/python -m tests.advice.test_fixes_page
 	$(VENV)/bin/python -m tests.diagnosis.explain.test_diagnosis_table
 	$(VENV)/bin/python -m tests.output.render.test_options_page

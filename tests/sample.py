@@ -13,7 +13,7 @@ MAX_SECONDS_OF_CASE: Final = 0.1
 """`make test` leaves out a test function whose average case takes longer."""
 MAX_SECONDS_OF_FUNCTION: Final = 0.5
 """`make test` takes a tenth of the cases of a test function that takes longer in all."""
-WHOLE: Final = ("tests/cases/test_reports.py", "tests/changes/safety/test_verdicts.py")
+WHOLE: Final = ("tests/cases/test_reports.py", "tests/changes/detection/test_verdicts.py")
 """`make test` has all of these, whatever they take: each is the only case of a cause or a risk."""
 PARTS: Final = range(10)
 """The values of the parameter `part`, for a law that loops over many inputs. 0 is the sample."""

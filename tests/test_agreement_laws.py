@@ -31,8 +31,8 @@ from kschedx.model.snapshot.files.manifests import Manifests
 from kschedx.model.snapshot.files.yaml_values import read_value
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot
-from tests.changes.safety.recordings import report_of, tried
-from tests.check.sets import document, manifests
+from tests.changes.detection.recordings import report_of, tried
+from tests.findings.sets import document, manifests
 from tests.questions import QUESTIONS, read_once
 
 _HAS_WORKLOAD = re.compile(r"""kind"?: "?(Deployment|StatefulSet|DaemonSet|Rollout|CloneSet)""")

@@ -8,7 +8,7 @@ import pytest
 from tests import case_files
 from tests.case_files import FIXTURES, Documented, ReportCase, read_case
 from tests.cases import expected, expected_autoscaler, expected_volcano
-from tests.changes.safety.changes import TABLE
+from tests.changes.detection.changes import TABLE
 from tests.questions import QUESTIONS, REPORTS
 
 TESTS = Path(__file__).parent

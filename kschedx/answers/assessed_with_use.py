@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 from kschedx.answers.setup import Setup
 from kschedx.base.work import work_checkpoint
-from kschedx.changes.safety.result import ChangeResult
+from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.snapshot.snapshot import Snapshot
 
 

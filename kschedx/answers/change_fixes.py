@@ -2,7 +2,7 @@
 
 from kschedx.advice.pipeline import advise
 from kschedx.advice.problems.change_fixes import ChangeFixes
-from kschedx.changes.safety.result import ChangeResult
+from kschedx.changes.detection.result import ChangeResult
 
 
 def fixes_of(result: ChangeResult, *, wants_all: bool) -> ChangeFixes:

@@ -17,23 +17,23 @@ from kschedx.changes.deploy.manifests.removals import find_unknown_removals
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.operated.pod_sets import resources_in
 from kschedx.changes.deploy.target import CHANGED, NEW, Target
-from kschedx.changes.risks.risk import RiskTopic, Verdict
-from kschedx.changes.safety.assumptions import assumptions_of
-from kschedx.changes.safety.dry_runs import dry_run_notes, unasked_policies
-from kschedx.changes.safety.new_pods.additions import assumed_additions, notes_on_additions
-from kschedx.changes.safety.result import AssessmentOptions
-from kschedx.check.assumed_cluster import (
+from kschedx.changes.verdicts.risk import RiskTopic, Verdict
+from kschedx.changes.detection.assumptions import assumptions_of
+from kschedx.changes.detection.dry_runs import dry_run_notes, unasked_policies
+from kschedx.changes.detection.new_pods.additions import assumed_additions, notes_on_additions
+from kschedx.changes.detection.result import AssessmentOptions
+from kschedx.findings.assumed_cluster import (
     assumption,
     lacks_assumed_node,
     own_clusters,
     with_base,
 )
-from kschedx.check.baseline import with_current_names
-from kschedx.check.check import advised, compare_with_base, find, merge_both_cases
-from kschedx.check.fields import with_fields
-from kschedx.check.findings import Checked, CheckOutcome, Finding, worse_than
-from kschedx.check.rules import NOT_CHECKED, RULE_OF_TOPIC, is_error, outcome_of
-from kschedx.check.settings import CheckSettings
+from kschedx.findings.baseline import with_current_names
+from kschedx.findings.check import advised, compare_with_base, find, merge_both_cases
+from kschedx.findings.fields import with_fields
+from kschedx.findings.findings import Checked, CheckOutcome, Finding, worse_than
+from kschedx.findings.rules import NOT_CHECKED, RULE_OF_TOPIC, is_error, outcome_of
+from kschedx.findings.settings import CheckSettings
 from kschedx.model.api.node import Node
 from kschedx.model.api.optional import QUEUE_LABEL
 from kschedx.model.cluster.missing_facts import assumed_no_quota

@@ -11,8 +11,8 @@ from kschedx.answers.finding_places import FindingPlaces
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import OnProgress, join_all, join_names, no_progress
 from kschedx.changes.deploy.manifests.plan import ManifestChange
-from kschedx.changes.safety.new_pods.additions import notes_on_additions
-from kschedx.check.findings import CheckOutcome, Finding
+from kschedx.changes.detection.new_pods.additions import notes_on_additions
+from kschedx.findings.findings import CheckOutcome, Finding
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.release import Release
 from kschedx.model.repository.accounts import parts_of

@@ -17,10 +17,10 @@ from kschedx.answers.upgrade import describe_timing
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import OnProgress, format_count, join_names, no_progress
-from kschedx.changes.safety.assess import assess
-from kschedx.changes.safety.card import answer_rows
-from kschedx.changes.safety.if_harmless import answer_outlook
-from kschedx.changes.safety.result import ChangeResult
+from kschedx.changes.detection.assess import assess
+from kschedx.changes.detection.card import answer_rows
+from kschedx.changes.detection.if_harmless import answer_outlook
+from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.analysis import created_pods
 from kschedx.changes.scenarios.drain.description import describe
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, DrainOptions

@@ -24,7 +24,7 @@ from kschedx.base.parallel import ParallelMap, map_sequentially
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.base.words import OnProgress, no_progress
-from kschedx.changes.risks.assessment import Assessment
+from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.scenarios.drain.maintenance import Maintenance
 from kschedx.model.api.node import Node
 from kschedx.model.cluster.names import domain_word

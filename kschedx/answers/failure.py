@@ -11,12 +11,12 @@ from kschedx.answers.targets import find_node
 from kschedx.answers.upgrade import describe_timing
 from kschedx.base.record import Record, replace
 from kschedx.base.words import agree, format_count, noun_and_names
-from kschedx.changes.risks.outcomes import failure_outcome
-from kschedx.changes.risks.risk import ChangeOutcome
-from kschedx.changes.safety.assess import assess
-from kschedx.changes.safety.card import answer_rows
-from kschedx.changes.safety.if_harmless import answer_outlook
-from kschedx.changes.safety.result import ChangeResult
+from kschedx.changes.verdicts.outcomes import failure_outcome
+from kschedx.changes.verdicts.risk import ChangeOutcome
+from kschedx.changes.detection.assess import assess
+from kschedx.changes.detection.card import answer_rows
+from kschedx.changes.detection.if_harmless import answer_outlook
+from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.failure import Failure, SimulatedFailure
 from kschedx.changes.scenarios.pods import name_pods
 from kschedx.diagnosis.rows.row import Label, Row

@@ -10,7 +10,7 @@ from kschedx.advice.edits.edit import Step
 from kschedx.advice.fix import Fix
 from kschedx.base.record import replace
 from kschedx.base.words import join_all
-from kschedx.check.findings import Finding
+from kschedx.findings.findings import Finding
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import Operation, escape_key
 from kschedx.model.repository.builds import Name, PlainFiles

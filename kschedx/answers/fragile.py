@@ -9,9 +9,9 @@ from typing import Final
 from kschedx.answers.node_cases import SimulatedCase, identity_of
 from kschedx.base.record import replace
 from kschedx.base.words import agree, few_names, format_count, join_all
-from kschedx.changes.risks.assessment import Assessment, counted_verdicts, if_doubts_are_harmless
-from kschedx.changes.risks.fragility import Fragility
-from kschedx.changes.risks.risk import RiskCode, Verdict
+from kschedx.changes.verdicts.assessment import Assessment, counted_verdicts, if_doubts_are_harmless
+from kschedx.changes.verdicts.fragility import Fragility
+from kschedx.changes.verdicts.risk import RiskCode, Verdict
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.reports.what_if import FragileWorkload
 

@@ -13,9 +13,9 @@ from itertools import islice
 from kschedx.answers.node_cases import Case, SimulatedCase
 from kschedx.base.record import replace
 from kschedx.base.work import free_of_charge
-from kschedx.changes.risks.assessment import Assessment
-from kschedx.changes.risks.risk import RiskCode
-from kschedx.changes.safety.next_runs import next_run_in
+from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.risk import RiskCode
+from kschedx.changes.detection.next_runs import next_run_in
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.cluster.claims import named_claims

@@ -14,9 +14,9 @@ from kschedx.answers.upgrade_target import RequestedChange, apply_requested_chan
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import OnProgress, format_count, no_progress
-from kschedx.changes.risks.assessment import Assessment
-from kschedx.changes.risks.outcomes import change_outcome
-from kschedx.changes.risks.risk import ChangeOutcome, RiskCode
+from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.outcomes import change_outcome
+from kschedx.changes.verdicts.risk import ChangeOutcome, RiskCode
 from kschedx.changes.scenarios.rollout.change import container_of, with_container, with_replicas
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.diagnosis.rows.row import Label, Row, within_card

@@ -10,15 +10,15 @@ from kschedx.advice.problems.risk import first_fix
 from kschedx.answers.failure import outcome_of_failure
 from kschedx.answers.limited import work_limit_for
 from kschedx.base.record import Record, replace
-from kschedx.changes.risks.assessment import Assessment
-from kschedx.changes.risks.fragility import Fragility
-from kschedx.changes.risks.outcomes import change_outcome, failure_outcome
-from kschedx.changes.risks.risk import DRAIN, ChangeOutcome, Risk, RiskCode
-from kschedx.changes.safety.assess import assess
-from kschedx.changes.safety.detectors.availability import explained
-from kschedx.changes.safety.fragility import fragility_of
-from kschedx.changes.safety.grace_periods import grace_rows
-from kschedx.changes.safety.result import AssessmentOptions, ChangeResult
+from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.fragility import Fragility
+from kschedx.changes.verdicts.outcomes import change_outcome, failure_outcome
+from kschedx.changes.verdicts.risk import DRAIN, ChangeOutcome, Risk, RiskCode
+from kschedx.changes.detection.assess import assess
+from kschedx.changes.detection.detectors.availability import explained
+from kschedx.changes.detection.fragility import fragility_of
+from kschedx.changes.detection.grace_periods import grace_rows
+from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.changes.scenarios.drain.blocked_pods import refusal_without_option
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason, UnevictedPod
 from kschedx.changes.scenarios.drain.maintenance import Maintenance

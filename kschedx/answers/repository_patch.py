@@ -10,7 +10,7 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.base.words import has_hidden_characters, join_names
 from kschedx.changes.deploy.manifests.plan import ManifestChange
-from kschedx.check.findings import Finding, Severity
+from kschedx.findings.findings import Finding, Severity
 from kschedx.model.repository.clusters import Cluster
 from kschedx.model.repository.origins import Edits
 from kschedx.model.repository.patches import unified_diff

@@ -23,14 +23,14 @@ from kschedx.changes.deploy.errors import in_line
 from kschedx.changes.deploy.kubectl.reader import Script
 from kschedx.changes.deploy.simulated import ScriptRun, SimulatedScript
 from kschedx.changes.deploy.steps import CommandEnd
-from kschedx.changes.risks.outcomes import change_outcome
-from kschedx.changes.risks.risk import ChangeOutcome, RiskCode, Verdict
-from kschedx.changes.safety.assess import assess
-from kschedx.changes.safety.card import answer_rows, main_summary
-from kschedx.changes.safety.if_harmless import answer_outlook
-from kschedx.changes.safety.raised_maximum import at_raised_maximum
-from kschedx.changes.safety.result import ChangeResult
-from kschedx.changes.safety.runs import script_in
+from kschedx.changes.verdicts.outcomes import change_outcome
+from kschedx.changes.verdicts.risk import ChangeOutcome, RiskCode, Verdict
+from kschedx.changes.detection.assess import assess
+from kschedx.changes.detection.card import answer_rows, main_summary
+from kschedx.changes.detection.if_harmless import answer_outlook
+from kschedx.changes.detection.raised_maximum import at_raised_maximum
+from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.detection.runs import script_in
 from kschedx.changes.scenarios.rollout.analysis import ready_clause
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.model.cluster.clock import format_rounded

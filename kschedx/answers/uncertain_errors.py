@@ -5,9 +5,9 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ManifestChange
-from kschedx.changes.risks.risk import RiskTopic
-from kschedx.check.findings import Finding, Severity
-from kschedx.check.settings import CheckSettings
+from kschedx.changes.verdicts.risk import RiskTopic
+from kschedx.findings.findings import Finding, Severity
+from kschedx.findings.settings import CheckSettings
 from kschedx.model.api.workloads.workload import Scalable
 from kschedx.output.reports.check import CheckReport
 from kschedx.replay.simulate.pod_limit import MAX_PODS_IN_CLUSTER

@@ -13,11 +13,11 @@ from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.base.errors import KschedxError
 from kschedx.base.parallel import ParallelMap, map_sequentially
 from kschedx.base.record import field, replace
-from kschedx.changes.safety.assess import assess
-from kschedx.changes.safety.card import answer_rows
-from kschedx.changes.safety.if_harmless import answer_outlook
-from kschedx.changes.safety.result import AssessmentOptions, ChangeResult
-from kschedx.changes.safety.rollout_result import RolloutResult
+from kschedx.changes.detection.assess import assess
+from kschedx.changes.detection.card import answer_rows
+from kschedx.changes.detection.if_harmless import answer_outlook
+from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
+from kschedx.changes.detection.rollout_result import RolloutResult
 from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.changes.scenarios.rollout.assumptions import assumption_on_grace, plain_assumptions
 from kschedx.changes.scenarios.rollout.change import (

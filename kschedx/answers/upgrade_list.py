@@ -19,8 +19,8 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.parallel import map_sequentially, split_into_parts
 from kschedx.base.record import replace
 from kschedx.base.words import OnProgress, few_names, format_count, no_progress
-from kschedx.changes.risks.assessment import Assessment
-from kschedx.changes.risks.risk import RiskCode
+from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.changes.scenarios.rollout.assumptions import NEVER_READY
 from kschedx.changes.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.changes.scenarios.rollout.change import (

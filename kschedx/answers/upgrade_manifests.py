@@ -22,9 +22,9 @@ from kschedx.changes.deploy.manifests.plan import (
 from kschedx.changes.deploy.manifests.removals import find_unknown_removals
 from kschedx.changes.deploy.manifests.simulated import apply_non_workloads
 from kschedx.changes.deploy.target import NEW, Target
-from kschedx.changes.risks.assessment import Assessment
-from kschedx.changes.risks.risk import Doubt, Verdict
-from kschedx.changes.safety.refusals.fields import (
+from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.risk import Doubt, Verdict
+from kschedx.changes.detection.refusals.fields import (
     conflict_of,
     invalid_fields,
 )

@@ -39,8 +39,8 @@ from kschedx.cli.simulation_output import write_remarks
 from kschedx.cli.writing import write_report
 
 if TYPE_CHECKING:
-    from kschedx.check.findings import Finding
-    from kschedx.check.settings import CheckSettings
+    from kschedx.findings.findings import Finding
+    from kschedx.findings.settings import CheckSettings
     from kschedx.output.reports.check import CheckReport
 
 _NODES: Final = 3
@@ -343,7 +343,7 @@ def _with_options(report: "CheckReport", options: Sequence[str]) -> "CheckReport
 
 def _settings(path: str | None, *, ignored: bool) -> "CheckSettings":
     from kschedx.base.record import replace
-    from kschedx.check.settings import FILE, CheckSettings, settings_from
+    from kschedx.findings.settings import FILE, CheckSettings, settings_from
     from kschedx.model.snapshot.files.yaml_values import read_value
 
     if ignored and path is not None:
@@ -359,7 +359,7 @@ def _settings(path: str | None, *, ignored: bool) -> "CheckSettings":
 
 
 def _read_baseline(path: str | None) -> "list[Finding]":
-    from kschedx.check import baseline
+    from kschedx.findings import baseline
     from kschedx.model.snapshot.files.yaml_values import read_value
 
     if path is None:
@@ -378,7 +378,7 @@ def _write_baseline(report: "CheckReport", path: str) -> "CheckReport":
     Return the report with these findings marked as accepted.
     """
     from kschedx.base.record import replace
-    from kschedx.check import baseline
+    from kschedx.findings import baseline
     from kschedx.model.snapshot.files.save import write
 
     accepted = json.dumps(baseline.to_document(report.findings), indent=2) + "\n"

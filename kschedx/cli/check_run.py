@@ -15,11 +15,11 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import OnProgress, join_names, printable
 from kschedx.changes.deploy.manifests.plan import ManifestChange
-from kschedx.changes.risks.risk import RiskTopic
-from kschedx.check.assumed_cluster import assumed_cluster
-from kschedx.check.findings import Finding
-from kschedx.check.rules import RULE_OF_TOPIC
-from kschedx.check.settings import CheckSettings
+from kschedx.changes.verdicts.risk import RiskTopic
+from kschedx.findings.assumed_cluster import assumed_cluster
+from kschedx.findings.findings import Finding
+from kschedx.findings.rules import RULE_OF_TOPIC
+from kschedx.findings.settings import CheckSettings
 from kschedx.cli.live_cluster import LiveCluster
 from kschedx.cli.options import AskingOptions, AutoscalerOptions, Display, RenderingOptions, Sources
 from kschedx.cli.progress import progress_bar

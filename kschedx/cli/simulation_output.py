@@ -14,7 +14,7 @@ from kschedx.cli.reading import parse_seconds
 from kschedx.cli.writing import write_fix
 
 if TYPE_CHECKING:
-    from kschedx.check.fail_on import Strictness
+    from kschedx.findings.fail_on import Strictness
     from kschedx.model.cluster.clock import Timing
     from kschedx.model.snapshot.snapshot import Snapshot
     from kschedx.output.reports.drain import DrainReport
@@ -59,8 +59,8 @@ def timing_of(stop_seconds: float | None, start_seconds: float) -> "Timing":
 
 def strictness_of(fail_on: Sequence[str] | None, accept: Sequence[str] | None) -> "Strictness":
     """Return what --fail-on and --accept set. Raises UsageError."""
-    from kschedx.check.accept import Acceptance
-    from kschedx.check.fail_on import Strictness
+    from kschedx.findings.accept import Acceptance
+    from kschedx.findings.fail_on import Strictness
 
     accepted = (Acceptance.parse(each, "--accept") for each in accept or ())
     return Strictness.of(fail_on or ()).accepting(accepted)

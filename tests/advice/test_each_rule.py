@@ -27,7 +27,7 @@ from tests import builders
 from tests.advice.cards import of_cell, of_release, why
 from tests.advice.objects import namespaced
 from tests.advice.order_cases import option
-from tests.changes.safety.changes import CHANGES
+from tests.changes.detection.changes import CHANGES
 from tests.questions import FIXTURES, QUESTIONS, ask, shared_reading
 from tests.replay.simulate.clusters import deployment, node
 

@@ -13,7 +13,7 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.pipeline import ManualProblem, advise
 from kschedx.advice.trials.review import Review
 from tests.advice.cards import of_cell
-from tests.changes.safety.changes import CHANGES
+from tests.changes.detection.changes import CHANGES
 from tests.differences.questions import recorded_questions
 from tests.grid.cells import CELLS
 from tests.model.repository.trees import CLUSTER, chart, needs_programs, write

@@ -17,8 +17,8 @@ import yaml
 from kschedx.model.repository.plain_values import with_operations
 from tests.case_files import ADVICE_CASES, FIXTURES
 from tests.cases.patterns import first_lines, first_numbered_fix, matched, numbered_fixes, unmatched
-from tests.changes.safety.manifests import saved
-from tests.changes.safety.recordings import risks_of, tried
+from tests.changes.detection.manifests import saved
+from tests.changes.detection.recordings import risks_of, tried
 from tests.form import without_reports
 from tests.questions import ask
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from kschedx.model.snapshot.files.yaml_values import read_value
-from tests.check.sets import COMPLETE, node, workload
+from tests.findings.sets import COMPLETE, node, workload
 from tests.cli.action import ACTION, act
 
 OFF = "check: {failOn: never}\n"

@@ -11,11 +11,11 @@ import jsonschema
 import pytest
 import xmlschema
 
-from kschedx.check.rules import RULES
+from kschedx.findings.rules import RULES
 from kschedx.cli.main import run
 from kschedx.output.render.github import render_github
 from kschedx.output.render.markdown import render_markdown
-from tests.check.sets import (
+from tests.findings.sets import (
     budget,
     cluster,
     existing_set,

@@ -12,7 +12,7 @@ import pytest
 
 from kschedx.cli.main import run
 from kschedx.model.snapshot.files.yaml_values import read_value
-from tests.check.sets import (
+from tests.findings.sets import (
     COMPLETE,
     budget,
     document,

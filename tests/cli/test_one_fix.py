@@ -11,7 +11,7 @@ import pytest
 
 from kschedx.cli.main import run
 from kschedx.model.snapshot.files.yaml_values import read_value
-from tests.changes.safety.manifests import deployment, running
+from tests.changes.detection.manifests import deployment, running
 from tests.questions import ask
 from tests.screens import Screen
 

@@ -8,7 +8,7 @@ import pytest
 from kschedx.advice.commands.run_rows import command_rows
 from kschedx.advice.edits.edit import Step
 from kschedx.advice.edits.manual import APPLY
-from kschedx.changes.risks.assumption import Assumption, assumption_rows
+from kschedx.changes.verdicts.assumption import Assumption, assumption_rows
 from kschedx.model.cluster.references import ObjectName
 from tests.questions import ask
 from tests.replay.simulate.clusters import Raw, daemon_set, deployment, node, pod

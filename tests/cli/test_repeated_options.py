@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.changes.safety.failing_clusters import ClusterFile, in_zones
+from tests.changes.detection.failing_clusters import ClusterFile, in_zones
 from tests.questions import ask
 from tests.replay.autoscalers.cloud_clusters import ZONE
 

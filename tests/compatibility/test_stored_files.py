@@ -15,7 +15,7 @@ from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.ecosystem.tool_options import ARGO_CD_FORCE
 from kschedx.model.snapshot.admission.object_options import ObjectOptions
 from kschedx.model.snapshot.files.load import read_files
-from tests.changes.safety.recordings import risks_of, tried
+from tests.changes.detection.recordings import risks_of, tried
 
 FOLDER = Path(__file__).parents[1] / "fixtures" / "compatibility"
 SNAPSHOTS = {

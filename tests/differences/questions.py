@@ -9,8 +9,8 @@ from typing import NamedTuple
 
 from tests.case_files import FIXTURES, UPGRADE_CASES
 from tests.cases import expected_volcano
-from tests.changes.safety import recordings
-from tests.changes.safety.changes import CHANGES
+from tests.changes.detection import recordings
+from tests.changes.detection.changes import CHANGES
 from tests.judges.helm import record, verdicts
 from tests.questions import QUESTIONS
 from tests.work.large_clusters import LARGE_QUESTIONS, arguments_of

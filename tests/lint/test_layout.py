@@ -12,7 +12,7 @@ from typing import NamedTuple
 import pytest
 
 from kschedx.advice.remedies.table import REMEDIES
-from kschedx.changes.safety.detectors import table
+from kschedx.changes.detection.detectors import table
 from kschedx.model.api.workloads.named_pods import NamedPods
 from kschedx.model.snapshot.kinds import POD_OWNERS
 from kschedx.replay.schedulers.kube.profile import PLUGINS as PROFILE_PLUGINS
@@ -264,7 +264,7 @@ def test_few_lines_test_for_a_workload_kind() -> None:
     assert len(lines) <= MAX_TESTS_FOR_A_KIND, lines
 
 
-DETECTORS = PACKAGE / "changes" / "safety" / "detectors"
+DETECTORS = PACKAGE / "changes" / "detection" / "detectors"
 
 
 def test_only_the_detectors_build_a_risk() -> None:

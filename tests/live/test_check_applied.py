@@ -15,7 +15,7 @@ from typing import Any, Final
 
 import pytest
 
-from tests.check.sets import budget, document, node, pod_spec, workload
+from tests.findings.sets import budget, document, node, pod_spec, workload
 from tests.judges.live.control_plane import Api, ControlPlane, free_port
 from tests.live.namespaces import Asked
 

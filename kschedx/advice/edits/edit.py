@@ -17,7 +17,7 @@ from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.release import is_older
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import Templated, Workload
-from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.operators import Operated
 from kschedx.model.cluster.ownership import (
     template_owner,

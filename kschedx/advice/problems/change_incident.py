@@ -37,7 +37,7 @@ from kschedx.advice.trials.risk_of_change import changed_nodes
 from kschedx.advice.trials.search import SearchLimits, Solver, Trial, search
 from kschedx.base.record import cached_property, replace
 from kschedx.base.work import Allowance, SearchKind
-from kschedx.changes.risks.risk import RiskCode
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.changes.scenarios.rollout.report import FailedEdits
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.experiment import Wanted

@@ -22,17 +22,17 @@ from kschedx.advice.wording.fixes import wording_for
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply, recorded_for
 from kschedx.changes.deploy.target import SCALED, Target, workloads_of
-from kschedx.changes.risks.origin import RiskFacts
-from kschedx.changes.safety.facts import (
+from kschedx.changes.verdicts.origin import RiskFacts
+from kschedx.changes.detection.facts import (
     HarmByApply,
     JobNotAdmitted,
     MissingKey,
     PodsNotCreated,
     WrongNodeName,
 )
-from kschedx.changes.safety.new_pods.pending import PodsWithoutNode
-from kschedx.changes.safety.result import AssessmentOptions
-from kschedx.changes.safety.rollout_result import AssessedRollout
+from kschedx.changes.detection.new_pods.pending import PodsWithoutNode
+from kschedx.changes.detection.result import AssessmentOptions
+from kschedx.changes.detection.rollout_result import AssessedRollout
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.node_view import NodeView

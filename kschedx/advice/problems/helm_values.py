@@ -36,10 +36,10 @@ from kschedx.changes.deploy.helm.commands import Rendering
 from kschedx.changes.deploy.helm.set_arguments import Arguments, MayPrint, key_text, ways_to_set
 from kschedx.changes.deploy.helm.upgrade import Upgrade
 from kschedx.changes.deploy.simulated import SimulatedScript
-from kschedx.changes.risks.risk import Issue, RiskCode
-from kschedx.changes.safety.assess import assess
-from kschedx.changes.safety.detectors.namespaces import is_namespace_loss
-from kschedx.changes.safety.result import ChangeResult
+from kschedx.changes.verdicts.risk import Issue, RiskCode
+from kschedx.changes.detection.assess import assess
+from kschedx.changes.detection.detectors.namespaces import is_namespace_loss
+from kschedx.changes.detection.result import ChangeResult
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.field_paths import leaves_in
 from kschedx.model.api.json_patch import Operation

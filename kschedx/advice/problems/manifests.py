@@ -12,11 +12,11 @@ from kschedx.advice.remedies.corrections.search import corrections_for, may_be_c
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.manifests.simulated import ManifestApply
-from kschedx.changes.risks.origin import NEXT_ROLLOUT, Suspect
-from kschedx.changes.risks.risk import Issue, RiskTopic
-from kschedx.changes.safety.manifests import assess_manifests
-from kschedx.changes.safety.new_pods.analysis import NewPodAnalysis
-from kschedx.changes.safety.result import ChangeResult
+from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, Suspect
+from kschedx.changes.verdicts.risk import Issue, RiskTopic
+from kschedx.changes.detection.manifests import assess_manifests
+from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
+from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.api.field_paths import address_in
 from kschedx.replay.apiserver.corrections import Correction
 

@@ -28,7 +28,7 @@ from kschedx.base.words import agree, few_names, format_count
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import Target
-from kschedx.changes.safety.new_pods.pending import PodsWithoutNode
+from kschedx.changes.detection.new_pods.pending import PodsWithoutNode
 from kschedx.diagnosis.explain.investigation import Investigation
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import OwnerReference

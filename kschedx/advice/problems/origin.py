@@ -14,8 +14,8 @@ from kschedx.advice.problems.corrected import CorrectedProblem, RefusedFieldProb
 from kschedx.advice.problems.origin_search import OriginSearch
 from kschedx.advice.remedies.corrections.refused_fields import way_out, with_old_value
 from kschedx.base.record import replace
-from kschedx.changes.risks.origin import RiskOrigin
-from kschedx.changes.safety.facts import BudgetNeverAllows, MistypedValue, RefusedChange
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.detection.facts import BudgetNeverAllows, MistypedValue, RefusedChange
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import pods_of
 from kschedx.model.cluster.references import ObjectName

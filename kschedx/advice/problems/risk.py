@@ -37,11 +37,11 @@ from kschedx.advice.trials.search import Trial
 from kschedx.advice.wording.fixes import worded, wording_for
 from kschedx.base.record import cached_property, field, replace
 from kschedx.base.work import Allowance, SearchKind
-from kschedx.changes.risks.origin import NEXT_ROLLOUT, RiskOrigin
-from kschedx.changes.risks.outcomes import change_outcome
-from kschedx.changes.risks.risk import DRAIN, ChangeOutcome, Risk, RiskCode
-from kschedx.changes.safety.detectors.availability import preemptors_of
-from kschedx.changes.safety.result import ChangeResult
+from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
+from kschedx.changes.verdicts.outcomes import change_outcome
+from kschedx.changes.verdicts.risk import DRAIN, ChangeOutcome, Risk, RiskCode
+from kschedx.changes.detection.detectors.availability import preemptors_of
+from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, Suspect
 from kschedx.diagnosis.explain.history.culprit import Culprit

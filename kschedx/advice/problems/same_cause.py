@@ -8,8 +8,8 @@ from kschedx.advice.trials.goal import Goal, Tried
 from kschedx.advice.wording.joint_fixes import with_parts, with_result_row
 from kschedx.base.record import replace
 from kschedx.base.words import agree, few_names
-from kschedx.changes.risks.risk import RiskCode
-from kschedx.changes.safety.runs import drain_in
+from kschedx.changes.verdicts.risk import RiskCode
+from kschedx.changes.detection.runs import drain_in
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.diagnosis.rows.outcomes import both_or_all
 from kschedx.diagnosis.rows.row import Label, Row

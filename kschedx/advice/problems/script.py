@@ -24,11 +24,11 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ManifestChange, plan_apply
 from kschedx.changes.deploy.simulated import SimulatedScript
-from kschedx.changes.risks.origin import RiskOrigin
-from kschedx.changes.risks.risk import origin_of
-from kschedx.changes.safety.assess import assess
-from kschedx.changes.safety.detectors.namespaces import is_namespace_loss
-from kschedx.changes.safety.result import ChangeResult
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import origin_of
+from kschedx.changes.detection.assess import assess
+from kschedx.changes.detection.detectors.namespaces import is_namespace_loss
+from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.api.field_paths import with_field
 from kschedx.model.snapshot.files.manifests import parse_manifests
 from kschedx.replay.apiserver.corrections import Correction

@@ -24,7 +24,7 @@ from kschedx.diagnosis.rows.evictions import eviction_rows
 from kschedx.diagnosis.rows.outcomes import scheduled_pods
 from kschedx.diagnosis.rows.row import Label, Row, simulated
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.scheduler import Scheduler

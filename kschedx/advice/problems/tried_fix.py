@@ -34,9 +34,9 @@ from kschedx.advice.trials.next_rollout import repeat_rollout
 from kschedx.advice.wording.fixes import worded, wording_for
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import agree, few_names, format_count, join_names
-from kschedx.changes.risks.risk import Risk, RiskCode
-from kschedx.changes.risks.same_risk import grouped_risks, shared_clause
-from kschedx.changes.safety.runs import script_in
+from kschedx.changes.verdicts.risk import Risk, RiskCode
+from kschedx.changes.verdicts.same_risk import grouped_risks, shared_clause
+from kschedx.changes.detection.runs import script_in
 from kschedx.changes.scenarios.drain.damage import long_grace_period
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.diagnosis.rows.effects import workload_name

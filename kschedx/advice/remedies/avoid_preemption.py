@@ -16,8 +16,8 @@ from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.incident import Proposal
 from kschedx.advice.trials.search import Trial
 from kschedx.base.record import replace
-from kschedx.changes.risks.risk import RiskCode
-from kschedx.changes.safety.detectors.availability import preemptors_of
+from kschedx.changes.verdicts.risk import RiskCode
+from kschedx.changes.detection.detectors.availability import preemptors_of
 from kschedx.diagnosis.explain.forecasts.higher_priority import MAX_USER_PRIORITY, priority_for
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY, amount

@@ -10,7 +10,7 @@ from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.incident import Proposal
 from kschedx.advice.trials.search import Trial
 from kschedx.base.record import replace
-from kschedx.changes.risks.risk import RiskCode
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.changes.scenarios.rollout.report import RolloutRun
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.model.api.pod import PodSchedulingGate

@@ -10,8 +10,8 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.risk_of_change import changed_nodes
-from kschedx.changes.risks.risk import RiskCode
-from kschedx.changes.safety.runs import drain_in
+from kschedx.changes.verdicts.risk import RiskCode
+from kschedx.changes.detection.runs import drain_in
 from kschedx.model.api.meta import LabelSelector, ObjectMeta
 from kschedx.model.api.pod import Pod, TopologySpreadConstraint
 from kschedx.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec

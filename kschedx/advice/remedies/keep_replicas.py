@@ -8,8 +8,8 @@ from kschedx.advice.edits.edit import Edits
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.goal import Goal
 from kschedx.changes.deploy.simulated import SimulatedScript
-from kschedx.changes.risks.risk import RiskCode
-from kschedx.changes.safety.runs import script_in
+from kschedx.changes.verdicts.risk import RiskCode
+from kschedx.changes.detection.runs import script_in
 from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectIdentity, ObjectName

@@ -10,9 +10,9 @@ from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.words import join_names, noun_and_names
 from kschedx.changes.deploy.manifests.scaling import ReplicasReset
-from kschedx.changes.risks.origin import RiskFacts, RiskOrigin
-from kschedx.changes.safety.detectors.namespaces import namespaces_in_words
-from kschedx.changes.safety.facts import (
+from kschedx.changes.verdicts.origin import RiskFacts, RiskOrigin
+from kschedx.changes.detection.detectors.namespaces import namespaces_in_words
+from kschedx.changes.detection.facts import (
     ApplyConflict,
     BudgetNeverAllows,
     BudgetOverJobs,

@@ -11,7 +11,7 @@ from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.search import Trial
 from kschedx.base.record import replace
 from kschedx.base.words import agree, capitalized, few_names, join_all
-from kschedx.changes.risks.risk import RiskCode
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.cluster.start_obstacles import KeyMismatch
 from kschedx.model.snapshot.admission.requirements import Requirement, requirements_of
 from kschedx.replay.simulate.live_pod import LivePod

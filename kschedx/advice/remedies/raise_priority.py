@@ -23,7 +23,7 @@ from kschedx.diagnosis.explain.forecasts.higher_priority import (
 )
 from kschedx.diagnosis.explain.forecasts.priority_claim import has_claim_to_priority
 from kschedx.model.api.scheduling import PREEMPT_NEVER
-from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.names import top_workload
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.attempt import Attempt

@@ -17,7 +17,7 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.advice.trials.search import Trial
-from kschedx.changes.risks.risk import RiskCode
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.ownership import ordinal

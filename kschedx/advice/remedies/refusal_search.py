@@ -47,8 +47,8 @@ from kschedx.advice.wording.fixes import wording_for
 from kschedx.base.record import replace
 from kschedx.base.words import agree, few_names, format_count
 from kschedx.base.work import Allowance, SearchKind
-from kschedx.changes.safety.detectors.stuck import stuck_workload
-from kschedx.changes.safety.result import AssessmentOptions
+from kschedx.changes.detection.detectors.stuck import stuck_workload
+from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.changes.scenarios.pending_pod import evidence_of
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.diagnosis.explain.evidence import Subject, workload_evidence

@@ -21,7 +21,7 @@ from kschedx.advice.trials.culprit import DROPS_NODE_RULE, drops_new_rule, takes
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.incident import Proposal
 from kschedx.base.similar import near_names
-from kschedx.changes.risks.risk import RiskCode
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import show_node_term

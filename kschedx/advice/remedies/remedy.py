@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.base.deferred import ByClass
 from kschedx.base.record import Record, field
-from kschedx.changes.risks.risk import RiskCode
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.pod_creation import CreationRefusal

@@ -14,7 +14,7 @@ from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.search import Trial
 from kschedx.base.record import replace
 from kschedx.base.words import few_names
-from kschedx.changes.risks.risk import Risk, RiskCode
+from kschedx.changes.verdicts.risk import Risk, RiskCode
 from kschedx.changes.scenarios.failure import SimulatedFailure
 from kschedx.changes.scenarios.missing_pods import unreachable_volume
 from kschedx.diagnosis.rows.row import Label, Row

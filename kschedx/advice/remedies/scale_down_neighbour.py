@@ -20,7 +20,7 @@ from kschedx.diagnosis.explain.forecasts.higher_priority import MAX_USER_PRIORIT
 from kschedx.model.api.quantity import CPU, MEMORY
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.ownership import Owner, template_owner
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.replay.simulate.controllers.kinds import controller_of

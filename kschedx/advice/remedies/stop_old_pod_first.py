@@ -14,7 +14,7 @@ from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.incident import Incident, Proposal
-from kschedx.changes.risks.risk import RiskCode
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.explain.diagnoses.waiting import RolloutStuck
 from kschedx.model.api.json_patch import apply_patch
 from kschedx.model.api.pod import Pod

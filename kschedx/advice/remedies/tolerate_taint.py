@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.edits.placement import AddToleration
 from kschedx.advice.remedies.remedy import Remedy
-from kschedx.changes.risks.risk import RiskCode
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.node import UNSCHEDULABLE, Node, Taint
 from kschedx.model.api.workloads.workload import Rollable

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 from kschedx.advice.edits.workloads import SetPartition
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.incident import Proposal
-from kschedx.changes.risks.risk import RiskCode
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.snapshot.snapshot import key_of
 
 if TYPE_CHECKING:

@@ -21,13 +21,13 @@ from kschedx.advice.trials.search import Trial
 from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.base.words import few_names
 from kschedx.base.work import Allowance, SearchKind, extra_work_limit
-from kschedx.changes.risks.risk import Risk, RiskCode, origin_of
-from kschedx.changes.safety.detectors.availability import preemptors_of, workload_risks
-from kschedx.changes.safety.detectors.stuck import stuck_workload
-from kschedx.changes.safety.detectors.table import assess_one_order
-from kschedx.changes.safety.next_pod import NextPod
-from kschedx.changes.safety.result import AssessmentOptions, ChangeResult
-from kschedx.changes.safety.runs import drain_in, rollouts_in, script_in
+from kschedx.changes.verdicts.risk import Risk, RiskCode, origin_of
+from kschedx.changes.detection.detectors.availability import preemptors_of, workload_risks
+from kschedx.changes.detection.detectors.stuck import stuck_workload
+from kschedx.changes.detection.detectors.table import assess_one_order
+from kschedx.changes.detection.next_pod import NextPod
+from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
+from kschedx.changes.detection.runs import drain_in, rollouts_in, script_in
 from kschedx.changes.scenarios.drain.damage import outcome_of
 from kschedx.changes.scenarios.drain.description import describe
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance

@@ -6,7 +6,7 @@ from typing import Final, cast
 from kschedx.advice.edits.drains import AddReplicaForDrain, OneNodeAtATime, OrderNodes
 from kschedx.advice.repetition import Occasion, Repetition
 from kschedx.advice.trials.goal import Tried
-from kschedx.changes.risks.risk import RiskCode
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.drain.maintenance import (
     Drain,

@@ -11,7 +11,7 @@ from kschedx.base.work import MAX_EXTRA_WORK, spare_limit
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY, exact
-from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.views import ClusterView
 
 _STEPS: Final = {CPU: 1, MEMORY: 2**20}

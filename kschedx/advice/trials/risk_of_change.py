@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.advice.edits.edit import Edit
 from kschedx.base.record import Record, cached_property
-from kschedx.changes.risks.risk import Risk
-from kschedx.changes.safety.result import AssessmentOptions
-from kschedx.changes.safety.runs import drain_in, script_in
+from kschedx.changes.verdicts.risk import Risk
+from kschedx.changes.detection.result import AssessmentOptions
+from kschedx.changes.detection.runs import drain_in, script_in
 from kschedx.changes.scenarios.drain.variants import Blockers
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.model.api.meta import Object

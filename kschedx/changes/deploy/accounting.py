@@ -7,7 +7,7 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import few_names
 from kschedx.changes.deploy.kind_roles import KindRole, role_of_write
 from kschedx.changes.deploy.treatments import Treatment, treatment_at
-from kschedx.changes.risks.risk import Doubt, DoubtCode
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.schema import Schema
 from kschedx.model.api.validation import InvalidField, dotted
 from kschedx.model.api.workloads.workload import Workload

@@ -9,7 +9,7 @@ from kschedx.changes.deploy.commands import DeleteObjects, EditObjects
 from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.deploy.steps import CommandEnd
 from kschedx.changes.deploy.waits import why_in_vain
-from kschedx.changes.risks.risk import would
+from kschedx.changes.verdicts.risk import would
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload

@@ -13,7 +13,7 @@ from kschedx.changes.deploy.kubectl.edits import Edit
 from kschedx.changes.deploy.request import DeletedOwner, Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.selection import Selection
-from kschedx.changes.risks.risk import Doubt, DoubtCode
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.missing_input import saving_rows
 from kschedx.model.api.core import Service, ServiceAccount

@@ -1,7 +1,7 @@
 """Why a script cannot be read, is refused by the cluster, or cannot be decided."""
 
 from kschedx.base.errors import KschedxError, UsageError
-from kschedx.changes.risks.risk import Doubt, DoubtCode
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.diagnosis.rows.row import Row
 
 

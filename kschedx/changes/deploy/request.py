@@ -3,7 +3,7 @@
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, field
 from kschedx.base.words import spellings
-from kschedx.changes.risks.risk import Doubt, DoubtCode
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.references import ObjectName

@@ -10,7 +10,7 @@ from kschedx.changes.deploy.contents import contents_after, contents_before
 from kschedx.changes.deploy.kind_roles import KindRole, role_of
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
-from kschedx.changes.risks.risk import DoubtCode
+from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.quantity import whole
 from kschedx.model.api.schema import Value

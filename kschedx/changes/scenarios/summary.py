@@ -5,7 +5,7 @@ from typing import Final, Self
 
 from kschedx.base.record import Record, replace
 from kschedx.base.words import few_names
-from kschedx.changes.risks.risk import Doubt, DoubtCode
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.changes.scenarios.missing_input import input_rows, saving_rows
 from kschedx.changes.scenarios.pods import name_pods
 from kschedx.diagnosis.rows.evictions import eviction_rows, rows_beside_table

@@ -42,7 +42,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.workload import Templated, Workload
 from kschedx.model.cluster.events import events_of
-from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.names import relative_name, workload_name
 from kschedx.model.cluster.needs import Need
 from kschedx.model.cluster.node_kinds import is_control_plane

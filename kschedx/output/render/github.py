@@ -6,7 +6,7 @@ Upstream: actions/toolkit packages/core/src/command.ts (escapeData, escapeProper
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.check.findings import Finding, Severity
+from kschedx.findings.findings import Finding, Severity
 from kschedx.output.reports.check import CheckReport
 
 _COMMANDS: Final = {

@@ -8,7 +8,7 @@ from typing import Final
 from xml.etree import ElementTree
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.check.findings import Finding
+from kschedx.findings.findings import Finding
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.output.reports.check import CheckReport

@@ -9,8 +9,8 @@ from urllib.parse import quote
 
 import msgspec
 
-from kschedx.check.findings import Finding
-from kschedx.check.rules import RULES, Rule
+from kschedx.findings.findings import Finding
+from kschedx.findings.rules import RULES, Rule
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.output.reports.check import CheckReport
 

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from kschedx.changes.risks.risk import Verdict
+from kschedx.changes.verdicts.risk import Verdict
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
-from kschedx.check.findings import Severity
+from kschedx.findings.findings import Severity
 
 if TYPE_CHECKING:
     from kschedx.output.reports.check import CheckReport

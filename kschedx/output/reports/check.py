@@ -9,13 +9,13 @@ from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import agree, capitalized, format_count, join_all, join_names
 from kschedx.changes.deploy.manifests.plan import deletions
-from kschedx.changes.risks.assessment import Assessment
-from kschedx.changes.risks.assumption import Assumption
-from kschedx.changes.risks.risk import Doubt, RiskCode, Verdict
-from kschedx.changes.safety.new_pods.additions import AssumedAddition
-from kschedx.check.accept import not_accepted
-from kschedx.check.fail_on import FailOn, Strictness
-from kschedx.check.findings import (
+from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.assumption import Assumption
+from kschedx.changes.verdicts.risk import Doubt, RiskCode, Verdict
+from kschedx.changes.detection.new_pods.additions import AssumedAddition
+from kschedx.findings.accept import not_accepted
+from kschedx.findings.fail_on import FailOn, Strictness
+from kschedx.findings.findings import (
     Checked,
     CheckOutcome,
     Finding,
@@ -23,7 +23,7 @@ from kschedx.check.findings import (
     Severity,
     position,
 )
-from kschedx.check.rules import NOT_CHECKED, RULE
+from kschedx.findings.rules import NOT_CHECKED, RULE
 from kschedx.diagnosis.rows.row import Row
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.files.field_path import ManifestField

@@ -6,7 +6,7 @@ from typing import Final
 from kschedx.advice.fix import RejectedFix
 from kschedx.base.published import Hidden, published
 from kschedx.base.words import end_sentence
-from kschedx.changes.risks.assessment import Assessment
+from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.reports.report import Report
 from kschedx.replay.simulate.effect import Effect, LastingLoss, lasting_losses

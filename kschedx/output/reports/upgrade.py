@@ -7,8 +7,8 @@ from kschedx.advice.fix import Fix, fix_by_number
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, field
 from kschedx.base.words import agree, few_names, format_count, join_names
-from kschedx.changes.risks.assessment import Assessment, counted_verdicts
-from kschedx.changes.risks.risk import Doubt, Verdict
+from kschedx.changes.verdicts.assessment import Assessment, counted_verdicts
+from kschedx.changes.verdicts.risk import Doubt, Verdict
 from kschedx.changes.scenarios.rollout.report import (
     ArrivalSearch,
     FailedEdits,

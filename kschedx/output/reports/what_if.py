@@ -7,10 +7,10 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.published import Hidden, NodeNames, published
 from kschedx.base.record import Record
 from kschedx.base.words import Paragraph, as_sentence, few_names
-from kschedx.changes.risks.assessment import Assessment
-from kschedx.changes.risks.blamed_part import BlamedPart
-from kschedx.changes.risks.fragility import Fragility
-from kschedx.changes.risks.risk import ChangeOutcome, Risk, Verdict
+from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.blamed_part import BlamedPart
+from kschedx.changes.verdicts.fragility import Fragility
+from kschedx.changes.verdicts.risk import ChangeOutcome, Risk, Verdict
 from kschedx.changes.scenarios.rollout.report import Search
 from kschedx.model.cluster.references import ObjectName
 from kschedx.output.reports.drain import DrainReport

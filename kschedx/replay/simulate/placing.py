@@ -6,7 +6,7 @@ from itertools import islice
 from typing import Final
 
 from kschedx.base.work import MAX_EXTRA_WORK, Units
-from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.new_nodes import lasting_taints
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.placement import HOSTNAME, RequiredNodeAffinity, untolerated_taints

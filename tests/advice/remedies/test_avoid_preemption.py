@@ -1,7 +1,7 @@
 """The new pods of a change do not preempt others."""
 
 from tests.advice.cards import Card, applied
-from tests.changes.safety.changes import CHANGES
+from tests.changes.detection.changes import CHANGES
 from tests.replay.simulate.clusters import deployment, node
 
 URGENT = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "value": 1000}

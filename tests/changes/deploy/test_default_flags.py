@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from tests.changes.safety.manifests import deployment, messages, running, saved
-from tests.changes.safety.recordings import merged, tried
+from tests.changes.detection.manifests import deployment, messages, running, saved
+from tests.changes.detection.recordings import merged, tried
 from tests.questions import ask
 
 

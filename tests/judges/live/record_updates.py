@@ -3,7 +3,7 @@
     python -m tests.judges.live.record_updates BINARIES COUNT SEED [FILE]
 
 It prints how the verdicts of `check` compare. With FILE, it also writes the record that
-tests/check/upgrades/test_claims_and_services.py replays.
+tests/findings/upgrades/test_claims_and_services.py replays.
 """
 
 import contextlib
@@ -18,7 +18,7 @@ from collections import Counter
 from pathlib import Path
 
 from kschedx.cli.main import run
-from tests.check.sets import node
+from tests.findings.sets import node
 from tests.judges.live.control_plane import MERGE, ControlPlane
 
 MODES = ("--client-side", "--server-side")

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from tests.check.sets import COMPLETE, document, node
+from tests.findings.sets import COMPLETE, document, node
 from tests.judges.repositories.places import Place, Settings, places_in
 from tests.judges.repositories.programs import git, in_copy_of, root_of
 from tests.questions import ask

@@ -1,6 +1,6 @@
 """Whether `try` tells the recorded scripts that did harm from those that did none."""
 
-from tests.changes.safety.recordings import TIMING, risks_of, tried
+from tests.changes.detection.recordings import TIMING, risks_of, tried
 
 RIGHT = ("rightly ok", "named")
 _NEVER_INVENTED = ("loss", "removed", "no-restart")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.pools import pools_of
 from tests.builders import cluster, node, pod
 

@@ -20,7 +20,7 @@ from kschedx.model.cluster.pod_creation import NotCreated
 from kschedx.model.cluster.workload import state_of
 from kschedx.model.cluster.workload_progress import why_not_replaced
 from tests.builders import RELEASE, pod, snapshot
-from tests.check import sets
+from tests.findings import sets
 
 TEMPLATE = {
     "spec": {

@@ -7,7 +7,7 @@ import json
 
 import pytest
 
-from tests.check.sets import document, workload
+from tests.findings.sets import document, workload
 from tests.model.repository.trees import (
     FINE,
     URL,

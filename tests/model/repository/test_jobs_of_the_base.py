@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.check.sets import document
+from tests.findings.sets import document
 from tests.model.repository.trees import (
     CLUSTER,
     commit,

@@ -8,7 +8,7 @@ import yaml
 
 from kschedx.model.repository.plain_values import with_operations
 from kschedx.model.snapshot.files.yaml_values import documents
-from tests.check.sets import node
+from tests.findings.sets import node
 from tests.model.repository.trees import (
     CLUSTER,
     TEMPLATE,

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.changes.safety.recordings import risks_of, tried
+from tests.changes.detection.recordings import risks_of, tried
 from tests.model.repository.trees import CLUSTER, chart, needs_programs, write
 
 pytestmark = needs_programs

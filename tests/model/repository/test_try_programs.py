@@ -15,8 +15,8 @@ from kschedx.changes.deploy.helm.set_arguments import without_repeats
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.errors import RefusedError
-from tests.changes.safety.recordings import risks_of, tried
-from tests.check.sets import workload
+from tests.changes.detection.recordings import risks_of, tried
+from tests.findings.sets import workload
 from tests.model.repository.trees import (
     CLUSTER,
     as_yaml,

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.check.sets import document
+from tests.findings.sets import document
 from tests.model.repository.trees import (
     FINE,
     TEMPLATE,

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.check.sets import COMPLETE, node, workload
+from tests.findings.sets import COMPLETE, node, workload
 from tests.questions import ask
 
 needs_git = pytest.mark.skipif(not shutil.which("git"), reason="git is not installed")

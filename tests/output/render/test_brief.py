@@ -8,7 +8,7 @@ from unittest import mock
 import pytest
 
 from kschedx.base.words import as_sentence
-from kschedx.changes.risks.assessment import Assessment
+from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.output.render.brief import render_brief, render_proof
 from kschedx.output.reports.cards.card import Card
 from kschedx.output.reports.cards.drain import drain_card

@@ -10,7 +10,7 @@ import pytest
 from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.field_paths import with_field
 from tests.case_files import GOLDENS
-from tests.changes.safety import mistakes
+from tests.changes.detection import mistakes
 from tests.form import form_faults, too_wide
 from tests.output.render.terminal import on_terminal
 from tests.questions import KUEUE, REPORTS, ask

@@ -3,8 +3,8 @@
 A dry run on Kubernetes 1.34.3 has confirmed each verdict.
 """
 
-from tests.changes.safety.manifests import cron_job, deployment, manifest, template
-from tests.changes.safety.recordings import merged
+from tests.changes.detection.manifests import cron_job, deployment, manifest, template
+from tests.changes.detection.recordings import merged
 
 _CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
 _VOLUMES = [{"name": "a", "emptyDir": {}}]

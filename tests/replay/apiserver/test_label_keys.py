@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.changes.safety.manifests import deployment, running, saved
-from tests.changes.safety.recordings import tried
+from tests.changes.detection.manifests import deployment, running, saved
+from tests.changes.detection.recordings import tried
 
 OWN = {"matchLabels": {"app": "new"}}
 OTHER = {"matchLabels": {"tier": "a"}}

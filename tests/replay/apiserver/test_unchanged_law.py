@@ -2,7 +2,7 @@
 
 import json
 
-from tests.changes.safety.recordings import report_of
+from tests.changes.detection.recordings import report_of
 from tests.questions import read_once
 from tests.replay.apiserver.deployed import FILES, deployed_in
 

@@ -4,7 +4,7 @@ import pytest
 
 from kschedx.answers.drain import DrainPlan, simulate_drain
 from kschedx.output.render.text.fixes import render_fix
-from tests.changes.safety.failing_clusters import ClusterFile, karpenter_in_zone_a
+from tests.changes.detection.failing_clusters import ClusterFile, karpenter_in_zone_a
 from tests.replay.autoscalers.node_pools import node_pool
 from tests.replay.simulate.clusters import budget, choice, cluster, deployment, pod, stateful_set
 from tests.replay.simulate.drains import HOST, ZONE, answer, pool, with_volumes

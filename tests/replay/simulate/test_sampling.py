@@ -3,7 +3,7 @@
 from unittest.mock import patch
 
 from kschedx.replay.simulate import sampling
-from tests.changes.safety.manifests import deployment, named, running, saved
+from tests.changes.detection.manifests import deployment, named, running, saved
 from tests.questions import ask
 
 

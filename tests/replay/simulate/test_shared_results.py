@@ -47,7 +47,7 @@ def test_results_that_are_taken_over_equal_fresh_ones(cluster_file, monkeypatch)
         return result
 
     monkeypatch.setattr(World, "shared", compare)
-    monkeypatch.setattr("kschedx.changes.safety.orders._orders_worth_trying", lambda first: 6)
+    monkeypatch.setattr("kschedx.changes.detection.orders._orders_worth_trying", lambda first: 6)
     ask("drain", cluster_file)
 
     assert len(taken_over) > 100

@@ -19,7 +19,7 @@ from kschedx.model.api.cluster_autoscaler import NodeGroupStatus
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.dead_nodes import dead_zones
-from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.pools import pools_of
 from kschedx.model.cluster.views import ClusterView

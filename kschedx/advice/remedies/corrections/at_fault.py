@@ -5,10 +5,10 @@ from typing import Any, Final
 
 from kschedx.advice.remedies.corrections.change_parts import ChangePart
 from kschedx.base.record import Record, cached_property
-from kschedx.changes.risks.origin import Suspect
-from kschedx.changes.risks.risk import Issue, Risk, RiskCode
-from kschedx.changes.safety import suspects
-from kschedx.changes.safety.result import ChangeResult
+from kschedx.changes.verdicts.origin import Suspect
+from kschedx.changes.verdicts.risk import Issue, Risk, RiskCode
+from kschedx.changes.detection import suspects
+from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.api.field_paths import Path, is_item, leaves_in
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.pod_creation import SecurityRefusal

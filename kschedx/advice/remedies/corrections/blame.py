@@ -10,9 +10,9 @@ from kschedx.base.record import Record, cached_property, field
 from kschedx.base.work import Units, charge_ahead
 from kschedx.changes.deploy.kind_roles import KindRole, role_of
 from kschedx.changes.deploy.treatments import Treatment
-from kschedx.changes.risks.assessment import Assessment
-from kschedx.changes.risks.risk import Doubt, DoubtCode, Issue, Risk, RiskCode, is_about_request
-from kschedx.changes.safety.result import ChangeResult
+from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, Risk, RiskCode, is_about_request
+from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.api.field_paths import leaves_in
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod

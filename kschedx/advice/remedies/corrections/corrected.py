@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from kschedx.advice.candidate import Candidate
 from kschedx.base.record import Record
-from kschedx.changes.risks.blamed_part import BlamedPart
-from kschedx.changes.risks.risk import Issue
+from kschedx.changes.verdicts.blamed_part import BlamedPart
+from kschedx.changes.verdicts.risk import Issue
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 
 if TYPE_CHECKING:

@@ -10,7 +10,7 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import few_names
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
-from kschedx.changes.safety.refusals.fields import refused_fields
+from kschedx.changes.detection.refusals.fields import refused_fields
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.validation import InvalidField
 from kschedx.model.cluster.references import ObjectName

@@ -19,7 +19,7 @@ from kschedx.advice.remedies.corrections.wording import (
 from kschedx.base.record import Record, field, replace
 from kschedx.base.work import Allowance, SearchKind, Units, charge_ahead
 from kschedx.changes.deploy.treatments import Treatment
-from kschedx.changes.risks.risk import (
+from kschedx.changes.verdicts.risk import (
     Doubt,
     DoubtCode,
     Issue,
@@ -28,7 +28,7 @@ from kschedx.changes.risks.risk import (
     RiskTopic,
     is_about_request,
 )
-from kschedx.changes.safety.facts import KnownCorrection
+from kschedx.changes.detection.facts import KnownCorrection
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.field_paths import Path, field_at, is_item
 from kschedx.model.api.node import Node

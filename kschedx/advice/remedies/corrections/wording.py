@@ -14,11 +14,11 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.similar import meant_name
 from kschedx.base.words import agree, capitalized, few_names, format_count, noun_and_names
-from kschedx.changes.risks.assessment import Assessment
-from kschedx.changes.risks.blamed_part import BlamedPart
-from kschedx.changes.risks.risk import Doubt, Issue, Risk, RiskCode, RiskTopic, Verdict
-from kschedx.changes.risks.same_risk import grouped_risks, shared_clause
-from kschedx.changes.safety.result import ChangeResult
+from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.blamed_part import BlamedPart
+from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskTopic, Verdict
+from kschedx.changes.verdicts.same_risk import grouped_risks, shared_clause
+from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.rollout.description import workload_outcome
 from kschedx.diagnosis.rows.row import Label, Row, simulated
 from kschedx.model.api.json_patch import operations

@@ -18,7 +18,7 @@ from kschedx.base.record import Record, replace
 from kschedx.changes.deploy.manifests.plan import ApplyPlan, delete_objects, without_pods_of
 from kschedx.changes.deploy.manifests.simulated import ManifestApply, SimulatedApply
 from kschedx.changes.deploy.target import NEW, Target
-from kschedx.changes.safety.refusals.claim_expansion import expansion_of
+from kschedx.changes.detection.refusals.claim_expansion import expansion_of
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod

@@ -7,7 +7,7 @@ from itertools import islice
 from kschedx.advice.remedies.moves.removals import spare_amount
 from kschedx.base.work import Units, charge
 from kschedx.model.api.quantity import PODS
-from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView

@@ -17,7 +17,7 @@ from kschedx.base.work import MAX_EXTRA_WORK
 from kschedx.model.api.node import Node
 from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.dead_nodes import dead_zones
-from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.pod_view import PodView

@@ -18,7 +18,7 @@ from kschedx.model.api.selectors import NodeSelector
 from kschedx.model.cluster.claims import bound_volumes
 from kschedx.model.cluster.dead_nodes import dead_zones
 from kschedx.model.cluster.device_claims import device_claim_name, with_claims
-from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.new_nodes import lasting_taints, per_node_labels
 from kschedx.model.cluster.node_kinds import (
     is_control_plane,

@@ -18,7 +18,7 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.rejections.funnel import Stage
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.node_kinds import closed_control_plane
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.pod_view import PodView

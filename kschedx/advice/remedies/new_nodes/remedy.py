@@ -22,7 +22,7 @@ from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.advice.trials.places import would_be_shown
 from kschedx.advice.trials.search import Trial
 from kschedx.base.record import replace
-from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.ownership import workload_kind
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.attempt import Attempt

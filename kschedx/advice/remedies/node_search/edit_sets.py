@@ -33,7 +33,7 @@ from kschedx.diagnosis.explain.rejections.closest_nodes import (
     choices_per_node,
 )
 from kschedx.model.api.node import UNSCHEDULABLE
-from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.node_kinds import (
     is_control_plane,
     is_made_by_provider,

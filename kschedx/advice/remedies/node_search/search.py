@@ -42,7 +42,7 @@ from kschedx.diagnosis.explain.forecasts.if_pods_leave import ByHand
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.attachments import unattachable_nodes
-from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.ownership import template_owner
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.restart_groups import stopped_with

@@ -43,7 +43,7 @@ from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.selection import Selection, named_in
 from kschedx.changes.deploy.write_manifests import WriteManifests
-from kschedx.changes.risks.risk import Doubt, DoubtCode
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import DEFAULT_NAMESPACE
 from kschedx.model.api.pod import Pod

@@ -23,7 +23,7 @@ from kschedx.changes.deploy.helm.revisions import (
 )
 from kschedx.changes.deploy.helm.values import Values, coalesced, leaves, printed_values
 from kschedx.changes.deploy.kubectl.flags import Call
-from kschedx.changes.risks.risk import DoubtCode
+from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.release import Release
 from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.repository.builds import Name, as_json, first_mapping

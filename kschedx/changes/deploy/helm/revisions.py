@@ -8,7 +8,7 @@ from typing import Any, Final
 from kschedx.base.record import Record, cached_property
 from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.selection import named_in
-from kschedx.changes.risks.risk import DoubtCode
+from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.meta import Object
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import (

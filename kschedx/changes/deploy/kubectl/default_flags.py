@@ -19,7 +19,7 @@ from kschedx.changes.deploy.kubectl.flags import (
     verb_of,
 )
 from kschedx.changes.deploy.shell.programs import kubectl_arguments, program_of
-from kschedx.changes.risks.risk import Doubt, DoubtCode
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 
 ReadDefaults = Callable[[], Mapping[str, Mapping[str, str]]]
 """A function that returns the value of each flag, by commands such as "apply" or "set env"."""

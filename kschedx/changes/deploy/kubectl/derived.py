@@ -12,7 +12,7 @@ from kschedx.changes.deploy.kubectl.flags import Call
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.write_manifests import WriteManifests
-from kschedx.changes.risks.risk import DoubtCode
+from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.meta import Object
 from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.workload import Scalable

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from kschedx.changes.deploy.errors import UndecidedError, UnreadableError
 from kschedx.changes.deploy.kubectl.flags import Call
-from kschedx.changes.risks.risk import DoubtCode
+from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.label_syntax import is_label, label_key_error
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import NO_EXECUTE, NO_SCHEDULE, PREFER_NO_SCHEDULE, Node

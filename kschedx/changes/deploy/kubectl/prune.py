@@ -19,7 +19,7 @@ from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.write_manifests import WriteManifests
-from kschedx.changes.risks.risk import Doubt, DoubtCode
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.meta import Object
 from kschedx.model.api.selectors import Selector
 from kschedx.model.ecosystem.deploy_tools import KUBECTL

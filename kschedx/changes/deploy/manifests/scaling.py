@@ -15,7 +15,7 @@ from itertools import product
 from kschedx.base.record import Record, cached_property
 from kschedx.base.words import format_count
 from kschedx.changes.deploy.manifests.sync import Sync
-from kschedx.changes.risks.origin import RiskFacts
+from kschedx.changes.verdicts.origin import RiskFacts
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.workload import Scalable

@@ -8,7 +8,7 @@ from typing import Final
 from kschedx.base.record import Record, field
 from kschedx.base.words import few_names, join_names
 from kschedx.changes.deploy.target import CHANGED, NEW, SAME, Target, WorkloadDifference
-from kschedx.changes.risks.origin import Suspect
+from kschedx.changes.verdicts.origin import Suspect
 from kschedx.model.api.meta import Object
 from kschedx.model.api.validation import InvalidField
 from kschedx.model.api.workloads.named_pods import NamedPods

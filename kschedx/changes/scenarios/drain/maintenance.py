@@ -8,7 +8,7 @@ from typing import Final, Self, cast
 
 from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.base.words import OnProgress, no_progress
-from kschedx.changes.risks.risk import Doubt, DoubtCode
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.changes.scenarios.drain.kubectl import (
     BlockReason,
     DrainedNode,

@@ -5,7 +5,7 @@ from typing import Self
 
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import format_count
-from kschedx.changes.risks.risk import Doubt
+from kschedx.changes.verdicts.risk import Doubt
 from kschedx.changes.scenarios.rollout.assumptions import assumption_on_grace, deciding_assumptions
 from kschedx.changes.scenarios.rollout.change import RESTARTED, action_of, differences, is_under_way
 from kschedx.changes.scenarios.rollout.new_pods import extra_pods, search_blocking_pod

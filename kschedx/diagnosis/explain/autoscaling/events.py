@@ -26,7 +26,7 @@ from kschedx.model.cluster.events import (
     names_any,
 )
 from kschedx.model.cluster.health import missing_machines
-from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.needs import GIVE_UP_SECONDS, RETRY_SECONDS
 from kschedx.model.cluster.ownership import pods_in_namespace
 from kschedx.model.cluster.statements import Origin

@@ -14,7 +14,7 @@ from kschedx.base.deferred import ByClass, inherited_entry
 from kschedx.base.record import Record, cached_property
 from kschedx.diagnosis.explain.rejections.blockers import is_cordon, is_cordon_taint
 from kschedx.model.cluster.accounting import is_extended
-from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.node_kinds import closed_control_plane
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.taints import CONTROL_PLANE, STARTING, TEMPORARY

@@ -16,7 +16,7 @@ from kschedx.diagnosis.explain.resources.requests import resource_request
 from kschedx.diagnosis.explain.resources.room import is_resized, reserving_pods
 from kschedx.model.api.node import Taint
 from kschedx.model.api.quantity import show, show_shortfall
-from kschedx.model.cluster.home import MIN_NODES_FOR_POOLS, Home
+from kschedx.model.cluster.target_pools import MIN_NODES_FOR_POOLS, Home
 from kschedx.model.cluster.names import domain_word
 from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.pod_view import PodView

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.changes.risks.assessment import Assessment
+from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.render.statements.statement import (
     BriefStatement,

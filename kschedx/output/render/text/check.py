@@ -9,8 +9,8 @@ from typing import Final
 from rich.cells import cell_len
 
 from kschedx.base.words import as_sentence, few_names, join_names
-from kschedx.changes.risks.assumption import assumption_rows
-from kschedx.check.findings import Severity
+from kschedx.changes.verdicts.assumption import assumption_rows
+from kschedx.findings.findings import Severity
 from kschedx.model.snapshot.files.field_path import ManifestField
 from kschedx.output.render import tones
 from kschedx.output.render.text.card import (

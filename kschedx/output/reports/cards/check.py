@@ -5,7 +5,7 @@ from typing import Final
 
 from kschedx.advice.fix import Fixes
 from kschedx.base.words import few_names
-from kschedx.check.findings import Severity
+from kschedx.findings.findings import Severity
 from kschedx.output.reports.cards.card import Card, Tone, WhatToDo
 from kschedx.output.reports.check import Problem
 

@@ -8,8 +8,8 @@ from operator import attrgetter
 from typing import Final
 
 from kschedx.base.words import few_names, format_count, join_all
-from kschedx.changes.risks.fragility import Fragility
-from kschedx.changes.risks.risk import would
+from kschedx.changes.verdicts.fragility import Fragility
+from kschedx.changes.verdicts.risk import would
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.clock import format_rounded
 from kschedx.output.reports.cards.card import Entry

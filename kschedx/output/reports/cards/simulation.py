@@ -2,8 +2,8 @@
 
 from typing import Final
 
-from kschedx.changes.risks.assessment import Assessment
-from kschedx.changes.risks.risk import Verdict
+from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.risk import Verdict
 from kschedx.output.reports.cards.card import Tone
 
 _TONES: Final = {

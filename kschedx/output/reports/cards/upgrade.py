@@ -7,7 +7,7 @@ from typing import Final
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.fix import Fixes
 from kschedx.base.words import agree, few_names, join_all
-from kschedx.changes.risks.assessment import if_doubts_are_harmless
+from kschedx.changes.verdicts.assessment import if_doubts_are_harmless
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.diagnosis.rows.effects import table_of
 from kschedx.diagnosis.rows.row import Label, Row, in_label_order

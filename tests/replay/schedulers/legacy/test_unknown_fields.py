@@ -18,7 +18,7 @@ from kschedx.output.render.text.why import render_why
 from kschedx.replay.schedulers.legacy.cycle import LegacyScheduler
 from kschedx.replay.schedulers.legacy.unknown_fields import unknown_fields
 from tests.builders import node, pod, snapshot
-from tests.check.sets import manifests, workload
+from tests.findings.sets import manifests, workload
 from tests.replay.simulate.clusters import cluster, stateful_set
 from tests.replay.simulate.clusters import node as simulated_node
 from tests.replay.simulate.clusters import workload as workload_in

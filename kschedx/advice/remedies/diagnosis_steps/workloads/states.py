@@ -46,7 +46,7 @@ from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import Scalable, Workload
 from kschedx.model.cluster import workload_progress as progress
 from kschedx.model.cluster.claims import writable_claims
-from kschedx.model.cluster.home import Home
+from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.names import object_name
 from kschedx.model.cluster.printed_commands import (
     delete_command,

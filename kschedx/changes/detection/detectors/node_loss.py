@@ -1,0 +1,77 @@
+"""The pods that fit no other node if their node is lost."""
+
+from collections.abc import Iterator, Mapping
+
+from kschedx.base.record import Record
+from kschedx.base.words import agree
+from kschedx.changes.deploy.target import Target
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
+from kschedx.changes.detection.pod_counts import part_of
+from kschedx.changes.detection.result import ChangeResult
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.references import ObjectName
+from kschedx.replay.simulate.change import Change, Settle
+from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.failure import FailNodes
+from kschedx.replay.simulate.run import run
+
+
+class _Loss(Record):
+    """The effect that the loss of one node has on one workload."""
+
+    node: str
+    pods: int
+    unplaced: int
+    """The number of lost pods whose replacement gets no node."""
+
+
+def detect(change: ChangeResult) -> Iterator[Risk]:
+    """Yield each workload with the node whose failure leaves most of its pods Pending."""
+    if not change.options.node_loss:
+        return
+    by_pod = {live.key: t for t in change.targets for live in t.pods_in(change.world)}
+    by_workload: dict[ObjectName, list[_Loss]] = {}
+    for node in sorted(change.world.cluster.nodes):
+        for name, loss in _losses(change, node, by_pod):
+            if loss.unplaced > 0:
+                by_workload.setdefault(name, []).append(loss)
+    for name, losses in by_workload.items():
+        worst = max(losses, key=lambda loss: loss.unplaced)
+        pods = part_of(worst.unplaced, worst.pods, "pod")
+        verb = agree(worst.unplaced, "fits", "fit")
+        others = Row(Label.NODES, f"the loss of any of {len(losses)} nodes leaves pods Pending")
+        origin = RiskOrigin(
+            name,
+            f"{name} could not replace its pods if {worst.node} were lost",
+            f"{pods} there {verb} no other node",
+            (others,) if losses[1:] else (),
+            amount=worst.unplaced,
+        )
+        yield Risk.of(RiskCode.SIDE_EFFECT, RiskTopic.NODE_LOSS, origin)
+
+
+def _losses(
+    change: ChangeResult, node: str, by_pod: Mapping[str, Target]
+) -> Iterator[tuple[ObjectName, _Loss]]:
+    """Simulate the loss of the node, and yield its effect on each workload of the manifests.
+
+    Bare pods and DaemonSets are left out, because their pods do not move to another node.
+    """
+    targets = (by_pod.get(pod.key) for pod in change.world.cluster.nodes[node].pods)
+    on_node = {
+        target.shown: target
+        for target in filter(None, targets)
+        if target.workload and not (target.workload.one_per_node or target.why_not_simulated)
+    }
+    if not on_node:
+        return
+    failure = FailNodes((node,), out_of_service=True)
+    result = run(change.plane, change.worst.result.snapshot, Change((failure, Settle())))
+    world = result.world
+    for subject, target in on_node.items():
+        effect = result.reader.effect(target.owner)
+        waiting = (live for live in pods_under(target.owner, world.store) if not live.node)
+        unknown = sum(not world.scheduler.serves(live.view) for live in waiting)
+        lost = effect.evicted.max
+        yield subject, _Loss(node, lost, min(effect.unplaced - unknown, lost))

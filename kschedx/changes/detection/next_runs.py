@@ -1,0 +1,301 @@
+"""Would the next run of each CronJob still start after a change?
+
+A CronJob has no pod for most of the day, so a lower quota or a new taint shows only at night.
+"""
+
+from collections.abc import Callable, Collection, Iterator, Sequence
+from typing import Final
+
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.work import stop_if_out_of_work
+from kschedx.changes.deploy.target import CHANGED, NEW, SAME, Target, changes_only_images
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
+from kschedx.changes.detection.kept_jobs import is_kept, jobs_in
+from kschedx.changes.detection.next_pod import NextPod, ScaleUps
+from kschedx.changes.scenarios.summary import Summary
+from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
+from kschedx.model.api.core import Namespace, ServiceAccount
+from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
+from kschedx.model.api.policy import LimitRange, ResourceQuota
+from kschedx.model.api.quantity import whole
+from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
+from kschedx.model.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim
+from kschedx.model.api.workloads.job import CronJob, Job
+from kschedx.model.api.workloads.workload import Workload, runs_on_schedule, runs_to_completion
+from kschedx.model.cluster.clock import Timing
+from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.pod_creation import CreationRefusal
+from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.quotas import JOBS, QuotaRefusal, job_refusal
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.required_objects import worst_lack
+from kschedx.model.cluster.start_obstacles import StartObstacle
+from kschedx.model.cluster.workload import jobs_of
+from kschedx.model.snapshot.admission.defaults import apply_defaults
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.replay.apiserver.write import Write
+from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.replay.simulate.world import World
+
+_KINDS_OF_CLUSTER: Final = (Node, CSINode, PersistentVolume, PriorityClass, RuntimeClass)
+"""The kinds whose objects can stop a pod in any namespace."""
+_KINDS_OF_NAMESPACE: Final = (
+    LimitRange,
+    Namespace,
+    PersistentVolumeClaim,
+    ResourceQuota,
+    ServiceAccount,
+)
+"""The kinds whose objects can stop only the pods of their own namespace."""
+
+
+class NextRun(NextPod):
+    """The next Job of a CronJob and its first pod, in one state of the cluster."""
+
+    cron_job: CronJob
+    with_new_limits: Collection[Owner] = ()
+    """The CronJobs whose history limits the change sets."""
+    keeps_all_jobs: bool = False
+    """Whether to assume that no Job is deleted before this run, instead of all that may be."""
+
+    @cached_property
+    def source(self) -> Object:
+        return self.cron_job
+
+    @cached_property
+    def pod(self) -> PodView:
+        job = apply_defaults(self.cron_job.next_run(), self.plane.server)
+        return self.world.cluster.view(self.world.admission.next_pod_of(job))
+
+    @cached_property
+    def gone(self) -> Collection[str]:
+        """The pods of its earlier runs, and those of the Jobs that the change has started."""
+        world = self.world
+        earlier_runs = map(Owner.of, jobs_of(self.cron_job, world.snapshot))
+        workloads = filter(None, map(world.store.workloads.get, world.new_workloads))
+        started = [Owner.of(item) for item in workloads if item.runs_to_completion]
+        return {
+            live.key
+            for owner in (*earlier_runs, *started)
+            for live in world.store.pods_of_workload(owner)
+        }
+
+    @cached_property
+    def lack(self) -> StartObstacle | None:
+        return worst_lack(self.cron_job, self.world.snapshot)
+
+    @cached_property
+    def _deleted_jobs(self) -> list[Workload]:
+        if self.keeps_all_jobs:
+            return []
+        jobs = jobs_in(self.world, self.cron_job.namespace)
+        return [job for job in jobs if not is_kept(job, self.world, self.with_new_limits)]
+
+    @cached_property
+    def deleted(self) -> Collection[str]:
+        """The pods that have ended by then, and whose Jobs are deleted."""
+        store = self.world.store
+        pods = (live for job in self._deleted_jobs for live in store.pods_of(Owner.of(job)))
+        return {live.key for live in pods if live.terminal or live.key in self.gone}
+
+    @cached_property
+    def job_refusal(self) -> QuotaRefusal | None:
+        """Why a quota would not allow the Job itself; None if it would."""
+        namespace = self.cron_job.namespace
+        quotas = self.world.snapshot.in_namespace(ResourceQuota, namespace).values()
+        if not any(JOBS in quota.spec.hard for quota in quotas):
+            return None
+        existing = len(jobs_in(self.world, namespace)) - len(self._deleted_jobs)
+        if self.keeps_all_jobs:
+            # A quota also counts the Jobs that the input lacks.
+            first = self.world.initial.snapshot
+            reported = max(whole(quota.status.used.get(JOBS, 0)) for quota in quotas)
+            existing += max(0, reported - len(first.in_namespace(Job, namespace)))
+        return job_refusal(quotas, existing)
+
+    @property
+    def any_refusal(self) -> CreationRefusal | None:
+        return self.job_refusal or super().any_refusal
+
+    def why(self) -> Summary:
+        if (refusal := self.job_refusal) is None:
+            return super().why()
+        return Summary(refusal_reason(refusal), tuple(refusal_rows(refusal)))
+
+
+def next_run_in(world: World, plane: ControlPlane, cron_job: CronJob) -> NextRun:
+    """Return the test of one CronJob's next run in this state of the cluster."""
+    return NextRun(world, plane, ScaleUps(world), cron_job)
+
+
+def lacked_room_before(target: Target, before: Snapshot, plane: ControlPlane) -> bool:
+    """Return whether `target` is the run of a CronJob that had no room before the change either.
+
+    That is no excuse if the change makes its pod larger, or changes where it may run.
+    """
+    name = target.shown
+    stored = before.get(CronJob, f"{name.namespace}/{name.name}")
+    if name.kind != CronJob.kind_name or stored is None or stored.spec.suspend:
+        return False
+    old_job, new_job = (
+        apply_defaults(job, plane.server) for job in (stored.next_run(), target.item)
+    )
+    if not changes_only_images(replace(target, item=new_job, before=old_job)):
+        return False
+    old_run = next_run_in(World(plane, before, Timing()), plane, stored)
+    refusal = old_run.refusal or old_run.claim_refusal
+    if isinstance(refusal, QuotaRefusal) and refusal.need:
+        return True
+    return old_run.gets_node is False and old_run.evidence().shortage is not None
+
+
+class NextRuns(Record, dict=True):
+    """The next runs of the CronJobs that a change may affect.
+
+    The pods of a CronJob that the change writes are simulated with its other new pods. Of such a
+    run, only the creation of the Job is tested here.
+    """
+
+    world: World
+    plane: ControlPlane
+    before: Snapshot
+    targets: Sequence[Target]
+    """The workloads that the change writes."""
+    writes: Sequence[Write]
+    rolled_out: Callable[[], World] | None = None
+    """A function that returns the cluster after the rollouts, if `world` does not have them."""
+
+    @cached_property
+    def failing(self) -> dict[ObjectName, NextRun]:
+        """The runs that fail now, and would not without the change."""
+        failing = {}
+        for run in self._unchanged_runs:
+            stop_if_out_of_work()
+            earlier = self._earlier(run) if run.fails else None
+            if run.fails and not (earlier and earlier.fails):
+                failing[ObjectName.of(run.cron_job)] = run
+        for run in self._written_runs:
+            earlier = self._earlier(run) if run.job_refusal else None
+            if run.job_refusal and not (earlier and earlier.job_refusal):
+                failing[ObjectName.of(run.cron_job)] = run
+        return failing
+
+    @property
+    def refused_anyway(self) -> list[ObjectName]:
+        """The written CronJobs whose next Job a quota refuses, with or without the change."""
+        refused = (ObjectName.of(run.cron_job) for run in self._written_runs if run.job_refusal)
+        return [name for name in refused if name not in self.failing]
+
+    def doubts(self) -> Iterator[Doubt]:
+        """Yield the runs for which the change leaves quota only if other Jobs are deleted first."""
+        for run in (*self._unchanged_runs, *self._written_runs):
+            name = ObjectName.of(run.cron_job)
+            if name in self.failing or (refusal := _refusal_beside_all_jobs(run)) is None:
+                continue
+            earlier = self._earlier(run)
+            if earlier is None or not (earlier.fails or _refusal_beside_all_jobs(earlier)):
+                message = (
+                    f"the next Job of {name} starts only if other Jobs are deleted first: "
+                    f"{refusal.clause}"
+                )
+                code = DoubtCode.MAY_BE_REFUSED
+                yield Doubt(message, is_about_outcome=False, code=code, objects=(name,))
+
+    def _earlier(self, run: NextRun) -> NextRun | None:
+        """Return the same run without the change; None if there would have been no run."""
+        stored = self.before.get(CronJob, key_of(run.cron_job))
+        if stored is None or stored.spec.suspend:
+            return None
+        return next_run_in(self._first_world, self.plane, stored)
+
+    @cached_property
+    def _unchanged_runs(self) -> list[NextRun]:
+        cron_jobs = self._affected_cron_jobs()
+        if cron_jobs and self.rolled_out and self._needs_more_room:
+            return self._runs_of(cron_jobs, self.rolled_out())
+        return self._runs_of(cron_jobs, self.world)
+
+    @cached_property
+    def _written_runs(self) -> list[NextRun]:
+        """The runs of the other written CronJobs, in the namespaces that have a quota."""
+        last_versions = {write.name: write.new for write in self.writes if not write.refusals}
+        written = Snapshot().with_objects(filter(None, last_versions.values()))
+        tested = {ObjectName.of(run.cron_job) for run in self._unchanged_runs}
+        cron_jobs = []
+        for _, item in sorted(written.all(CronJob).items()):
+            if item.spec.suspend or ObjectName.of(item) in tested:
+                continue
+            if self.world.snapshot.in_namespace(ResourceQuota, item.namespace):
+                cron_jobs.append(item)
+        return self._runs_of(cron_jobs, self.world)
+
+    def _runs_of(self, cron_jobs: Sequence[CronJob], world: World) -> list[NextRun]:
+        if not cron_jobs:
+            return []
+        scale_ups = ScaleUps(world)
+        with_new_limits = {Owner.of(w.item) for w in self.writes if _sets_history_limit(w)}
+        return [NextRun(world, self.plane, scale_ups, item, with_new_limits) for item in cron_jobs]
+
+    def _affected_cron_jobs(self) -> list[CronJob]:
+        written = {target.shown for target in self.targets}
+        unchanged = []
+        for key, cron_job in sorted(self.world.snapshot.all(CronJob).items()):
+            stored = self.before.get(CronJob, key)
+            is_same = stored is not None and stored.spec == cron_job.spec
+            if is_same and not cron_job.spec.suspend and ObjectName.of(cron_job) not in written:
+                unchanged.append(cron_job)
+        if not unchanged or self._affects_all_namespaces:
+            return unchanged
+        namespaces = {namespace for _, namespace, _ in self.world.snapshot.rewritten}
+        for kind in _KINDS_OF_NAMESPACE:
+            namespaces.update(key.partition("/")[0] for key in self._changed_keys(kind))
+        for target in self.targets:
+            # A new Job counts for a quota even after it has finished.
+            namespace = target.item.namespace
+            if target.change == NEW and self.world.snapshot.in_namespace(ResourceQuota, namespace):
+                namespaces.add(namespace)
+        return [cron_job for cron_job in unchanged if cron_job.namespace in namespaces]
+
+    @property
+    def _affects_all_namespaces(self) -> bool:
+        if self._needs_more_room or any(self.world.webhooks.without_endpoint()):
+            return True
+        return any(self._changed_keys(kind) for kind in _KINDS_OF_CLUSTER)
+
+    @cached_property
+    def _needs_more_room(self) -> bool:
+        """Whether the change adds long-running pods, or may make them larger or move them.
+
+        A restart or a new image may also move pods, but so does every day in the cluster.
+        """
+        for target in self.targets:
+            if target.change == SAME or runs_to_completion(target.item):
+                continue
+            if target.change != CHANGED or not changes_only_images(target):
+                return True
+        return False
+
+    def _changed_keys(self, kind: type[Object]) -> list[str]:
+        return self.before.changed_keys(kind, self.world.snapshot)
+
+    @cached_property
+    def _first_world(self) -> World:
+        return World(self.plane, self.before, self.world.timing)
+
+
+def _sets_history_limit(write: Write) -> bool:
+    if write.new is None or not runs_on_schedule(write.new):
+        return False
+    return any(change.path[-1].endswith("JobsHistoryLimit") for change in write.changes)
+
+
+def _refusal_beside_all_jobs(run: NextRun) -> QuotaRefusal | None:
+    """Return the quota that stops a run only while Jobs exist that may be deleted before it."""
+    if not run.world.snapshot.in_namespace(ResourceQuota, run.cron_job.namespace):
+        return None
+    crowded = replace(run, keeps_all_jobs=True)
+    if run.any_refusal:
+        return None
+    refusal = crowded.any_refusal
+    return refusal if isinstance(refusal, QuotaRefusal) else None

@@ -1,0 +1,77 @@
+"""The words and fields for the manifests that the API server refuses, or may."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from kschedx.base.record import replace
+from kschedx.changes.deploy.manifests.plan import ApplyPlan
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Obstacle, RiskTopic
+from kschedx.changes.detection import suspects
+from kschedx.changes.detection.facts import RefusedChange, UnknownRelease, UnservedKind
+from kschedx.changes.detection.refusals.fields import (
+    conflict_of,
+    invalid_fields,
+    refused_fields,
+    unserved,
+)
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.api.served_kinds import served_kinds
+from kschedx.model.api.validation import InvalidField
+from kschedx.model.cluster.references import ObjectName
+
+_TOOLS: Final = "kubectl and a server-side apply refuse it, and other tools drop the field"
+
+
+def refusals_in(plan: ApplyPlan) -> Iterator[Obstacle]:
+    """Yield each refusal of a write, and each unknown field that a tool may refuse or drop."""
+    for name, invalid in invalid_fields(plan):
+        yield RiskTopic.INVALID_VALUE, _origin(name, invalid)
+    for name, refused in refused_fields(plan):
+        origin = replace(_origin(name, refused), facts=RefusedChange(refused))
+        yield RiskTopic.IMMUTABLE_FIELD, origin
+    for name, write in plan.sync.writes.items():
+        for unknown in write.ignored:
+            origin = replace(_origin(name, unknown, "may"), rows=(Row(Label.WHY, _TOOLS),))
+            yield RiskTopic.UNKNOWN_FIELD, origin
+        for dropped in write.dropped:
+            headline = f"Flux would silently drop a field of {name}"
+            yield RiskTopic.DROPPED_FIELD, replace(_origin(name, dropped), headline=headline)
+    for name, refused in unserved(plan):
+        if not _may_be_served(name, plan):
+            yield RiskTopic.NOT_SERVED, _not_served(name, refused, plan)
+    for target in (each for each in plan.targets if each.conflicts):
+        yield RiskTopic.CONFLICT, conflict_of(target)
+
+
+def possible_refusals(plan: ApplyPlan) -> Iterator[Doubt]:
+    """Yield the refusals that depend on what is not known."""
+    for name, refused in refused_fields(plan, certain=False):
+        origin = replace(_origin(name, refused, "may"), cause=(refused.message,))
+        yield Doubt.of(origin, DoubtCode.MAY_BE_REFUSED)
+    for name, refused in unserved(plan):
+        if _may_be_served(name, plan):
+            origin = replace(
+                _not_served(name, refused, plan),
+                headline=f"the API server may refuse {name}",
+                facts=UnknownRelease(),
+                about="apiVersion",
+            )
+            yield Doubt.of(origin, DoubtCode.MAY_BE_REFUSED)
+
+
+def _may_be_served(name: ObjectName, plan: ApplyPlan) -> bool:
+    manifest = plan.manifests.documents[name.parts]
+    return plan.sync.release.is_assumed and (manifest.api_version, manifest.kind) in served_kinds()
+
+
+def _origin(name: ObjectName, invalid: InvalidField, verb: str = "would") -> RiskOrigin:
+    headline, fields = f"the API server {verb} refuse {name}", suspects.of_invalid(invalid)
+    return RiskOrigin(name, headline, invalid.message, suspects=fields, about=invalid.field)
+
+
+def _not_served(name: ObjectName, refused: InvalidField, plan: ApplyPlan) -> RiskOrigin:
+    assert refused.remedy is not None
+    manifest, ((field, _),) = plan.manifests.documents[name.parts], refused.remedy.values
+    origin = replace(_origin(name, refused), suspects=suspects.at(field), cause=(refused.why,))
+    return replace(origin, facts=UnservedKind(refused, manifest))

@@ -1,0 +1,359 @@
+"""Finds the manifest fields that may be at fault for a risk.
+
+The fields are in order of preference, because a manifest may not have all of them.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import TYPE_CHECKING, Final
+
+from kschedx.changes.verdicts.origin import Suspect
+from kschedx.model.api.pod import PodSpec
+from kschedx.model.api.quantity import PODS, nano
+from kschedx.model.api.validation import Fault, InvalidField
+from kschedx.model.cluster.claims import named_claims
+from kschedx.model.cluster.pod_creation import CreationRefusal, ResourceRefusal
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.cluster.start_obstacles import StartObstacle
+from kschedx.model.snapshot.files.field_path import Where
+from kschedx.replay.engine.causes import claims, neighbours, placement, room
+
+if TYPE_CHECKING:
+    from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
+    from kschedx.diagnosis.explain.evidence import Evidence
+
+_REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
+_NODE_AFFINITY: Final = ("affinity", "nodeAffinity", _REQUIRED, "nodeSelectorTerms")
+_SPREAD: Final = ("topologySpreadConstraints", Where(("whenUnsatisfiable",), "DoNotSchedule"))
+
+
+def in_pod(*path: str | int | Where) -> Suspect:
+    """Name a field of the pod spec, such as "priorityClassName", as a possible cause."""
+    return Suspect(path, in_pod=True)
+
+
+def at(*paths: str) -> tuple[Suspect, ...]:
+    """Name manifest fields, such as "spec.strategy.type", as possible causes."""
+    return tuple(Suspect(tuple(re.sub(r"\[[^]]*\]", "", path).split("."))) for path in paths)
+
+
+STRATEGY: Final = at(
+    *(
+        f"spec.{strategy}.{field}"
+        for strategy in ("updateStrategy", "rolloutStrategy.rollingUpdateConfiguration")
+        for field in ("maxUnavailable", "maxSurge")
+    ),
+    *(f"spec.strategy.canary.{field}" for field in ("maxSurge", "antiAffinity", "trafficRouting")),
+    *(
+        f"spec.{strategy}{field}"
+        for strategy in ("strategy", "updateStrategy")
+        for field in (".rollingUpdate.maxUnavailable", ".rollingUpdate.maxSurge", ".type", "")
+    ),
+)
+BUDGET_LIMIT: Final = at("spec.maxUnavailable", "spec.minAvailable")
+PRIORITY_CLASS: Final = (in_pod("priorityClassName"),)
+
+
+_FREE_TEXT: Final = frozenset(
+    {"annotations", "args", "binaryData", "command", "data", "httpHeaders", "stringData", "value"}
+    | {"options", "parameters", "volumeAttributes"}
+)
+"""The fields that can hold anything, such as credentials."""
+
+
+def of_invalid(refused: InvalidField) -> tuple[Suspect, ...]:
+    """Return a refused field and then its parents, since a manifest lacks a value that it drops."""
+    path = tuple(
+        Where(("metadata", "name"), str(key)[1:-1]) if str(key).startswith("[") else key
+        for key in refused.path or refused.field.split(".")
+    )
+    is_private = refused.fault is Fault.UNKNOWN_FIELD or (
+        refused.fault is Fault.VALUE and not _FREE_TEXT.isdisjoint(path)
+    )
+    ends = (n for n in range(len(path), 0, -1) if isinstance(path[n - 1], str))
+    return tuple(Suspect(path[:n], hides_value=is_private) for n in ends)
+
+
+def replicas(count: int) -> tuple[Suspect, ...]:
+    """Return `spec.replicas` and `spec.parallelism` as fields to blame for the number of pods.
+
+    A field is blamed only if its value is `count`. If it differs, an autoscaler has overridden it.
+    """
+    return tuple(
+        Suspect(("spec", Where((key,), str(count)), key)) for key in ("replicas", "parallelism")
+    )
+
+
+def request(spec: PodSpec, resource: str, side: str = "requests") -> Iterator[Suspect]:
+    """Yield the fields that set the pod's largest request or limit for a resource."""
+    yield in_pod("resources", side, resource)
+    amounts = {
+        each.name: nano(getattr(each.resources, side).get(resource, 0))
+        for each in (*spec.containers, *spec.init_containers)
+    }
+    if any(amounts.values()):
+        yield from of_container(max(amounts, key=amounts.__getitem__), resource, side)
+
+
+def of_container(name: str, resource: str, side: str) -> Iterator[Suspect]:
+    """Yield the fields that set a container's request or limit for a resource."""
+    for key in (side, "limits"):  # a limit is also the default of its request
+        for group in ("containers", "initContainers"):
+            yield in_pod(group, Where(("name",), name), "resources", key, resource)
+
+
+def of_obstacle(obstacle: StartObstacle) -> tuple[Suspect, ...]:
+    """Return the field that keeps a pod from starting."""
+    if wanted := obstacle.requirement:
+        word = wanted.kind[0].lower() + wanted.kind[1:]
+        named, last = Where(("name",), wanted.name), "key" if wanted.key else "name"
+        of_key = (Where(("key",), wanted.key),) if wanted.key else ()
+        in_volume = "secretName" if word == "secret" else "name"
+        return (
+            in_pod("containers", "env", "valueFrom", f"{word}KeyRef", named, *of_key, last),
+            in_pod("containers", "envFrom", f"{word}Ref", named, "name"),
+            in_pod("volumes", word, Where((in_volume,), wanted.name), in_volume),
+        )
+    if obstacle.value and not obstacle.container:
+        *parents, last = obstacle.path
+        return (in_pod(*parents, Where((last,), obstacle.value), last), in_pod(parents[0]))
+    if not obstacle.container:
+        return (in_pod(*obstacle.path), in_pod(obstacle.path[0])) if obstacle.path else ()
+    which = Where(("name",), obstacle.container)
+    return tuple(in_pod(key, which, *obstacle.path) for key in ("containers", "initContainers"))
+
+
+def claim_name(claim: str) -> Iterator[Suspect]:
+    """Yield the field with which a pod uses the claim "namespace/name"."""
+    name = claim.rpartition("/")[2]
+    yield in_pod("volumes", "persistentVolumeClaim", Where(("claimName",), name), "claimName")
+
+
+def of_refusal(refusal: CreationRefusal) -> tuple[Suspect, ...]:
+    """Return the fields that make the API server reject a pod for a reason other than a quota."""
+    if isinstance(refusal, ResourceRefusal):
+        return tuple(of_container(refusal.container, refusal.resource, refusal.side))
+    return _OF_REFUSAL.get(refusal.code, ())
+
+
+_OF_REFUSAL: Final = {
+    "priority-class-missing": PRIORITY_CLASS,
+    "runtime-class-missing": (in_pod("runtimeClassName"),),
+    "service-account-missing": (in_pod("serviceAccountName"),),
+}
+
+
+def of_quota(spec: PodSpec, resource: str) -> tuple[Suspect, ...]:
+    """Return the fields that use a resource of a quota, such as "limits.cpu"."""
+    side = "limits" if resource.startswith("limits.") else "requests"
+    return tuple(request(spec, resource.removeprefix(f"{side}."), side))
+
+
+def of_diagnosis(diagnosis: Diagnosis, evidence: Evidence) -> tuple[Suspect, ...]:
+    """Return the manifest fields that keep a pod from getting a node; empty if none is to blame."""
+    find = BY_DIAGNOSIS.get(diagnosis.code)
+    return (*dict.fromkeys(find(evidence) if find else ()), *oversized_requests(evidence))
+
+
+def oversized_requests(evidence: Evidence) -> Iterator[Suspect]:
+    """Yield the fields of the requests that exceed the allocatable amount of every node."""
+    causes = evidence.causes.all(room.InsufficientResource)
+    too_small = Counter(each.resource for each in causes if each.requested > each.allocatable)
+    for resource, nodes in too_small.items():
+        if nodes == len(evidence.cluster.nodes):
+            yield from request(evidence.pod.spec, resource)
+
+
+def of_gang(codes: Iterable[str]) -> tuple[Suspect, ...]:
+    """Return the fields that keep a Volcano job waiting. `codes` are the reasons why it waits."""
+    return at(*(_OF_GANG[code] for code in codes if code in _OF_GANG))
+
+
+_OF_GANG: Final = {
+    **dict.fromkeys(("queue-missing", "queue-not-open", "queue-full"), "spec.queue"),
+    "too-few-pods": "spec.minAvailable",
+}
+
+
+def _request(evidence: Evidence) -> Iterator[Suspect]:
+    """Yield the resource requests to blame when the pod's nodes lack a resource, such as CPU.
+
+    Only nodes that the pod may run on count. Nothing is yielded if some of them reject the pod for
+    another reason.
+    """
+    shortage = evidence.shortage
+    if shortage is not None and not shortage.others and shortage.resource != PODS:
+        yield from request(evidence.pod.spec, shortage.resource)
+
+
+def _node_rule(evidence: Evidence) -> Iterator[Suspect]:
+    selector = evidence.pod.spec.node_selector
+    causes = evidence.causes.all(placement.NodeAffinityMismatch)
+    failed = Counter((each.key, each.values) for cause in causes for each in cause.failed)
+    for (key, values), _ in failed.most_common():
+        if values == (selector.get(key),):
+            yield in_pod("nodeSelector", key)
+        yield in_pod(*_NODE_AFFINITY, "matchExpressions", Where(("key",), key), "key")
+    yield from (in_pod("affinity", "nodeAffinity"), in_pod("nodeSelector"))
+
+
+def _near_tolerations(evidence: Evidence) -> Iterator[Suspect]:
+    """Yield the fields that keep a toleration from matching a taint."""
+    from kschedx.diagnosis.explain.diagnoses.nodes.taints import near_tolerations
+
+    for _, index, field in near_tolerations(evidence):
+        key = evidence.pod.spec.tolerations[index].key
+        yield in_pod("tolerations", Where(("key",), key), field)
+
+
+def _selected_taints(evidence: Evidence) -> Iterator[Suspect]:
+    yield from (*_near_tolerations(evidence), *_node_rule(evidence))
+
+
+def _tolerations(evidence: Evidence) -> Iterator[Suspect]:
+    yield from (*_near_tolerations(evidence), in_pod("tolerations"))
+
+
+def _spread(evidence: Evidence, field: str = "maxSkew") -> Iterator[Suspect]:
+    for key in dict.fromkeys(c.topology_key for c in evidence.causes.all(neighbours.SkewTooLarge)):
+        yield in_pod(*_SPREAD, Where(("topologyKey",), key), field)
+
+
+def _topology_key(evidence: Evidence) -> Iterator[Suspect]:
+    for spread in evidence.causes.all(neighbours.SpreadLabelMissing):
+        yield in_pod(*_SPREAD, Where(("topologyKey",), spread.topology_key), "topologyKey")
+    for term in evidence.causes.all(neighbours.AffinityLabelMissing):
+        key = Where(("topologyKey",), term.topology_key)
+        yield in_pod("affinity", "podAffinity", _REQUIRED, key, "topologyKey")
+
+
+def _host_port(evidence: Evidence) -> Iterator[Suspect]:
+    for port in dict.fromkeys(str(cause.port) for cause in evidence.causes.all(room.HostPortTaken)):
+        for key in ("hostPort", "containerPort"):  # with hostNetwork, they are the same
+            for group in ("containers", "initContainers"):
+                yield in_pod(group, "ports", Where((key,), port), key)
+
+
+def _claims_at_fault(evidence: Evidence) -> list[str]:
+    """Return the PersistentVolumeClaims to blame for a pod that cannot be scheduled.
+
+    These are the claims for which the scheduler rejects nodes. If there are none and the pod has
+    only one claim, that claim is blamed.
+    """
+    named = [cause.claim for cause in evidence.causes.all(claims.ClaimCause)]
+    named += [cause.claim for cause in evidence.causes.all(room.ClaimInUse)]
+    claim_keys = [f"{evidence.pod.namespace}/{name}" for name in named_claims(evidence.pod.spec)]
+    return list(dict.fromkeys(named)) or (claim_keys if len(claim_keys) == 1 else [])
+
+
+def _claim(evidence: Evidence, *field: str) -> Iterator[Suspect]:
+    """Yield the manifest fields to blame for a volume claim that blocks the pod.
+
+    First comes `field` in the claim's spec, which may be in a PersistentVolumeClaim, a
+    StatefulSet's claim template or an ephemeral volume. Then come the fields that name the claim.
+    """
+    pod = evidence.pod
+    for claim in _claims_at_fault(evidence):
+        name = claim.rpartition("/")[2]
+        named = Where(("metadata", "name"), name.removesuffix(f"-{pod.name}"))
+        ephemeral = (Where(("name",), name.removeprefix(f"{pod.name}-")), "ephemeral")
+        if field:
+            item = ObjectName("PersistentVolumeClaim", pod.namespace, name)
+            yield Suspect(("spec", *field), object=item)
+            yield Suspect(("spec", "volumeClaimTemplates", named, "spec", *field))
+            yield in_pod("volumes", *ephemeral, "volumeClaimTemplate", "spec", *field)
+        yield from claim_name(claim)
+        yield Suspect(("spec", "volumeClaimTemplates", named, "metadata", "name"))
+        yield in_pod("volumes", *ephemeral)
+
+
+def _devices(evidence: Evidence) -> Iterator[Suspect]:
+    """Yield the pod's device claims, and its extended resources, which devices may provide."""
+    yield in_pod("resourceClaims")
+    for resource in sorted(name for name in evidence.attempt.pod.spec_requests if "/" in name):
+        yield from request(evidence.pod.spec, resource)
+
+
+def _group(_: Evidence) -> Iterator[Suspect]:
+    yield from (in_pod("schedulingGroup"), in_pod("workloadRef"))
+
+
+def _always(*path: str) -> Callable[[Evidence], Iterator[Suspect]]:
+    return lambda _: iter([in_pod(*path)])
+
+
+_FINDERS: Final[Mapping[Callable[[Evidence], Iterator[Suspect]], tuple[str, ...]]] = {
+    _request: (
+        "nodes-full",
+        "pod-too-large",
+        "resource-missing",
+        "resource-used-up",
+        "room-reserved",
+        "daemon-node-full",
+        "devices-unhealthy",
+        "request-raised",
+        "autoscaler-held-back",
+        "preemption-refused",
+    ),
+    _node_rule: (
+        "no-matching-node",
+        "outdated-node-rule",
+        "named-node-missing",
+        "invalid-comparison",
+    ),
+    _selected_taints: ("selected-nodes-tainted",),
+    _tolerations: ("all-tainted", "control-plane-only"),
+    _always("affinity", "podAntiAffinity"): ("kept-apart", "more-replicas-than-domains"),
+    _always("affinity", "podAffinity"): ("no-partner", "partner-pending", "partner-misplaced"),
+    _spread: ("spread-blocked",),
+    lambda evidence: _spread(evidence, "minDomains"): ("too-few-domains",),
+    _topology_key: ("topology-label-missing",),
+    _host_port: ("host-port-in-use",),
+    _claim: (
+        "claim-missing",
+        "claim-terminating",
+        "foreign-claim",
+        "claim-tied-to-node",
+        "volume-lost",
+        "volume-in-use",
+        "volume-in-zone",
+        "volume-on-node",
+        "volume-node-gone",
+        "volume-unreachable",
+        "volume-limit",
+        "volume-label-conflict",
+        "volumes-apart",
+    ),
+    lambda evidence: _claim(evidence, "storageClassName"): (
+        "class-missing",
+        "no-default-class",
+        "no-matching-volume",
+        "class-topology",
+        "provisioner-absent",
+        "provisioning-failed",
+        "volume-not-created",
+        "driver-not-on-node",
+        "storage-capacity-not-published",
+    ),
+    lambda evidence: _claim(evidence, "resources", "requests", "storage"): ("storage-full",),
+    _devices: (
+        "device-claim-not-created",
+        "device-claim-unusable",
+        "device-claim-full",
+        "device-class-missing",
+        "device-selector-fails",
+        "devices-in-use",
+        "devices-out-of-reach",
+        "no-devices-published",
+        "unsuitable-devices",
+    ),
+    _always("nodeName"): ("claim-needs-scheduler",),
+    _group: ("gang-incomplete",),
+    _always("schedulingGates"): ("scheduling-gated",),
+    _always("schedulerName"): ("unknown-scheduler", "other-scheduler"),
+}
+BY_DIAGNOSIS: Final = {code: find for find, codes in _FINDERS.items() for code in codes}
+"""The function that finds the fields at fault, by the code of a diagnosis."""

@@ -1,0 +1,367 @@
+"""Risk and Doubt: what a change would harm, and what is not known about it."""
+
+from enum import Enum, StrEnum, auto
+from typing import Any, Final, Self
+
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record, replace
+from kschedx.changes.verdicts.origin import RiskFacts, RiskOrigin
+from kschedx.diagnosis.rows.row import Row
+from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
+from kschedx.replay.simulate.effect import BARE_POD, Effect
+
+DRAIN: Final = "drain"
+"""The value of `Risk.part` for the drain of a change."""
+
+
+class Verdict(StrEnum):
+    """The answer to "Is this change safe?". The values are listed from worst to best."""
+
+    REFUSED = "refused"
+    STUCK = "stuck"
+    UNSAFE = "unsafe"
+    CAUTION = "caution"
+    NOT_CHECKED = "not-checked"
+    """No risk is known, but a doubt could hide one."""
+    OK = "ok"
+
+    @property
+    def word(self) -> str:
+        """The word with which an answer begins."""
+        return "OK" if self is Verdict.OK else self.replace("-", " ").capitalize()
+
+    @property
+    def rank(self) -> int:
+        return list(Verdict).index(self)
+
+
+class RiskCode(StrEnum):
+    """A kind of risk. The values are listed from worst to best."""
+
+    REFUSED = "refused"
+    """kubectl, Helm or the API server refuses a step."""
+    STUCK = "stuck"
+    """A rollout, a drain or a wait does not end, or new pods never start."""
+    DATA_LOSS = "data-loss"
+    """A claim or a volume is deleted, or a namespace that no command names."""
+    LOSS = "loss"
+    """A workload ends with fewer Ready pods than it had and wants, or a Job fails."""
+    OUTAGE = "outage"
+    """For a time, a workload has no Ready pod or is below its budget."""
+    NO_ENDPOINTS = "no-endpoints"
+    """A Service no longer leads to pods that keep running."""
+    EMPTY_CLAIM = "empty-claim"
+    """A workload leaves the claim with its data, and starts on a new one."""
+    REMOVED = "removed"
+    """The change deletes a workload or most of its pods, or takes a DaemonSet off a node."""
+    NO_MAJORITY = "no-majority"
+    """For a time or for good, a StatefulSet of three or more pods has at most half of them."""
+    NO_RESTART = "no-restart"
+    """A pod keeps running, but would not be replaced."""
+    PREEMPTION = "preemption"
+    """Pods of other workloads are preempted, and come back."""
+    UNDONE = "undone"
+    """An autoscaler, an operator or a GitOps tool takes the change back."""
+    HELD = "held"
+    """A rollout stops on purpose, or goes on only if somebody deletes its pods."""
+    DEADLINE = "deadline"
+    """A rollout, a wait or the upgrade of a node exceeds its time limit."""
+    NO_ROLLOUT = "no-rollout"
+    """A workload's next rollout would get stuck."""
+    BLOCKS_DRAIN = "blocks-drain"
+    """A disruption budget would block later drains."""
+    SIDE_EFFECT = "side-effect"
+    """Something else happens that is probably not meant, such as a field that is ignored."""
+
+
+_VERDICTS: Final = {
+    RiskCode.REFUSED: Verdict.REFUSED,
+    RiskCode.STUCK: Verdict.STUCK,
+    RiskCode.DATA_LOSS: Verdict.UNSAFE,
+    RiskCode.LOSS: Verdict.UNSAFE,
+    RiskCode.OUTAGE: Verdict.UNSAFE,
+    RiskCode.NO_ENDPOINTS: Verdict.UNSAFE,
+}
+"""The verdicts that are worse than Caution."""
+
+
+class DoubtCode(StrEnum):
+    """A kind of doubt."""
+
+    NOT_READ = "not-read"
+    """The input lacks a kind, an object or a field."""
+    HELM_SNAPSHOT = "helm-snapshot"
+    """A snapshot does not show a release as Helm has stored it."""
+    MAY_BE_REFUSED = "may-be-refused"
+    """The API server may refuse a write, for a reason that cannot be read."""
+    REFERENCE = "reference"
+    """New pods need a ConfigMap, a Secret or a key that may not exist."""
+    MAY_NOT_START = "may-not-start"
+    """New pods need a setting of the kubelet, or a controller that makes them Ready."""
+    FIELD = "field"
+    """The effect of a changed field, such as an owner reference, is not simulated."""
+    POLICY = "policy"
+    """A written object, such as a webhook, may refuse or change pods."""
+    CUSTOM_RESOURCE = "custom-resource"
+    """A written custom resource may make, refuse or change pods."""
+    TRAFFIC = "traffic"
+    """A route or a Service is deleted, or a Service may lead to no pod."""
+    RIGHTS = "rights"
+    """A role or a binding is deleted."""
+    NOT_SIMULATED = "not-simulated"
+    """The simulation cannot decide something else."""
+
+
+class RiskTopic(Enum):
+    """What stands in the way of a written object. It tells apart the risks that have one code."""
+
+    OTHER = auto()
+    NOT_RENDERED = auto()
+    INVALID_VALUE = auto()
+    UNKNOWN_FIELD = auto()
+    DROPPED_FIELD = auto()
+    """Its deploy tool is known to drop an unknown field, so that a setting is lost."""
+    IMMUTABLE_FIELD = auto()
+    NOT_SERVED = auto()
+    CONFLICT = auto()
+    POD_REFUSED = auto()
+    NOT_ADMITTED = auto()
+    """Its queue of Kueue cannot admit it."""
+    NO_NODE = auto()
+    UNUSABLE_CLAIM = auto()
+    CANNOT_START = auto()
+    UNFILLED_VALUE = auto()
+    """Its pods cannot start because of a value that a pipeline may still fill in."""
+    DEADLOCK = auto()
+    MAY_STOP = auto()
+    NEVER_ROLLS = auto()
+    ALREADY_FAILING = auto()
+    PREEMPTS = auto()
+    TAKES_ROOM = auto()
+    """Its pods take the room that the rollout of another workload frees."""
+    BLOCKS_DRAIN = auto()
+    NO_ENDPOINTS = auto()
+    NODE_LOSS = auto()
+    DELETED_CLAIM = auto()
+    RECREATED_CLAIM = auto()
+    RESET_REPLICAS = auto()
+
+    @property
+    def stops_pods(self) -> bool:
+        """Whether some pods of the workload get no place, so that later rollouts are moot."""
+        unplaced = (
+            RiskTopic.POD_REFUSED,
+            RiskTopic.NOT_ADMITTED,
+            RiskTopic.NO_NODE,
+            RiskTopic.UNUSABLE_CLAIM,
+        )
+        return self is RiskTopic.DEADLOCK or self in unplaced
+
+    @property
+    def stops_starts(self) -> bool:
+        return self in (RiskTopic.CANNOT_START, RiskTopic.UNFILLED_VALUE)
+
+    @property
+    def is_conditional(self) -> bool:
+        """Whether the workload gets its pods only in some orders of events, or if it recovers."""
+        return self in (RiskTopic.MAY_STOP, RiskTopic.ALREADY_FAILING)
+
+
+class ChangeOutcome(StrEnum):
+    """How a change ends. The values are listed from worst to best."""
+
+    REFUSED = "refused"
+    """The API server refuses a command."""
+    STUCK = "stuck"
+    """A command never ends, or a changed workload does not get its pods."""
+    FAILS = "fails"
+    """After a failure of nodes, a workload ends with no Ready pod, or below its budget."""
+    AT_RISK = "at-risk"
+    """It gets stuck or fails in some orders of events."""
+    NOT_CHECKED = "not-checked"
+    """The outcome depends on something that is missing from the snapshot or not modelled."""
+    HELD = "held"
+    """A rollout stops on purpose, for example because it is paused."""
+    COMPLETES = "completes"
+    SURVIVES = "survives"
+    """After a failure of nodes, every workload ends with a Ready pod, and within its budget."""
+    NO_EFFECT = "no-effect"
+    """The commands change nothing that scheduling reads."""
+
+    @property
+    def finding(self) -> bool:
+        return self.rank <= ChangeOutcome.AT_RISK.rank
+
+    @property
+    def rank(self) -> int:
+        return list(ChangeOutcome).index(self)
+
+
+class Risk(Record):
+    """One harm that a change would or may do."""
+
+    code: RiskCode
+    workload: ObjectName | None
+    """The workload that it concerns; null if there is none."""
+    clause: Hidden[str]
+    """What happens, such as "Deployment shop/web would end with no Ready pod"."""
+    cause: Hidden[str] = ""
+    """A clause on why."""
+    is_certain: bool = True
+    """False if it happens only in some orders of events, or under a condition."""
+    is_unavoidable: Hidden[bool] = False
+    """Whether the change cannot be made without it, as the outage of a restarted single replica."""
+    outcome: Hidden[ChangeOutcome | None] = None
+    """The published outcome, if it is not the usual one for the code."""
+    effect: Hidden[Effect | None] = None
+    """The workload's line in the table, if the risk has one."""
+    note: Hidden[str] = ""
+    """The end of that line, such as "down for about 5m"."""
+    weight: Hidden[tuple[int, ...]] = ()
+    """Among risks with one code, the greater weight comes first."""
+    rows: Hidden[tuple[Row, ...]] = ()
+    """The facts behind `cause`. A card shows those of the worst risk."""
+    line: Hidden[int] = 0
+    """The line of the script that causes it; 0 if no single line does."""
+    topic: Hidden[RiskTopic] = RiskTopic.OTHER
+    origin: Hidden[RiskOrigin | None] = None
+    """The written object that causes it, if one does."""
+    others: Hidden[tuple[ObjectName, ...]] = ()
+    """The objects that it concerns if it has no workload, such as deleted claims."""
+
+    part: Hidden[Owner | str] = ""
+    """The workload of the rollout whose analysis shows it, or `DRAIN`; else empty."""
+    part_of: Hidden[str] = ""
+    """A clause on the larger deletion to which it belongs. The verdict begins with that."""
+    refused: Hidden[tuple[tuple[ObjectName, str], ...]] = ()
+    """The objects that the API server refuses, each with its field, if that is the risk."""
+    shared_cause: Hidden[str] = ""
+    """A shorter `cause` that other workloads can share, without pod and node; may be empty."""
+
+    @classmethod
+    def of(cls, code: RiskCode, topic: RiskTopic, origin: RiskOrigin) -> Self:
+        """Return the risk that a written object has itself."""
+        has_pods = origin.object.kind in (*WORKLOADS_BY_NAME, BARE_POD)
+        is_own = code is RiskCode.STUCK or (has_pods and code is not RiskCode.BLOCKS_DRAIN)
+        risk = cls(code, origin.object if is_own else None, origin.headline, origin.label)
+        risk = replace(risk, rows=origin.rows, is_certain=not topic.is_conditional)
+        return risk.caused_by(topic, origin)
+
+    def caused_by(self, topic: RiskTopic, origin: RiskOrigin) -> Self:
+        return replace(self, topic=topic, origin=origin)
+
+    def with_origin(self, origin: RiskOrigin) -> Self:
+        """Return the risk with its origin in other words, which it shares if it did so before."""
+        if self.origin is None or self.clause != self.origin.headline:
+            return replace(self, origin=origin)
+        return replace(
+            self, clause=origin.headline, cause=origin.label, rows=origin.rows, origin=origin
+        )
+
+    @published
+    def verdict(self) -> Verdict:
+        """The verdict that this risk alone gives."""
+        if self.is_unavoidable:
+            return Verdict.CAUTION
+        return _VERDICTS.get(self.code, Verdict.CAUTION)
+
+    @published
+    def objects(self) -> tuple[ObjectName, ...]:
+        """The objects that it concerns. `--accept CODE=KIND/NAMESPACE/NAME` must name them all."""
+        only = self.workload or (self.origin and self.origin.object)
+        return self.others or ((only,) if only else ())
+
+    @published
+    def message(self) -> str:
+        """What happens, and why. If there are many risks, only the worst have a cause."""
+        return f"{self.clause}: {self.cause}" if self.cause else self.clause
+
+    @property
+    def key(self) -> tuple[RiskCode, object]:
+        """What tells this risk from the others of a change."""
+        is_one_of_many = self.code in (RiskCode.SIDE_EFFECT, RiskCode.UNDONE) or not self.workload
+        return self.code, self.message if is_one_of_many else self.workload
+
+    @property
+    def order(self) -> tuple[object, ...]:
+        heaviest_first = tuple(-each for each in self.weight)
+        return (
+            self.verdict.rank,
+            list(RiskCode).index(self.code),
+            not self.is_certain,
+            heaviest_first,
+        )
+
+
+class Doubt(Record):
+    """Something that was not read or is not simulated, and that could hide a risk."""
+
+    message: str
+    is_about_outcome: Hidden[bool] = True
+    """Whether it is unknown that the change completes, and not only that it is safe."""
+    rows: Hidden[tuple[Row, ...]] = ()
+    """The facts behind it. A card shows those of the first doubt."""
+    line: Hidden[int] = 0
+    topic: Hidden[RiskTopic] = RiskTopic.OTHER
+    origin: Hidden[RiskOrigin | None] = None
+    """The written object that it is about, if there is one."""
+    code: DoubtCode = DoubtCode.NOT_SIMULATED
+    objects: tuple[ObjectName, ...] = ()
+    """The objects that it is about; none if it is about the whole change."""
+
+    @classmethod
+    def of(
+        cls,
+        origin: RiskOrigin,
+        code: DoubtCode = DoubtCode.NOT_SIMULATED,
+        *,
+        is_about_outcome: bool = True,
+    ) -> Self:
+        """Return the doubt about a written object."""
+        return cls("", is_about_outcome, code=code, objects=(origin.object,)).with_origin(origin)
+
+    def with_origin(self, origin: RiskOrigin) -> Self:
+        message = ": ".join(filter(None, (origin.headline, origin.label)))
+        return replace(self, message=message, rows=origin.rows, origin=origin)
+
+    @property
+    def key(self) -> tuple[DoubtCode, object]:
+        """What tells this doubt from the others of a change."""
+        return self.code, self.message
+
+
+Issue = Risk | Doubt
+Obstacle = tuple[RiskTopic, RiskOrigin]
+"""What an analysis has found in the way of a written object."""
+
+
+def is_about_request(issue: Issue) -> bool:
+    """Return whether a write is refused, or loses a field on its way to the API server."""
+    return issue.code is RiskCode.REFUSED or issue.topic is RiskTopic.DROPPED_FIELD
+
+
+def located(issue: Issue, name: ObjectName, facts: RiskFacts | None = None) -> Issue:
+    """Give an issue an origin in its own words. A doubt then leaves the outcome as it is."""
+    if isinstance(issue, Doubt):
+        origin = RiskOrigin(name, issue.message, rows=issue.rows, about="safety")
+        return replace(issue, is_about_outcome=False).with_origin(issue.origin or origin)
+    origin = RiskOrigin(name, issue.clause, issue.cause, issue.rows, facts=facts)
+    return issue.caused_by(RiskTopic.OTHER, replace(origin, about=issue.code))
+
+
+def origin_of(issue: Issue) -> RiskOrigin:
+    """Return the origin of a risk or a doubt that is known to have one."""
+    assert issue.origin is not None
+    return issue.origin
+
+
+def restated(issue: Issue, **changes: Any) -> Issue:
+    """Return a risk or a doubt whose origin has these other fields."""
+    return issue.with_origin(replace(origin_of(issue), **changes))
+
+
+def would(*, is_certain: bool) -> str:
+    """Return the verb for what happens in every order of events, or only in some."""
+    return "would" if is_certain else "may"

@@ -1,0 +1,76 @@
+"""Groups the workloads that have the same risk, so that a card has one line for them all."""
+
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from kschedx.base.words import agree, join_names
+from kschedx.changes.verdicts.risk import DRAIN, Risk, RiskCode
+from kschedx.model.cluster.names import relative_name
+
+_WITH_ONE_MEANING: Final = (
+    RiskCode.STUCK,
+    RiskCode.OUTAGE,
+    RiskCode.NO_RESTART,
+    RiskCode.HELD,
+    RiskCode.DEADLINE,
+    RiskCode.NO_ROLLOUT,
+    RiskCode.BLOCKS_DRAIN,
+)
+"""The codes that mean the same for any workload. Two side effects, say, may share nothing."""
+
+
+def is_same_risk(risk: Risk, other: Risk) -> bool:
+    """Return whether two workloads have the same risk, and nothing shows different causes.
+
+    Of many risks only the worst are explained, so `other` may have no cause.
+    """
+    if risk.code not in _WITH_ONE_MEANING or DRAIN in (risk.part, other.part):
+        return False
+    if risk.workload is None or other.workload is None:
+        return False
+    if other.cause and (risk.shared_cause or risk.cause) != (other.shared_cause or other.cause):
+        return False
+    return _traits(risk) == _traits(other)
+
+
+def _traits(risk: Risk) -> tuple[object, ...]:
+    # The note of an outage says how deep and how long it is.
+    extent = risk.note if risk.code is RiskCode.OUTAGE else ""
+    return risk.code, risk.is_certain, risk.outcome, extent
+
+
+def grouped_risks(risks: Iterable[Risk]) -> list[list[Risk]]:
+    """Return the risks in their order, each in the group of the first one that is the same."""
+    groups: list[list[Risk]] = []
+    for risk in risks:
+        for group in groups:
+            if is_same_risk(group[0], risk):
+                group.append(risk)
+                break
+        else:
+            groups.append([risk])
+    return groups
+
+
+def shared_clause(group: Sequence[Risk]) -> str:
+    """Return the clause of a group's first risk, followed by the names of the other workloads."""
+    first, *others = group
+    if not others:
+        return first.clause
+    return f"{first.clause}, and likewise for {names_beside(first, others)}"
+
+
+def names_beside(named: Risk, others: Sequence[Risk]) -> str:
+    """Name the workloads of `others`, without the namespace that `named` has given already."""
+    namespace = named.workload.namespace if named.workload else ""
+    workloads = [risk.workload for risk in others if risk.workload]
+    names = [relative_name(f"{each.namespace}/{each.name}", namespace) for each in workloads]
+    kinds = [workload.kind for workload in workloads]
+    if len(set(kinds)) == 1:
+        return f"{agree(len(names), kinds[0], f'{kinds[0]}s')} {join_names(names)}"
+    return join_names([f"{kind} {name}" for kind, name in zip(kinds, names, strict=True)])
+
+
+def same_risk_clause(named: Risk, others: Sequence[Risk]) -> str:
+    """Return words such as "Deployments api and web have the same risk"."""
+    return f"{names_beside(named, others)} {agree(len(others), 'has', 'have')} the same risk"

@@ -1,0 +1,203 @@
+"""The findings of `check`, and their severities."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterable, Iterator
+from enum import StrEnum
+from typing import TYPE_CHECKING, Any
+
+from kschedx.advice.fix import Fix, RejectedFix
+from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record, replace
+from kschedx.base.words import end_sentence
+from kschedx.changes.deploy.target import WorkloadDifference
+from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import RiskTopic
+from kschedx.diagnosis.rows.effects import effect_sentence
+from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.model.cluster.references import ObjectName
+from kschedx.model.snapshot.files.field_path import ManifestField
+from kschedx.model.snapshot.snapshot import Source
+from kschedx.replay.simulate.effect import LastingLoss, lasting_losses
+
+if TYPE_CHECKING:
+    from kschedx.advice.problems.origin_search import OriginSearch
+    from kschedx.advice.remedies.corrections.corrected import Corrected
+
+
+class Severity(StrEnum):
+    """The severity of a finding. The values are ordered from most to least severe."""
+
+    ERROR = "error"
+    WARNING = "warning"
+    NOTE = "note"
+
+
+class CheckOutcome(StrEnum):
+    """What would become of a change. The values are listed from worst to best."""
+
+    FAILS = "fails"
+    """The API server refuses it, or some of its pods would not run."""
+    AT_RISK = "at-risk"
+    """It completes only in some orders of events, or only if a failing workload recovers."""
+    NOT_CHECKED = "not-checked"
+    PASSES = "passes"
+
+
+class InWords:
+    """Mixin for a finding and a group of findings: what is published of its rows and fixes."""
+
+    __slots__ = ()
+
+    @published
+    def message(self: Any) -> str:
+        """One line that says which objects are affected, what would happen to them, and why."""
+        return ": ".join(filter(None, (self.headline, self.label)))
+
+    @published
+    def notes(self: Any) -> tuple[str, ...]:
+        """The rows as plain lines without those of --details, and then the outlook."""
+        harmed = (e for e in self.effects if e.is_serious and (e.is_bystander or e.is_subject))
+        rows = *self.rows, *(Row(Label.HARM, effect_sentence(each)) for each in harmed)
+        lines = (end_sentence(row.statement.text) for row in rows if not row.is_detail)
+        return tuple(filter(None, (*lines, self.outlook)))
+
+    @published
+    def details(self: Any) -> tuple[str, ...]:
+        """The rows that --details adds as plain lines, such as the causes on all nodes."""
+        return tuple(row.statement.text for row in self.rows if row.is_detail)
+
+    @published
+    def remedy(self: Any) -> str:
+        """The text of the first fix that no simulation has tested; usually empty."""
+        return next((fix.text for fix in self.fixes if not (fix.replayed or fix.is_detail)), "")
+
+    @published
+    def fix(self: Any) -> Fix | None:
+        """The first fix that the author of the manifests can make alone, or else the first fix."""
+        from kschedx.advice.harm import is_deep_cut
+
+        fixes: list[Fix] = [fix for fix in self.fixes if not fix.is_detail]
+        # Scripts act on it. So it cuts no request by more than half if more nodes would do.
+        if any(fix.remedy_kind in (RemedyKind.GROW_POOL, RemedyKind.ADD_MACHINES) for fix in fixes):
+            fixes = [fix for fix in fixes if not any(map(is_deep_cut, fix.edits))] or fixes
+        return next((fix for fix in fixes if not fix.ask), next(iter(fixes), None))
+
+
+class FindingSearch(Record, eq=False):
+    """What the search for the fixes of one finding starts from."""
+
+    shared: OriginSearch
+    corrected: Corrected | None
+    """The corrections that were tried to find its field, if it comes from a mistake."""
+
+
+class Finding(RiskOrigin, InWords, kw_only=True):
+    """A risk or a doubt that one object causes, with its rule and its place."""
+
+    fixes: tuple[Fix, ...] = ()
+    """The best few fixes, in the order in which to try them."""
+    rejected_fixes: tuple[RejectedFix, ...] = ()
+    """One example of each kind of edits that a rule has left out."""
+    correction: Hidden[tuple[tuple[str, str | int | None], ...]] = ()
+    """The values that a manual fix 1 gives the field, or the keys beside it. None removes one."""
+    search: Hidden[FindingSearch | None] = None
+    """None if it has its fixes already, or is to get only those that need no simulation."""
+    place: Source | None = None
+    """The position in the manifests at which the object begins."""
+    command: str = ""
+    """A command that renders the object into plain manifests and checks the result.
+
+    It is set only for input that must be rendered first, such as a Helm chart.
+    """
+    about_input: Hidden[bool] = False
+    """Whether it is about input that cannot be checked, which --base never hides."""
+    rule: str
+    """The code of the rule, such as "unschedulable". Codes never change."""
+    severity: Severity = Severity.ERROR
+    field: ManifestField | None = None
+    """The field of the manifests that is at fault; null if no single field is."""
+    clusters: tuple[str, ...] = ()
+    """The folders of the clusters that have the finding, if the input is for several."""
+    topic: Hidden[RiskTopic] = RiskTopic.OTHER
+    assessment: Hidden[Assessment] = Assessment()
+    """Its doubt, or its risks. One object can put several workloads at risk."""
+    at_most: Hidden[Severity | None] = None
+    """Its severity, if that is lower than its rule's and the settings give none."""
+    is_new: Hidden[bool] = True
+    """False if the base has its cause too, and it is reported since it affects this change."""
+
+    @published
+    def harmed(self) -> tuple[LastingLoss, ...]:
+        """The other workloads that lose Ready pods for good. `--fail-on harm` fails for them."""
+        return lasting_losses(self.effects)
+
+    @property
+    def leaves_unchecked(self) -> bool:
+        """Whether it is not known that its object gets its pods."""
+        return any(doubt.is_about_outcome for doubt in self.assessment.doubts)
+
+    def as_warning(self, note: str) -> Finding:
+        """Return an error that is a warning unless the settings say otherwise, with the reason."""
+        return replace(self, rows=(*self.rows, Row(Label.NOTE, note)), at_most=Severity.WARNING)
+
+    @property
+    def points_at(self) -> Source | None:
+        return self.place if self.field is None else self.field.place
+
+    @property
+    def key(self) -> tuple[str, str, str]:
+        """The identity of the finding. It stays the same if lines move or the cluster changes."""
+        return self.rule, str(self.object), self.about
+
+    @published
+    def fingerprint(self) -> str:
+        """A hash that identifies the finding, even if lines move or the cluster changes."""
+        return hashlib.sha256("\0".join(self.key).encode()).hexdigest()[:32]
+
+    @property
+    def order(self) -> tuple[str | int, ...]:
+        place = self.place or Source("")
+        severity = list(Severity).index(self.severity)
+        return severity, place.file, place.line, place.column, str(self.object), *self.key
+
+    @property
+    def lines(self) -> tuple[str, ...]:
+        """The short form of the finding as plain lines, for the formats of CI servers."""
+        fixes = (line for fix in self.fixes if not fix.is_detail for line in _fix_lines(fix))
+        return tuple(filter(None, (self.message, *self.notes, self.command, *fixes)))
+
+
+def _fix_lines(fix: Fix) -> Iterator[str]:
+    yield f"Fix: {fix.action}"
+    for row in (row for row in fix.rows if not row.is_detail):
+        yield f"{row.label}: {row.text}".rstrip()
+        yield from row.lines
+
+
+class Checked(Record):
+    """A workload in the manifests that the check looked at."""
+
+    object: ObjectName
+    place: Source | None
+    """The position in the manifests at which the workload begins."""
+    change: WorkloadDifference
+    """The way in which the manifest differs from the workload in the cluster."""
+
+
+def position(place: Source | None) -> str:
+    """Format a place in a file, such as "web.yaml:12:1". Return "" if it is unknown."""
+    if place is None:
+        return ""
+    return f"{place.file}:{place.line}:{place.column}" if place.line else place.file
+
+
+def worse_than(findings: Iterable[Finding], before: Iterable[Finding]) -> list[Finding]:
+    """Return the findings that are not in `before`, or that have a larger amount now."""
+    amounts: dict[tuple[str, str, str], int] = {}
+    for finding in before:
+        amounts[finding.key] = max(finding.amount, amounts.get(finding.key, 0))
+    return [f for f in findings if f.amount > amounts.get(f.key, 0)]

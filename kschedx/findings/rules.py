@@ -1,0 +1,294 @@
+"""The one table that gives each risk and doubt its rule and its severity.
+
+SARIF, the settings and docs/ci.md take their lists from it.
+"""
+
+from collections.abc import Iterable
+from typing import Final
+
+from kschedx.base.record import Record, replace
+from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
+from kschedx.changes.verdicts.risk import Doubt, Issue, RiskTopic, origin_of
+from kschedx.findings.findings import CheckOutcome, Finding, Severity
+
+NOT_CHECKED: Final = "not-checked"
+
+
+class Rule(Record):
+    """The name under which `check` reports the risks with one topic."""
+
+    code: str
+    """Its public name, in kebab-case. It never changes."""
+    topic: RiskTopic | None
+    """None for the rule of doubts."""
+    severity: Severity
+    """The severity of its findings, unless the settings give another one."""
+    summary: str
+    """A short title, for SARIF."""
+    description: str
+    """The text of its row in docs/ci.md."""
+    of_several: str = "have the same problem"
+    """The end of a headline about several objects, as in "3 objects are not checked"."""
+
+
+RULES: Final = (
+    Rule(
+        "unschedulable",
+        RiskTopic.NO_NODE,
+        Severity.ERROR,
+        "Replicas that no node can take",
+        "replicas that no node can run, together with everything else in the manifests",
+        of_several="would have pods without a node",
+    ),
+    Rule(
+        "not-created",
+        RiskTopic.POD_REFUSED,
+        Severity.ERROR,
+        "Pods that the API server would refuse",
+        "pods that the API server would reject: quota, LimitRange, Pod Security, missing "
+        "PriorityClass, RuntimeClass or ServiceAccount, request above the limit, a reported "
+        "refusal",
+        of_several="would have pods that cannot be created",
+    ),
+    Rule(
+        "never-starts",
+        RiskTopic.CANNOT_START,
+        Severity.ERROR,
+        "A container that cannot start",
+        "a pod that [a kubelet refuses](reference/verdicts.md#pods-that-cannot-start), such as one "
+        "with the memory limit `512m`, or a broken provisioner or network plugin. An invalid image "
+        "name and a missing ConfigMap, Secret or key are warnings",
+        of_several="would have containers that cannot start",
+    ),
+    Rule(
+        "never-admitted",
+        RiskTopic.NOT_ADMITTED,
+        Severity.ERROR,
+        "Workloads that their queue cannot admit",
+        "a workload whose [queue of Kueue](batch-jobs.md#kueue) does not exist, "
+        "or cannot admit it even when idle",
+        of_several="would not be admitted by Kueue",
+    ),
+    Rule(
+        "invalid-manifest",
+        RiskTopic.INVALID_VALUE,
+        Severity.ERROR,
+        "A manifest with an invalid value or field",
+        "an [invalid value](reference/manifests.md#invalid-values), such as `protocol: tcp`, a "
+        "probe without a handler or a mount without a volume, or an unknown field that Flux drops",
+        of_several="are invalid",
+    ),
+    Rule(
+        "immutable-field",
+        RiskTopic.IMMUTABLE_FIELD,
+        Severity.ERROR,
+        "A change that the API server would refuse",
+        "a [change that the API server would reject](reference/manifests.md#refused-changes), "
+        "such as another selector, a smaller claim or a Service that becomes headless",
+    ),
+    Rule(
+        "api-not-served",
+        RiskTopic.NOT_SERVED,
+        Severity.ERROR,
+        "An API version or a kind that is not served",
+        "an [API version](reference/manifests.md#api-versions) or kind that is not served",
+        of_several="have an API version or a kind that is not served",
+    ),
+    Rule(
+        "field-conflict",
+        RiskTopic.CONFLICT,
+        Severity.ERROR,
+        "A change of a field that somebody else has set",
+        "a field that an autoscaler or a person has set, and that a server-side apply of Helm "
+        "or kubectl would change. Disable it if you use `--force-conflicts`",
+    ),
+    Rule(
+        "claim-unusable",
+        RiskTopic.UNUSABLE_CLAIM,
+        Severity.ERROR,
+        "Pods that wait for a volume that they cannot use",
+        "pods whose volume claim has no usable volume, or one that another node uses",
+        of_several="would have pods without a node",
+    ),
+    Rule(
+        "not-rendered",
+        RiskTopic.NOT_RENDERED,
+        Severity.ERROR,
+        "A kustomization or Helm chart that was not rendered",
+        "a kustomization or chart that cannot be rendered, an invalid file beside them, "
+        "or a file with variables of Flux",
+        of_several="are not checked",
+    ),
+    Rule(
+        "rollout-deadlock",
+        RiskTopic.DEADLOCK,
+        Severity.ERROR,
+        "A change that stops and never completes",
+        "a changed workload whose rollout gets stuck; for `OnDelete`, once its pods are deleted "
+        "one by one",
+    ),
+    Rule(
+        "can-never-roll",
+        RiskTopic.NEVER_ROLLS,
+        Severity.ERROR,
+        "A workload that runs but can never be updated",
+        "a workload that can be created but never updated, such as one pod on each node with "
+        "`maxSurge: 1`",
+    ),
+    Rule(
+        "rollout-at-risk",
+        RiskTopic.MAY_STOP,
+        Severity.WARNING,
+        "A change that stops in some order of events",
+        "a rollout that gets stuck in some orders of events, or a next one that has no room at "
+        "the moment or whose pods would be refused",
+    ),
+    Rule(
+        "already-failing",
+        RiskTopic.ALREADY_FAILING,
+        Severity.WARNING,
+        "A workload that fails before and after the change",
+        "a workload whose pods are refused, Pending or not Ready now, and that the change does "
+        "not repair; also with `--base`",
+        of_several="are already failing",
+    ),
+    Rule(
+        "preempts",
+        RiskTopic.PREEMPTS,
+        Severity.WARNING,
+        "Pods that would evict others",
+        "pods that would evict others, and the disruption budgets that this would violate",
+    ),
+    Rule(
+        "no-endpoints",
+        RiskTopic.NO_ENDPOINTS,
+        Severity.WARNING,
+        "A Service that loses its endpoints",
+        "a Service whose selector or named `targetPort` no longer matches its pods, or leads to "
+        "another container",
+        of_several="would leave a Service without endpoints",
+    ),
+    Rule(
+        "blocks-drain",
+        RiskTopic.BLOCKS_DRAIN,
+        Severity.WARNING,
+        "A disruption budget that keeps a node from draining",
+        "a disruption budget that never allows an eviction or also selects the pods of a Job, or "
+        "a node that can no longer be drained",
+    ),
+    Rule(
+        "cannot-lose-a-node",
+        RiskTopic.NODE_LOSS,
+        Severity.WARNING,
+        "Pods without a place if their node is lost",
+        "with `--node-loss`: pods that do not fit elsewhere if their node fails",
+    ),
+    Rule(
+        "steals-slot",
+        RiskTopic.TAKES_ROOM,
+        Severity.WARNING,
+        "A waiting pod that takes the room of a rolling set",
+        "a new pod that would take the resources that a rollout frees",
+    ),
+    Rule(
+        "claim-recreated",
+        RiskTopic.RECREATED_CLAIM,
+        Severity.ERROR,
+        "A sync that deletes a volume claim and creates it anew",
+        "a volume claim that a force option of Flux or Argo CD recreates, without its data",
+    ),
+    Rule(
+        "claim-deleted",
+        RiskTopic.DELETED_CLAIM,
+        Severity.NOTE,
+        "A change that deletes a volume claim",
+        "a volume claim that is pruned, or that goes with its StatefulSet or replica. To fail on "
+        "it, use `--severity claim-deleted=error`",
+    ),
+    Rule(
+        "replicas-reset",
+        RiskTopic.RESET_REPLICAS,
+        Severity.NOTE,
+        "An apply that lowers the replicas of an autoscaler",
+        "an apply that lowers [an autoscaler's replicas](check.md#autoscaled-replicas)",
+        of_several="would lose replicas",
+    ),
+    Rule(
+        "unknown-field",
+        RiskTopic.UNKNOWN_FIELD,
+        Severity.NOTE,
+        "A field that the API server or the scheduler does not know",
+        "an [unknown field](reference/manifests.md#invalid-values), unless the deploy tool is "
+        "known to refuse or drop it; with `--scheduler legacy`, also a field that the scheduler "
+        "ignores",
+        of_several="have fields without effect",
+    ),
+    Rule(
+        "risk",
+        RiskTopic.OTHER,
+        Severity.NOTE,
+        "A change that completes, but is not safe",
+        "any other [risk](reference/verdicts.md), such as an outage, a deleted workload, or a pod "
+        "that could not restart",
+    ),
+    Rule(
+        NOT_CHECKED,
+        None,
+        Severity.NOTE,
+        "What could not be decided",
+        "something that could not be checked, and why",
+        of_several="are not checked",
+    ),
+)
+"""All rules, in the order in which SARIF and the docs list them."""
+RULE: Final = {rule.code: rule for rule in RULES}
+RULE_OF_TOPIC: Final = {rule.topic: rule for rule in RULES} | {
+    RiskTopic.UNFILLED_VALUE: RULE["never-starts"],
+    RiskTopic.DROPPED_FIELD: RULE["invalid-manifest"],
+}
+
+
+def by_origin(issues: Iterable[Issue]) -> list[list[Issue]]:
+    """Return one group for each doubt, and one for all risks that have the same origin."""
+    groups: dict[object, list[Issue]] = {}
+    for issue in issues:
+        origin = issue.origin
+        assert origin is not None
+        key = issue.topic, origin.object, origin.about, origin.headline, origin.label
+        groups.setdefault(key, []).append(issue)
+    return list(groups.values())
+
+
+def finding_of(issue: Issue, *others: Issue) -> Finding:
+    """Return the finding for a risk or a doubt, and for others with its origin."""
+    origin, topic = issue.origin, issue.topic
+    assert origin is not None
+    rule = RULE_OF_TOPIC[None if isinstance(issue, Doubt) and topic is RiskTopic.OTHER else topic]
+    at_most = Severity.WARNING if topic is RiskTopic.UNFILLED_VALUE else None
+    # A report must not keep the simulations in memory.
+    issues = [replace(e, origin=replace(origin_of(e), facts=None)) for e in (issue, *others)]
+    return Finding(
+        **{name: getattr(origin, name) for name in RiskOrigin.__struct_fields__},
+        rule=rule.code,
+        topic=topic,
+        assessment=Assessment.of_issues(issues),
+        at_most=Severity.NOTE if origin.is_minor else at_most,
+    )
+
+
+def is_error(finding: Finding) -> bool:
+    """Return whether the finding's rule is an error by default."""
+    is_filled_in_later = finding.topic is RiskTopic.UNFILLED_VALUE
+    return RULE[finding.rule].severity is Severity.ERROR and not is_filled_in_later
+
+
+def outcome_of(finding: Finding) -> CheckOutcome:
+    """Return what the finding says about this change, as opposed to later rollouts and drains."""
+    if finding.leaves_unchecked:
+        return CheckOutcome.NOT_CHECKED
+    if finding.about == NEXT_ROLLOUT or finding.topic is RiskTopic.DROPPED_FIELD:
+        return CheckOutcome.PASSES
+    if finding.topic.is_conditional or finding.topic is RiskTopic.UNFILLED_VALUE:
+        return CheckOutcome.AT_RISK
+    return CheckOutcome.FAILS if is_error(finding) else CheckOutcome.PASSES

@@ -1,0 +1,13 @@
+"""The rule never-starts."""
+
+import pytest
+
+from tests.findings.rules.cases.never_starts import CASES
+from tests.findings.sets import found
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_findings(name: str) -> None:
+    snapshot, parts, expected = CASES[name]
+
+    assert found(snapshot, *parts) == expected

@@ -1,0 +1,15 @@
+"""The rule not-checked."""
+
+import pytest
+
+from tests.findings.rules.cases.not_checked import CASES
+from tests.findings.sets import (
+    found,
+)
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_findings(name: str) -> None:
+    snapshot, parts, expected = CASES[name]
+
+    assert found(snapshot, *parts) == expected

@@ -1,0 +1,13 @@
+"""The rule replicas-reset."""
+
+import pytest
+
+from tests.findings.rules.cases.replicas_reset import CASES
+from tests.findings.sets import found
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_findings(name: str) -> None:
+    snapshot, parts, expected = CASES[name]
+
+    assert found(snapshot, *parts) == expected

@@ -1,0 +1,15 @@
+"""The rule steals-slot."""
+
+import pytest
+
+from tests.findings.rules.cases.steals_slot import CASES
+from tests.findings.sets import (
+    found,
+)
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_findings(name: str) -> None:
+    snapshot, parts, expected = CASES[name]
+
+    assert found(snapshot, *parts) == expected
