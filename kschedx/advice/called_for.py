@@ -37,8 +37,8 @@ def uses_reserved_nodes(candidate: Candidate, problem: ProblemFacts) -> bool:
 
 
 def _only_labels(candidate: Candidate) -> bool:
-    is_lawful = candidate.complete and candidate.remedy_kind is RemedyKind.OPEN_NODE
-    return is_lawful and set(candidate.codes) == {LabelNode.code}
+    opens_node = candidate.complete and candidate.remedy_kind is RemedyKind.OPEN_NODE
+    return opens_node and set(candidate.codes) == {LabelNode.code}
 
 
 def ignores_correction(candidate: Candidate, problem: ProblemFacts) -> bool:

@@ -59,16 +59,16 @@ def _card(
 ) -> list[Candidate]:
     """Fill the places in order. The way back, and the way to a tested answer, always get one."""
     called_for = _called_for(ordered)
-    owed = [
+    reserved = [
         *islice(_ways_back(called_for, problem), MAX_PER_SIDE),
         *islice((e for e in called_for if e.saves_input), 1),
     ]
     card, sides = list[Candidate](), Counter[Side]()
     for candidate in called_for:
         side = candidate.remedy_kind.side
-        if candidate in owed:
-            owed.remove(candidate)
-        elif len(card) + len(owed) >= MAX_SHOWN or sides[side] >= MAX_PER_SIDE:
+        if candidate in reserved:
+            reserved.remove(candidate)
+        elif len(card) + len(reserved) >= MAX_SHOWN or sides[side] >= MAX_PER_SIDE:
             continue
         if not any(_does_the_same(candidate, other) for other in card):
             sides[side] += 1
@@ -87,11 +87,11 @@ def _ways_back(ordered: Sequence[Candidate], problem: ProblemFacts) -> Iterator[
 
 def _called_for(ordered: Sequence[Candidate]) -> list[Candidate]:
     """Return those that break no rule. If none of them reaches the goal, the best of all leads."""
-    lawful = [each for each in ordered if not each.rule]
+    accepted = [each for each in ordered if not each.rule]
     best = next((each for each in ordered if each.rule != LESSER_RISK.name), None)
-    if best and best.rule and not any(each.reaches_goal for each in lawful):
-        return [best, *lawful]
-    return lawful
+    if best and best.rule and not any(each.reaches_goal for each in accepted):
+        return [best, *accepted]
+    return accepted
 
 
 def _does_the_same(one: Candidate, other: Candidate) -> bool:

@@ -56,7 +56,7 @@ def _is_like_stuck_rollout(problem: ProblemFacts) -> bool:
 
 
 def _with_place(tested: list[Candidate], problem: ProblemFacts) -> list[Candidate]:
-    """Put the fix that lasts on the card, if need be in place of the last that is not owed one."""
+    """Put the lasting fix on the card, if need be instead of the last without a reserved place."""
     lasting = next((each for each in tested if each.is_for_good and each.rule), None)
     if lasting is None:
         return tested

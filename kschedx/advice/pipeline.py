@@ -58,8 +58,8 @@ def advise(problem: Problem) -> Fixes:
     proposed = list(problem.propose(review))
     called_for = [each for each in proposed if not each.harm and review.is_worth_simulating(each)]
     simulated = map(problem.simulate, called_for)
-    lawful = review.apply_rules(simulated)
-    ordered = order_and_cut(lawful, review, problem.holds)
+    accepted = review.apply_rules(simulated)
+    ordered = order_and_cut(accepted, review, problem.holds)
 
     more = list(problem.propose_more(review, called_for))
     further = review.apply_rules(problem.simulate(each) for each in more if not each.harm)

@@ -20,10 +20,10 @@ class Restart(Record):
     dip: Dip | None = None
 
 
-def restart_of(edits: Sequence[Edit], words: Wording) -> Restart:
+def restart_of(edits: Sequence[Edit], wording: Wording) -> Restart:
     """Return whether the edits restart running pods of the workload, and how many at a time."""
-    snapshot = words.cluster.snapshot
-    before = rollable_owner(words.pod, snapshot)
+    snapshot = wording.cluster.snapshot
+    before = rollable_owner(wording.pod, snapshot)
     if before is None or not before.replaces_pods:
         return Restart()
     workload = apply_to_workload(edits, before)
@@ -33,33 +33,35 @@ def restart_of(edits: Sequence[Edit], words: Wording) -> Restart:
         return Restart()
     placed = [p for p in pods_of(snapshot, before) if p.spec.node_name and not p.terminal]
     ready = sum(pod.ready and not pod.terminating for pod in placed)
-    lowest = max(0, min(ready, workload.ready_pods_kept(ready, ordinal(words.pod))))
-    name = words.name(f"{before.namespace}/{before.name}")
+    lowest = max(0, min(ready, workload.ready_pods_kept(ready, ordinal(wording.pod))))
+    name = wording.name(f"{before.namespace}/{before.name}")
     dip = Dip(name, ready, lowest, has_more=before.desired_pods > ready, in_rollout=True)
     return Restart(starts and bool(placed), dip if lowest < ready else None)
 
 
-def with_price(candidate: Candidate, words: Wording) -> Candidate:
+def with_price(candidate: Candidate, wording: Wording) -> Candidate:
     """Add the steps of a candidate, its kind, and what it costs beyond its outcome."""
-    pod, cluster, step = words.pod, words.cluster, candidate.manual_step
+    pod, cluster, step = wording.pod, wording.cluster, candidate.manual_step
     if step and not step.in_template:
         return candidate
     if step and not step.edits:
-        return replace(candidate, dips=tuple(filter(None, [restart_of((step,), words).dip])))
+        return replace(candidate, dips=tuple(filter(None, [restart_of((step,), wording).dip])))
     if step:
         candidate = replace(candidate, edits=step.edits, steps=(), advice=step)
     edits, dip = candidate.edits, None
     if candidate.outcome:
-        dip = Dip.of(candidate.outcome, words, words.baseline)
-    elif not words.new or any(edit.changes_strategy for edit in edits):  # else it dips anyway
-        dip = restart_of(edits, words).dip
-    if words.baseline:
-        candidate = candidate.beside_harm(words.baseline.effects)
+        dip = Dip.of(candidate.outcome, wording, wording.baseline)
+    elif not wording.new or any(edit.changes_strategy for edit in edits):  # else it dips anyway
+        dip = restart_of(edits, wording).dip
+    if wording.baseline:
+        candidate = candidate.beside_harm(wording.baseline.effects)
     given_up = (text for edit in edits for text in edit.drawbacks(pod))
     return replace(
         candidate,
         steps=candidate.steps or steps(edits, pod, cluster),
-        stated_kind=kind_of_growth(candidate.stated_kind or kind_in(edits, cluster), edits, words),
+        stated_kind=kind_of_growth(
+            candidate.stated_kind or kind_in(edits, cluster), edits, wording
+        ),
         dips=candidate.dips or tuple(filter(None, [dip])),
         drawbacks=(*candidate.drawbacks, *prices_of(edits, pod, cluster), *given_up),
         may_stop_serving=may_stop_serving(edits, pod, cluster),
@@ -67,6 +69,6 @@ def with_price(candidate: Candidate, words: Wording) -> Candidate:
     )
 
 
-def in_context(candidate: Candidate, words: Wording) -> Candidate:
+def in_context(candidate: Candidate, wording: Wording) -> Candidate:
     """Price a candidate that is made for a pod of its own, and keep that pod for its words."""
-    return replace(candidate if candidate.harm else with_price(candidate, words), context=words)
+    return replace(candidate if candidate.harm else with_price(candidate, wording), context=wording)

@@ -14,7 +14,7 @@ from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.names import top_workload
+from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.cluster.references import PodReference
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.explanation import (

@@ -12,7 +12,7 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.model.api.metrics import PodMetrics
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY
-from kschedx.model.cluster.names import top_workload
+from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.cluster.use import running_replicas
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.live.metrics import MetricsQuery

@@ -18,9 +18,9 @@ from kschedx.base.record import cached_property, replace
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import age_of
-from kschedx.model.cluster.names import BARE_POD, top_workload
 from kschedx.model.cluster.operators import find_object
 from kschedx.model.cluster.ownership import pod_owner_kind, pods_of, top_controller_of
+from kschedx.model.cluster.pod_workload import BARE_POD, top_workload
 from kschedx.model.cluster.references import ObjectIdentity, ObjectName
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import Snapshot

@@ -13,8 +13,8 @@ from kschedx.base.words import agree, few_names, format_count
 from kschedx.base.work import SearchKind, all_or_nothing
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.names import BARE_POD, top_workload
 from kschedx.model.cluster.ownership import top_controller_of
+from kschedx.model.cluster.pod_workload import BARE_POD, top_workload
 from kschedx.model.cluster.references import ObjectName
 from kschedx.output.reports.overview import OverviewRow
 from kschedx.output.reports.why import WhyReport

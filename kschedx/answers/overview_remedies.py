@@ -88,8 +88,8 @@ def _forecast(row: OverviewRow, pods: Sequence[Pod], replays: AllReplays) -> For
         labels = Label.PREEMPTION, Label.THEN
         rows = (each for each in first.diagnosis.rows if each.label in labels)
         return Forecast(first.diagnosis.outlook, tuple(rows))
-    words = Wording(replays.any_cluster, "", pods[0])
-    return Forecast((outlook.text,), tuple(eviction_rows(outcome, words, Label.PREEMPTION)))
+    wording = Wording(replays.any_cluster, "", pods[0])
+    return Forecast((outlook.text,), tuple(eviction_rows(outcome, wording, Label.PREEMPTION)))
 
 
 def _fix_for_all(row: OverviewRow, pods: Sequence[Pod], replays: AllReplays) -> Fix | None:

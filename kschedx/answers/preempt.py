@@ -36,7 +36,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.cluster.accounting import resize_may_evict
-from kschedx.model.cluster.names import top_workload
+from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.cluster.references import PodReference
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.explanation import explain
@@ -153,7 +153,7 @@ def _at_priority(
         undecided_by=(*report.undecided_by, *resize),
         usable=evidence.funnel.left_nodes,
         too_small=_too_small(evidence, report.nothing_to_evict),
-        place=evidence.home.name(evidence.funnel.left_nodes),
+        place=evidence.target_pools.name(evidence.funnel.left_nodes),
     )
 
 

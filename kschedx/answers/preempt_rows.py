@@ -11,7 +11,7 @@ from kschedx.diagnosis.rows.evictions import eviction_rows, priority_rows
 from kschedx.diagnosis.rows.outcomes import what_stops_the_rest, why_uncertain
 from kschedx.diagnosis.rows.row import Label, Row, in_label_order
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.names import workload_kind_and_name
+from kschedx.model.cluster.pod_workload import workload_kind_and_name
 from kschedx.model.cluster.references import ObjectName
 from kschedx.output.reports.explanation import Explanation
 from kschedx.output.reports.preempt import PreemptReport
@@ -20,24 +20,24 @@ from kschedx.replay.simulate.effect import BARE_POD
 from kschedx.replay.simulate.outcome import Evictions, Outcome
 
 
-def with_rows(report: PreemptReport, explanation: Explanation, words: Wording) -> PreemptReport:
+def with_rows(report: PreemptReport, explanation: Explanation, wording: Wording) -> PreemptReport:
     """Add the rows. `explanation` is about the pod at its own priority."""
-    outcome = _outcome_with_victims(report, words)
+    outcome = _outcome_with_victims(report, wording)
     rows = [*_diagnosis_rows(report, explanation), *_doubts(report)]
     if (waits := report.under_way) is not None:
-        victims = words.pods(victim.pod.key for victim in waits.victims)
+        victims = wording.pods(victim.pod.key for victim in waits.victims)
         rows.append(Row(Label.PREEMPTION, f"has already evicted {victims}"))
     if report.needs_system_class:
         rows.append(Row(Label.PREEMPTION, "possible only with a PriorityClass of the system"))
-    evictions = [*eviction_rows(outcome, words, Label.PREEMPTION)] if outcome else []
+    evictions = [*eviction_rows(outcome, wording, Label.PREEMPTION)] if outcome else []
     if (higher := report.higher_priority) is not None:
         return replace(
             report, rows=in_label_order(rows), priority_rows=tuple(_at_higher(higher, evictions))
         )
     if outcome is not None:
-        rows += (*priority_rows(outcome, words), *_spared(outcome, report))
+        rows += (*priority_rows(outcome, wording), *_spared(outcome, report))
     if (simulated := report.outcome_of_evictions) is not None:
-        rows += _on_the_rest(simulated, words)
+        rows += _on_the_rest(simulated, wording)
     if report.is_class_assumed:
         return replace(report, rows=in_label_order(rows), priority_rows=tuple(evictions))
     return replace(report, rows=in_label_order((*evictions, *rows)))
@@ -77,13 +77,13 @@ def _spared(outcome: Outcome, report: PreemptReport) -> Iterator[Row]:
         yield Row(Label.PREEMPTION, "breaks no PodDisruptionBudget", is_replayed=True)
 
 
-def _on_the_rest(outcome: Outcome, words: Wording) -> Iterator[Row]:
+def _on_the_rest(outcome: Outcome, wording: Wording) -> Iterator[Row]:
     """Yield what keeps the workload from its goal despite the evictions."""
     if outcome.not_checked:
         yield Row(Label.UNSURE, outcome.not_checked)
     elif outcome.may_fail:
-        yield Row(Label.UNSURE, why_uncertain(outcome, words))
-    elif rest := what_stops_the_rest(outcome, words):
+        yield Row(Label.UNSURE, why_uncertain(outcome, wording))
+    elif rest := what_stops_the_rest(outcome, wording):
         yield Row(Label.THEN, rest, is_replayed=True)
 
 
@@ -108,7 +108,7 @@ def _doubts(report: PreemptReport) -> Iterator[Row]:
         yield Row(Label.UNSURE, f"the scheduler compares only some nodes, and may choose {instead}")
 
 
-def _outcome_with_victims(report: PreemptReport, words: Wording) -> Outcome | None:
+def _outcome_with_victims(report: PreemptReport, wording: Wording) -> Outcome | None:
     """Return the simulated outcome, or else the dry run's victims in the form of one."""
     outcome = report.outcome_of_evictions
     if outcome is not None and (outcome.victims or not outcome.not_checked):
@@ -117,36 +117,36 @@ def _outcome_with_victims(report: PreemptReport, words: Wording) -> Outcome | No
         return None
     by_workload: dict[ObjectName, list[EvictedPod]] = {}
     for victim in report.victims:
-        by_workload.setdefault(_workload_of(victim.pod.key, words), []).append(victim)
+        by_workload.setdefault(_workload_of(victim.pod.key, wording), []).append(victim)
     equals = (pod.key for best in report.candidates[:1] for pod in best.equals)
     return Outcome(
-        _workload_of(report.pod.key, words),
+        _workload_of(report.pod.key, wording),
         wanted=1,
         ready=1,
         ready_before=0,
         lowest_ready=0,
         waiting=1,
         placed=1,
-        evictions=tuple(_evictions(name, lost, words) for name, lost in by_workload.items()),
-        evicted_instead=tuple(sorted({_workload_of(key, words) for key in equals})),
+        evictions=tuple(_evictions(name, lost, wording) for name, lost in by_workload.items()),
+        evicted_instead=tuple(sorted({_workload_of(key, wording) for key in equals})),
         broken_budgets=report.dry_run_budgets,
     )
 
 
-def _workload_of(key: str, words: Wording) -> ObjectName:
-    snapshot = words.cluster.snapshot
+def _workload_of(key: str, wording: Wording) -> ObjectName:
+    snapshot = wording.cluster.snapshot
     pod = snapshot.all(Pod)[key]
     kind, name = workload_kind_and_name(pod, snapshot)
     return ObjectName(kind if pod.metadata.controller else BARE_POD, pod.namespace, name)
 
 
-def _evictions(workload: ObjectName, victims: list[EvictedPod], words: Wording) -> Evictions:
-    by_node = words.cluster.pods_in_namespace(workload.namespace)
+def _evictions(workload: ObjectName, victims: list[EvictedPod], wording: Wording) -> Evictions:
+    by_node = wording.cluster.pods_in_namespace(workload.namespace)
     placed = (pod.key for pods in by_node.values() for pod in pods)
     return Evictions(
         workload,
         tuple(victim.pod.key for victim in victims),
-        of=sum(_workload_of(key, words) == workload for key in placed),
+        of=sum(_workload_of(key, wording) == workload for key in placed),
         returning=sum(bool(victim.nodes) for victim in victims),
         priority=max(victim.pod.priority for victim in victims),
     )

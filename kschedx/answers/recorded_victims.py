@@ -15,8 +15,8 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.events import Reported
-from kschedx.model.cluster.names import top_workload
 from kschedx.model.cluster.ownership import pods_in_namespace, pods_of
+from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.cluster.references import ObjectName, PodReference
 from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.snapshot.events import PREEMPTED

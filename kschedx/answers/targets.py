@@ -13,8 +13,9 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.optional import POD_GROUP, QUEUE, VOLCANO_JOB
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.names import short_node_names, workload_kind_and_name
+from kschedx.model.cluster.names import short_node_names
 from kschedx.model.cluster.ownership import pods_of
+from kschedx.model.cluster.pod_workload import workload_kind_and_name
 from kschedx.model.cluster.printed_commands import kschedx
 from kschedx.model.cluster.workload_progress import added_manifest
 from kschedx.model.snapshot.bare_names import (

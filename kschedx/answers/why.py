@@ -52,7 +52,7 @@ from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import REVISION_LABEL, PodOwner
 from kschedx.model.cluster.claims import claim_name
 from kschedx.model.cluster.dead_nodes import DeadNodes
-from kschedx.model.cluster.names import BARE_POD, top_workload
+from kschedx.model.cluster.pod_workload import BARE_POD, top_workload
 from kschedx.model.cluster.surroundings import Surroundings
 from kschedx.model.cluster.workload import jobs_of
 from kschedx.model.snapshot.bare_names import BARE_KINDS

@@ -15,8 +15,8 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.optional import QUEUE_LABEL
 from kschedx.model.api.pod import Pod, PodSchedulingGate
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.names import top_workload
 from kschedx.model.cluster.ownership import Owner
+from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.snapshot.admission.defaults import apply_defaults
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of

@@ -8,6 +8,7 @@ from typing import Annotated, Any, Final, NamedTuple, TypeVar
 
 import typer
 
+from kschedx.base.durations import parse_seconds
 from kschedx.base.errors import UsageError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.cli.completion import complete_context, complete_file, complete_namespace, complete_pod
@@ -450,8 +451,7 @@ def _field_parameters(group: Any) -> Iterator[inspect.Parameter]:
         )
 
 
-_SECONDS: Final = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600}
-_PART: Final = lazy_compile(rf"([0-9]{{1,9}}(?:\.[0-9]*)?|\.[0-9]+)({'|'.join(_SECONDS)})")
+_TEN_WHOLE_DIGITS: Final = lazy_compile(r"(?<![0-9.])[0-9]{10}")
 
 
 def parse_duration(text: str) -> float | None:
@@ -460,8 +460,9 @@ def parse_duration(text: str) -> float | None:
     Raises UsageError.
     """
     written = f"{text.strip()}s" if text.strip().isdecimal() else text.strip()
-    if not written or _PART.sub("", written):
+    seconds = None if _TEN_WHOLE_DIGITS.search(written) else parse_seconds(written)
+    if seconds is None:
         raise UsageError(
             "not-a-duration", f"{text!r} is not a duration", hint="use a value like 30s, 2m or 1h"
         )
-    return sum(float(number) * _SECONDS[unit] for number, unit in _PART.findall(written)) or None
+    return seconds or None

@@ -33,13 +33,13 @@ def below(resource: str, value: int) -> list[int]:
 
 
 @singledispatch
-def one_step_less(edit: Edit, words: Wording) -> Iterator[Edit]:
+def one_step_less(edit: Edit, wording: Wording) -> Iterator[Edit]:
     """Yield the edit with one step less, once for each of its amounts."""
     yield from list(edit.milder())[-1:]
 
 
 @one_step_less.register
-def _nodes(edit: AddNode, words: Wording) -> Iterator[Edit]:
+def _nodes(edit: AddNode, wording: Wording) -> Iterator[Edit]:
     """Sizes of nodes are whole cores, Gi or devices."""
     yield from edit.milder()[-1:]
     for name, size in edit.room:
@@ -48,7 +48,7 @@ def _nodes(edit: AddNode, words: Wording) -> Iterator[Edit]:
 
 
 @one_step_less.register
-def _node_pool(edit: RaiseNodePoolLimit, words: Wording) -> Iterator[Edit]:
+def _node_pool(edit: RaiseNodePoolLimit, wording: Wording) -> Iterator[Edit]:
     for name, limit in edit.limits:
         for lower in below(name, amount(name, limit)):
             limits = dict(edit.limits) | {name: exact(name, lower)}
@@ -56,7 +56,7 @@ def _node_pool(edit: RaiseNodePoolLimit, words: Wording) -> Iterator[Edit]:
 
 
 @one_step_less.register
-def _quota(edit: RaiseQuota, words: Wording) -> Iterator[Edit]:
+def _quota(edit: RaiseQuota, wording: Wording) -> Iterator[Edit]:
     """The next rollout is a part of the goal."""
     yield from (each for each in edit.milder()[-1:] if each.after >= edit.for_rollout)
 
@@ -70,9 +70,9 @@ def _kueue(edit: QueueingChange, words: None) -> Iterator[Edit]:
 
 
 @one_step_less.register
-def _resources(edit: SetResources, words: Wording) -> Iterator[Edit]:
+def _resources(edit: SetResources, wording: Wording) -> Iterator[Edit]:
     """A step leads toward the present amount. Without one, the fix only names a usual amount."""
-    pod = admit_pod(words.pod, Admission(words.cluster.snapshot, Release(35)), "")
+    pod = admit_pod(wording.pod, Admission(wording.cluster.snapshot, Release(35)), "")
     name, amounts = edit.resource, dict(edit.amounts)
     for container in containers_of(pod.spec):
         present = getattr(container.resources, edit.side)
@@ -84,56 +84,56 @@ def _resources(edit: SetResources, words: Wording) -> Iterator[Edit]:
 
 
 @one_step_less.register
-def _default_limit(edit: RaiseDefaultLimit, words: Wording) -> Iterator[Edit]:
+def _default_limit(edit: RaiseDefaultLimit, wording: Wording) -> Iterator[Edit]:
     for lower in below(edit.resource, amount(edit.resource, edit.limit)):
         yield replace(edit, limit=exact(edit.resource, lower))
 
 
 @one_step_less.register
-def _claims(edit: ShrinkClaimTemplate, words: Wording) -> Iterator[Edit]:
+def _claims(edit: ShrinkClaimTemplate, wording: Wording) -> Iterator[Edit]:
     """Disks have whole Gi."""
     larger = round_up("storage", amount("storage", edit.amount) + GI)
     yield replace(edit, amount=exact("storage", larger))
 
 
 @one_step_less.register
-def _priority(edit: RaisePriority, words: Wording) -> Iterator[Edit]:
+def _priority(edit: RaisePriority, wording: Wording) -> Iterator[Edit]:
     """An existing class has the next lower one as its step, and a new class the next value."""
-    classes = words.cluster.snapshot.all(PriorityClass).values()
+    classes = wording.cluster.snapshot.all(PriorityClass).values()
     lower = sorted((each.value, each.name) for each in classes if each.value < edit.priority)
     for value, name in lower[-1:] if edit.priority_class else [(edit.priority - 1, "")]:
-        if value >= (words.pod.spec.priority or 0):
+        if value >= (wording.pod.spec.priority or 0):
             yield replace(edit, priority=value, priority_class=name)
 
 
 @one_step_less.register
-def _strategy(edit: SetStrategy, words: Wording) -> Iterator[Edit]:
+def _strategy(edit: SetStrategy, wording: Wording) -> Iterator[Edit]:
     if edit.max_unavailable > 1:  # maxSurge and maxUnavailable cannot both be 0
         yield replace(edit, max_unavailable=edit.max_unavailable - 1)
 
 
 @one_step_less.register
-def _partition(edit: LowerPartition, words: Wording) -> Iterator[Edit]:
+def _partition(edit: LowerPartition, wording: Wording) -> Iterator[Edit]:
     yield replace(edit, partition=edit.partition + 1)
 
 
 @one_step_less.register
-def _scale(edit: ScaleDown, words: Wording) -> Iterator[Edit]:
+def _scale(edit: ScaleDown, wording: Wording) -> Iterator[Edit]:
     if edit.pods[1:]:
         yield replace(edit, replicas=edit.replicas + 1, pods=edit.pods[:-1])
 
 
 @one_step_less.register
-def _domains(edit: LowerMinDomains, words: Wording) -> Iterator[Edit]:
+def _domains(edit: LowerMinDomains, wording: Wording) -> Iterator[Edit]:
     yield replace(edit, after=edit.after + 1)
 
 
 @one_step_less.register
-def _budget(edit: CountBudgetInPods, words: Wording) -> Iterator[Edit]:
+def _budget(edit: CountBudgetInPods, wording: Wording) -> Iterator[Edit]:
     yield replace(edit, pods=edit.pods + 1)
 
 
 @one_step_less.register
-def _maximum(edit: RaiseMaximum, words: Wording) -> Iterator[Edit]:
+def _maximum(edit: RaiseMaximum, wording: Wording) -> Iterator[Edit]:
     for lower in below(edit.resource, amount(edit.resource, edit.after)):
         yield replace(edit, after=exact(edit.resource, lower))

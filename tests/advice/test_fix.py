@@ -55,9 +55,9 @@ class Unworded(KeyedEdit):
 
 
 def in_words(fixes: Fixes) -> Fixes:
-    words = wording_for(POD, CLUSTER)
-    items = tuple(worded(with_price(each, words), words) for each in fixes.items)
-    return replace(fixes, items=items, avoid=tuple(worded(each, words) for each in fixes.avoid))
+    wording = wording_for(POD, CLUSTER)
+    items = tuple(worded(with_price(each, wording), wording) for each in fixes.items)
+    return replace(fixes, items=items, avoid=tuple(worded(each, wording) for each in fixes.avoid))
 
 
 def screen(fixes: Fixes, *, details: bool = False, is_needed: bool = True) -> str:

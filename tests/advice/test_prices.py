@@ -53,9 +53,9 @@ def test_template_change_restarts_as_many_pods_as_the_strategy_allows(
     replica_set = msgspec.convert({"metadata": metadata | controlled_by("Deployment")}, ReplicaSet)
     owner = controlled_by("ReplicaSet" if kind is Deployment else kind.__name__)
     pods = [pod(f"web-{n}", node="n1" if n else "", metadata=owner) for n in range(running + 1)]
-    words = Wording(cluster(node(), workload, replica_set, *pods), "default", pods[0], "web")
+    wording = Wording(cluster(node(), workload, replica_set, *pods), "default", pods[0], "web")
 
-    restart = restart_of([AddToleration(Taint("a", "", "NoSchedule"))], words)
+    restart = restart_of([AddToleration(Taint("a", "", "NoSchedule"))], wording)
 
     assert (restart.starts_rollout, restart.dip and restart.dip.lowest) == (starts, lowest)
 

@@ -79,39 +79,43 @@ def _source_rows(source: ManagedBy | None) -> tuple[Row, ...]:
     return (source_row(source),) if source else ()
 
 
-def make_lasting(step: Step, words: Wording, earlier: Sequence[Edit] = ()) -> Lasting:
+def make_lasting(step: Step, wording: Wording, earlier: Sequence[Edit] = ()) -> Lasting:
     """Add advice to a step on where to make its change, such as in a Helm release.
 
     The step loses its command if an operator or a deployment tool would revert the change.
     `earlier` holds the edits that the fix has already made in a custom resource.
     """
-    edit, target, snapshot = step.edit, step.target, words.cluster.snapshot
+    edit, target, snapshot = step.edit, step.target, wording.cluster.snapshot
     if target is None or target.kind in ("Node", KUBELET):
         return Lasting(step)
     if edit is not None and (other := edit.for_neighbour(snapshot)):
-        place = make_lasting(replace(step, edit=other[0]), replace(words, pod=other[1]))
+        place = make_lasting(replace(step, edit=other[0]), replace(wording, pod=other[1]))
         # The neighbour's pods run, so there is no Pending one to delete.
         return replace(place, step=replace(place.step, edit=edit), may_keep_pod=False)
     item = find_object(target, snapshot)
-    if edit is not None and (scaled := _in_autoscaler(step, edit.scales_to, item, words)):
+    if edit is not None and (scaled := _in_autoscaler(step, edit.scales_to, item, wording)):
         return scaled
     if item is not None and not step.patch:
         in_template = step.command or target.kind not in WORKLOADS_BY_NAME
         # An operator's StatefulSet does not yet have a change that is only planned.
-        is_planned = words.new and operator_of_pod(words.pod, snapshot) is not None
+        is_planned = wording.new and operator_of_pod(wording.pod, snapshot) is not None
         if not (in_template or is_planned) or target.kind == "PersistentVolumeClaim":
             return Lasting(step)  # no manifest has the field
-    owners = [(each.kind, each.name) for each in controllers(words.pod, snapshot)]
-    if top := top_controller_of(words.pod, snapshot):
+    owners = [(each.kind, each.name) for each in controllers(wording.pod, snapshot)]
+    if top := top_controller_of(wording.pod, snapshot):
         owners.append((top.kind, top.name))
-    is_pods_owner = target.namespace == words.pod.namespace and (target.kind, target.name) in owners
-    operated = operator_of_pod(words.pod, snapshot) if is_pods_owner else item and operator_of(item)
+    is_pods_owner = (
+        target.namespace == wording.pod.namespace and (target.kind, target.name) in owners
+    )
+    operated = (
+        operator_of_pod(wording.pod, snapshot) if is_pods_owner else item and operator_of(item)
+    )
     if operated and not (edit is not None and edit.in_custom_resource):
         edits = () if edit is None else (*earlier, edit)
-        return _in_operator(step, edits, operated, words, is_pods_owner=is_pods_owner)
+        return _in_operator(step, edits, operated, wording, is_pods_owner=is_pods_owner)
     source = managed_by(item, snapshot, only=_only_operation(step, item)) if item else None
     rows = _source_rows(source)
-    is_refused = item is not None and _is_refused(step, item, words)
+    is_refused = item is not None and _is_refused(step, item, wording)
     if source is not None:
         step = replace(
             step, deployed_by=source.name, command="" if source.reverts else step.command
@@ -139,46 +143,46 @@ def _only_adds_fields(step: Step, item: Object) -> bool:
     return bool(names) and all("/" not in name and name not in spec for name in names)
 
 
-def with_deletion(places: list[Lasting], edits: Sequence[Edit], words: Wording) -> list[Lasting]:
+def with_deletion(places: list[Lasting], edits: Sequence[Edit], wording: Wording) -> list[Lasting]:
     """End the patches of a custom resource by deleting its Pending pod or Job, if that would stay.
 
     The deletion waits until the operator has passed the change on to the pod's StatefulSet.
     """
-    pod, snapshot = words.pod, words.cluster.snapshot
+    pod, snapshot = wording.pod, wording.cluster.snapshot
     item, top = template_owner(pod, snapshot), operator_of_pod(pod, snapshot)
     real, changes = snapshot.get(Pod, pod.key), [e for e in edits if isinstance(e, PodEdit)]
     if not (top and changes and real and real.pending):
         return places
     if job := RecreateJob.of(pod, snapshot):
-        return [*places, Lasting(job.step(pod, words.cluster))]
+        return [*places, Lasting(job.step(pod, wording.cluster))]
     row, wait = REPLACEMENTS.get((top.group, top.kind), UNLISTED), ""
     may_keep_pod = top.known.then is not TakesEffect.BY_ITSELF
     if isinstance(item, StatefulSet) and may_keep_pod and not item.replaces_waiting_pods:
         wait = await_revision_command(item.namespace, item.name, item.status.update_revision)
     elif not (row.ignores_priority and all(isinstance(e, RaisePriority) for e in changes)):
         return places
-    step = replace(RecreatePods((pod.key,)).step(pod, words.cluster), prerequisite=wait)
+    step = replace(RecreatePods((pod.key,)).step(pod, wording.cluster), prerequisite=wait)
     others = (place for place in places if place.step.code != step.code)
     return [*others, Lasting(step, (Row(Label.NOTE, row.delay),) if row.delay else ())]
 
 
-def _is_refused(step: Step, item: Object, words: Wording) -> bool:
+def _is_refused(step: Step, item: Object, wording: Wording) -> bool:
     if QUEUE_LABEL not in item.metadata.labels:
         return False
     from kschedx.model.cluster.kueue_webhook import refused_by_kueue
     from kschedx.model.ecosystem.kueue_integrations import integration_of
 
     after = apply_patch(item, step.patch) if integration_of(item.kind_name).keeps_pods else item
-    return any(refused_by_kueue(item, after, words.cluster.snapshot))
+    return any(refused_by_kueue(item, after, wording.cluster.snapshot))
 
 
-def template_source(manual: ManualStep, words: Wording) -> Lasting:
+def template_source(manual: ManualStep, wording: Wording) -> Lasting:
     """Return where to make a manual change of a template that an operator or a tool manages."""
-    pod, snapshot, step = words.pod, words.cluster.snapshot, manual.instructions
+    pod, snapshot, step = wording.pod, wording.cluster.snapshot, manual.instructions
     if operated := operator_of_pod(pod, snapshot):
         if manual.prefers_anti_affinity:
             step = replace(step, target=ObjectIdentity.of(pod))
-            return _in_operator(step, [manual], operated, words, is_pods_owner=True)
+            return _in_operator(step, [manual], operated, wording, is_pods_owner=True)
         return Lasting(
             step, (Row(Label.IN_GIT, f"change custom resource {operated}, which manages the pod"),)
         )
@@ -190,10 +194,10 @@ def template_source(manual: ManualStep, words: Wording) -> Lasting:
 
 
 def _in_autoscaler(
-    step: Step, replicas: int | None, item: Object | None, words: Wording
+    step: Step, replicas: int | None, item: Object | None, wording: Wording
 ) -> Lasting | None:
     """Redirect a change of replicas to the autoscaler that would revert it; None without one."""
-    target, snapshot = step.target, words.cluster.snapshot
+    target, snapshot = step.target, wording.cluster.snapshot
     if replicas is None or target is None or not (scaler := scaler_of(target, snapshot)):
         return None
     grows = isinstance(item, Workload) and replicas > item.replicas
@@ -205,13 +209,13 @@ def _in_autoscaler(
 
 
 def _in_operator(
-    step: Step, edits: Sequence[Edit], operated: Operated, words: Wording, *, is_pods_owner: bool
+    step: Step, edits: Sequence[Edit], operated: Operated, wording: Wording, *, is_pods_owner: bool
 ) -> Lasting:
     """Move a step into the custom resource. `edits` ends with the step's edit, if it has one."""
     assert step.target is not None
-    holder, places = _holder(edits[-1], words) if is_pods_owner and edits else (None, ())
+    holder, places = _holder(edits[-1], wording) if is_pods_owner and edits else (None, ())
     operated = holder or operated
-    known, pod, snapshot = operated.known, words.pod, words.cluster.snapshot
+    known, pod, snapshot = operated.known, wording.pod, wording.cluster.snapshot
     if known.instead:
         advice = f"{operated} has no field for that, so {known.instead}"
         rows = [Row(Label.NOTE, advice)]
@@ -222,8 +226,8 @@ def _in_operator(
     source = managed_by(resource, snapshot) if resource is not None else None
     # A patch changes one set of pods as it is stored, and has no effect while an old Job stays.
     patch, whole, job = None, None, RecreateJob.of(pod, snapshot)
-    job_stays = job and not job.step(pod, words.cluster).command
-    is_partial = job_stays or words.planned or (words.several_sets and known.parts)
+    job_stays = job and not job.step(pod, wording.cluster).command
+    is_partial = job_stays or wording.planned or (wording.several_sets and known.parts)
     if is_pods_owner and edits and resource and not (resource.metadata.controller or is_partial):
         from kschedx.advice.commands.resource_patch import resource_patch
 
@@ -232,7 +236,7 @@ def _in_operator(
         whole = resource_patch(resource, part, pod, edits, first=0) if edits[1:] else None
     command = patch.command if patch and not source else ""
     edit = edits[-1] if edits else None
-    change = _resource_change(edit, operated, words, places)
+    change = _resource_change(edit, operated, wording, places)
     where = f"field {change.fields}" if change.fields else "which manages the pod"
     where = f"change custom resource {operated}, {where}"
     row = Row(Label.IN_GIT, where)
@@ -240,11 +244,11 @@ def _in_operator(
         text = f"{where}. Its operator may undo a change of the {step.target.kind} by kubectl"
         row = Row(Label.IN_GIT, text, without_patch=where)
     rows = [*_source_rows(source), row, *change.rows]
-    if not (command or change.diff) and (effect := _effect_diff(step, change, words)):
+    if not (command or change.diff) and (effect := _effect_diff(step, change, wording)):
         rows.append(effect.row)
     if known.resource and (operated.group, operated.kind) not in COMPARED:
         rows.append(Row(Label.UNSURE, NOT_COMPARED, is_detail=True))
-    if words.new and patch and command and isinstance(patch.change, tuple):
+    if wording.new and patch and command and isinstance(patch.change, tuple):
         rows.append(Row(Label.IN_GIT, "add it there too, as applying that replaces the whole list"))
     if pause := pause_of(operated, pod.namespace, snapshot):
         rows.append(Row(Label.NOTE, f"{pause}, so the change waits until you resume it"))
@@ -252,14 +256,14 @@ def _in_operator(
     step = replace(step, joint_command=whole.command) if whole else step
     step = replace(step, deployed_by=source.name) if source else step
     place = Lasting(step, tuple(rows), change.diff)
-    return _with_effect(place, edit, change.settings, operated, words) if is_pods_owner else place
+    return _with_effect(place, edit, change.settings, operated, wording) if is_pods_owner else place
 
 
-def _holder(edit: Edit, words: Wording) -> tuple[Operated | None, tuple[str, ...]]:
+def _holder(edit: Edit, wording: Wording) -> tuple[Operated | None, tuple[str, ...]]:
     """Return the resource and fields that hold the node rules that an edit changes, if known."""
-    kept = node_rules(edit.apply_to_pod(words.pod) if isinstance(edit, PodEdit) else words.pod)
-    changed = [rule for rule in node_rules(words.pod) if rule not in kept]
-    stated = stated_rules(words.pod, words.cluster.snapshot) if changed else None
+    kept = node_rules(edit.apply_to_pod(wording.pod) if isinstance(edit, PodEdit) else wording.pod)
+    changed = [rule for rule in node_rules(wording.pod) if rule not in kept]
+    stated = stated_rules(wording.pod, wording.cluster.snapshot) if changed else None
     if stated is None or not all(rule in stated.paths for rule in changed):
         return None, ()
     return stated.source, tuple(dict.fromkeys(stated.paths[rule] for rule in changed))
@@ -276,13 +280,13 @@ class _ResourceChange(Record):
 
 
 def _resource_change(
-    edit: Edit | None, operated: Operated, words: Wording, places: Sequence[str]
+    edit: Edit | None, operated: Operated, wording: Wording, places: Sequence[str]
 ) -> _ResourceChange:
     from kschedx.advice.commands.resource_patch import ResourceFields, changed_settings
 
-    known, pod, snapshot = operated.known, words.pod, words.cluster.snapshot
+    known, pod, snapshot = operated.known, wording.pod, wording.cluster.snapshot
     fields = ResourceFields.of(operated, pod, snapshot)
-    if words.several_sets and known.parts:  # the field then has a placeholder for the set
+    if wording.several_sets and known.parts:  # the field then has a placeholder for the set
         fields = replace(fields, pods=None)
     diff, settings = None, [REPLICAS] if edit is not None and edit.scales_to is not None else []
     before = after = dict[str, Any]()
@@ -317,12 +321,12 @@ def _pod_diff(edit: PodEdit, pod: Pod, heading: str) -> Diff | None:
     return diff_of(heading, before, after, "spec") if before != after else None
 
 
-def _effect_diff(step: Step, change: _ResourceChange, words: Wording) -> Diff | None:
+def _effect_diff(step: Step, change: _ResourceChange, wording: Wording) -> Diff | None:
     """Return what a change of a custom resource must do to its pods or its workload."""
     edit = step.edit
     if isinstance(edit, PodEdit):
-        return _pod_diff(edit, words.pod, f"{_MUST_PRODUCE} Pod")
-    item = find_object(step.target, words.cluster.snapshot) if step.target else None
+        return _pod_diff(edit, wording.pod, f"{_MUST_PRODUCE} Pod")
+    item = find_object(step.target, wording.cluster.snapshot) if step.target else None
     if item is not None and step.patch and (after := patched(as_document(item), step.patch)):
         return diff_of(f"{_MUST_PRODUCE} {item.kind_name}", as_document(item), after)
     if edit is not None and edit.scales_to is not None:
@@ -331,15 +335,15 @@ def _effect_diff(step: Step, change: _ResourceChange, words: Wording) -> Diff | 
 
 
 def _with_effect(
-    place: Lasting, edit: Edit | None, settings: Sequence[str], operated: Operated, words: Wording
+    place: Lasting, edit: Edit | None, settings: Sequence[str], operated: Operated, wording: Wording
 ) -> Lasting:
     """Add how a change of the resource reaches the pod, and what it does to the running pods."""
-    effect, pod, snapshot = operated.known.then, words.pod, words.cluster.snapshot
+    effect, pod, snapshot = operated.known.then, wording.pod, wording.cluster.snapshot
     rows, may_keep_pod = list(place.rows), False
-    changes_pod = isinstance(edit, PodEdit) and not words.new
-    if not words.new and (job := RecreateJob.of(pod, snapshot)):
+    changes_pod = isinstance(edit, PodEdit) and not wording.new
+    if not wording.new and (job := RecreateJob.of(pod, snapshot)):
         rows.append(Row(Label.HARM, f"Job {job.job} must be deleted, as it keeps its old settings"))
-        rows += job.rows(words)
+        rows += job.rows(wording)
     elif changes_pod and effect is TakesEffect.AFTER_DELETION:
         may_keep_pod = not any(each.replaces_waiting_pods for each in controllers(pod, snapshot))
     elif changes_pod and effect in _EFFECT_ROWS:

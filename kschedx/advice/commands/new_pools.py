@@ -53,32 +53,32 @@ _PAIR: Final = lazy_compile(r"\w[\w./-]*=[\w.-]*(:\w+)?", re.ASCII)
 """A label or a taint without anything that a cloud's command line would read as more than that."""
 
 
-def joins_pool(edit: AddNode, words: Wording) -> bool:
+def joins_pool(edit: AddNode, wording: Wording) -> bool:
     """Return whether the pool of the copied node can add these nodes."""
     if edit.needs_new_pool:
         return False
-    zones = words.home.all_pools.by_node[edit.like].zones
-    zone = edit.added_nodes(words).zone
-    return zone in ("", *zones) or had_node_in_zone_of_volume(edit, words)
+    zones = wording.target_pools.all_pools.by_node[edit.like].zones
+    zone = edit.added_nodes(wording).zone
+    return zone in ("", *zones) or had_node_in_zone_of_volume(edit, wording)
 
 
 class NewPool(Record, dict=True):
     """A pool of EKS, GKE or AKS that is created for the nodes of an edit."""
 
     edit: AddNode
-    words: Wording
+    wording: Wording
     model: CloudPool
     """The pool of the copied node."""
     node: Node
     """One of the new nodes."""
 
     @classmethod
-    def of(cls, edit: AddNode, words: Wording) -> Self | None:
+    def of(cls, edit: AddNode, wording: Wording) -> Self | None:
         """Return the pool; None if no command creates it."""
-        model = CloudPool.of(edit.like, words.cluster)
+        model = CloudPool.of(edit.like, wording.cluster)
         if model is None or not model.kind.create:
             return None
-        pool = cls(edit, words, model, edit.empty_node(words.cluster).node)
+        pool = cls(edit, wording, model, edit.empty_node(wording.cluster).node)
         pairs = (*_pairs(pool._labels), *map(_plain, pool._taints))
         return pool if all(map(_PAIR.fullmatch, pairs)) else None
 
@@ -95,13 +95,16 @@ class NewPool(Record, dict=True):
     @cached_property
     def _required(self) -> Mapping[str, str]:
         """The labels that the nodes must have."""
-        keys = {*required_label_keys(self.words.pod, self.words.cluster), *dict(self.edit.labels)}
+        keys = {
+            *required_label_keys(self.wording.pod, self.wording.cluster),
+            *dict(self.edit.labels),
+        }
         return {key: self.node.labels[key] for key in sorted(keys & self.node.labels.keys())}
 
     @cached_property
     def _resources(self) -> list[str]:
         """The extended resources that the pod requests."""
-        asked = self.words.cluster.view(self.words.pod).requests
+        asked = self.wording.cluster.view(self.wording.pod).requests
         return sorted(name for name, amount in asked.items() if amount and "/" in name)
 
     @cached_property
@@ -148,11 +151,11 @@ class NewPool(Record, dict=True):
         """Yield the edits for a pod that selects the old pool by its name."""
         if self.name != NEW_POOL:
             return
-        pod, is_too_small = self.words.pod, dict(self.edit.room).keys() - {PODS}
-        has_others = pod.metadata.controller and len([*replicas(pod, self.words.cluster)]) != 1
+        pod, is_too_small = self.wording.pod, dict(self.edit.room).keys() - {PODS}
+        has_others = pod.metadata.controller and len([*replicas(pod, self.wording.cluster)]) != 1
         # Other pods of the workload may depend on the old pool's room or zones.
         keeps_old = bool(
-            (has_others and not is_too_small) or self.edit.added_nodes(self.words).zone
+            (has_others and not is_too_small) or self.edit.added_nodes(self.wording).zone
         )
         for key in self._known.name_labels:
             edit = AcceptNewPool(key, NEW_POOL, keeps_old)
@@ -162,14 +165,14 @@ class NewPool(Record, dict=True):
     def fill(self, step: Step, maximum: int = 0) -> Step:
         """Give the step its command. With a `maximum`, the pool is left to the autoscaler."""
         edit, kind = self.edit, self.model.kind
-        zone = edit.added_nodes(self.words).zone
+        zone = edit.added_nodes(self.wording).zone
         if kind.cloud is GOOGLE:  # or else each of the cluster's zones gets that many nodes
             zone = zone or self.node.labels.get(ZONE, NEW_DOMAIN)
         labels = _pairs({k: v for k, v in self._labels.items() if not _is_reserved(k)})
         values = {
             "new_pool": self.name,
             **self._machine_values(),
-            **_zone_values(zone, self.words.home.all_pools.by_node[edit.like].zones),
+            **_zone_values(zone, self.wording.target_pools.all_pools.by_node[edit.like].zones),
             **_size_values(0 if maximum else edit.count_at_once or edit.count, maximum),
             "labels": ",".join(labels),
             "label_words": tuple(labels) or "",
@@ -188,7 +191,7 @@ class NewPool(Record, dict=True):
         is_other = room.keys() - ({PODS} if has_flag else set()) or changed.keys() & MACHINE_LABELS
         machine = (changed if is_other else self.node.labels).get(INSTANCE_TYPE, "")
         gpu_type = self.node.labels.get(GKE_GPU_TYPE, "")
-        sizes = {**self.words.cluster.nodes[self.edit.like].allocatable, **room}
+        sizes = {**self.wording.cluster.nodes[self.edit.like].allocatable, **room}
         gpus = sizes.get(NVIDIA_GPU) or 1
         return {
             **plain_names((("machine_type", machine), ("gpu_type", gpu_type))),
@@ -197,7 +200,7 @@ class NewPool(Record, dict=True):
         }
 
     def _rows(self) -> Iterator[Row]:
-        nodes = self.words.cluster.nodes.values()
+        nodes = self.wording.cluster.nodes.values()
         unset = _pairs({key: value for key, value in self._labels.items() if OF_CLOUD.match(key)})
         if unset:
             yield Row(Label.UNSURE, f"whether its nodes get {join_all(unset)}, which no pool sets")
@@ -253,13 +256,13 @@ def _for_eks(taint: Taint) -> str:
 _NOT_COPIED: Final = dict.fromkeys(("annotations", "ownerReferences"))
 
 
-def with_machine_set(step: Step, edit: AddNode, words: Wording, maximum: int = 0) -> Step | None:
+def with_machine_set(step: Step, edit: AddNode, wording: Wording, maximum: int = 0) -> Step | None:
     """Give the step the command; None if the nodes differ in more than size, labels and taints.
 
     With a `maximum`, the MachineSet starts empty and gets a MachineAutoscaler.
     """
-    pool = CloudPool.of(edit.like, words.cluster)
-    if pool is None or pool.kind is not OPENSHIFT or (machine := _machine(edit, words)) is None:
+    pool = CloudPool.of(edit.like, wording.cluster)
+    if pool is None or pool.kind is not OPENSHIFT or (machine := _machine(edit, wording)) is None:
         return None
     labels = {SET_LABEL: NEW_POOL}
     spec = {
@@ -287,13 +290,13 @@ def _autoscaler(namespace: str, maximum: int) -> dict[str, Any]:
     }
 
 
-def _machine(edit: AddNode, words: Wording) -> dict[str, Any] | None:
+def _machine(edit: AddNode, wording: Wording) -> dict[str, Any] | None:
     """Return what the new Machines have in place of the old ones' settings."""
-    labels, node = dict(edit.labels), edit.empty_node(words.cluster).node
+    labels, node = dict(edit.labels), edit.empty_node(wording.cluster).node
     machine_type = labels.pop(INSTANCE_TYPE, "MACHINE_TYPE" if edit.room else "")
     # A zone needs its subnet, and a platform its image.
     is_elsewhere = any(is_zone_label(key) or key in (*OS_LABELS, *MACHINE_LABELS) for key in labels)
-    cloud = cloud_of(words.cluster.nodes[edit.like].node)
+    cloud = cloud_of(wording.cluster.nodes[edit.like].node)
     if is_elsewhere or edit.worker or (machine_type and cloud is None):
         return None
     spec: dict[str, Any] = {}

@@ -27,19 +27,19 @@ _Made = tuple[Step, list[Row]]
 
 
 def with_node_commands(
-    given: Sequence[Step], edits: Edits, words: Wording
+    given: Sequence[Step], edits: Edits, wording: Wording
 ) -> tuple[list[Step], list[Row]]:
     """Complete the steps that add nodes. Also return the rows on what their commands do."""
     made, rows = list[Step](), list[Row]()
     added = [edit for edit in edits if isinstance(edit, AddNode)]
     for step, following in zip_longest(given, given[1:]):
         if isinstance(edit := step.edit, AddNodeGroup):
-            done, more = _new_pool(step, edit.node, words, edit.after)
+            done, more = _new_pool(step, edit.node, wording, edit.after)
             made.append(done)
         elif isinstance(edit, AddNode):
             edit = next((e for e in added if e.name == edit.name), edit)  # it may be newer
-            done, more = _add(step, edit, added, words)
-            labelling = list(_labelling(edit, words)) if done.command else []
+            done, more = _add(step, edit, added, wording)
+            labelling = list(_labelling(edit, wording)) if done.command else []
             if labelling or not (following and isinstance(following.edit, AddNode)):
                 done = replace(
                     done, wait=f"until the new {agree(edit.count, 'node is', 'nodes are')} Ready"
@@ -51,30 +51,32 @@ def with_node_commands(
     return made, list(dict.fromkeys(rows))
 
 
-def _add(step: Step, edit: AddNode, added: Sequence[AddNode], words: Wording) -> _Made:
-    profile = words.cluster.nodes[edit.like].labels.get(MINIKUBE_PROFILE, "")
+def _add(step: Step, edit: AddNode, added: Sequence[AddNode], wording: Wording) -> _Made:
+    profile = wording.cluster.nodes[edit.like].labels.get(MINIKUBE_PROFILE, "")
     is_plain = not (edit.room or edit.labels) and edit.count <= _MAX_LOCAL_NODES
     if is_plain and (names := plain_names([("profile", profile)])):
         commands = [cloud_command(ADD_MINIKUBE_NODE, names)] * edit.count
         return replace(step, command=join_commands(commands)), []
-    if not joins_pool(edit, words):
-        return _new_pool(step, edit, words)
-    same = [e for e in added if _group(e, words) == _group(edit, words) and joins_pool(e, words)]
-    parts = [each.added_nodes(words) for each in same]  # one command must add them all
-    growth, count = edit.growth(parts, words), sum(part.count for part in parts)
-    pool = CloudPool.of(edit.like, words.cluster, growth.group, has_total=growth.has_total)
+    if not joins_pool(edit, wording):
+        return _new_pool(step, edit, wording)
+    same = [
+        e for e in added if _group(e, wording) == _group(edit, wording) and joins_pool(e, wording)
+    ]
+    parts = [each.added_nodes(wording) for each in same]  # one command must add them all
+    growth, count = edit.growth(parts, wording), sum(part.count for part in parts)
+    pool = CloudPool.of(edit.like, wording.cluster, growth.group, has_total=growth.has_total)
     by_minimum = bool(growth.group) and (edit.by_minimum or growth.limit <= growth.maximum)
     if pool is None or edit.count_at_once:
         note = f"also scale it to {growth.size}: by default, a higher minimum adds no node"
         return step, [Row(Label.NOTE, note)] if by_minimum else []
-    rows = [*_zone_rows(same, growth, pool, words)]
+    rows = [*_zone_rows(same, growth, pool, wording)]
     limits = {"minimum": growth.limit, "maximum": max(growth.limit, growth.maximum)}
     if by_minimum:
         step = pool.fill(step, pool.kind.minimum, {**limits, "size": growth.size})
     elif growth.group:
         return pool.fill(step, (pool.kind.maximum,), {**limits, "minimum": growth.minimum}), rows
-    elif (size := _new_size(pool, growth, count, words)) is None:
-        return _with_unknown_size(step, edit, count, pool, words), rows
+    elif (size := _new_size(pool, growth, count, wording)) is None:
+        return _with_unknown_size(step, edit, count, pool, wording), rows
     else:
         step = pool.fill(step, (pool.kind.resize,), {"size": size})
         if more := pool.kind.with_maximum.format(size=size):
@@ -87,33 +89,33 @@ def _add(step: Step, edit: AddNode, added: Sequence[AddNode], words: Wording) ->
     return step, rows
 
 
-def _group(edit: AddNode, words: Wording) -> object:
+def _group(edit: AddNode, wording: Wording) -> object:
     """Return a key that is equal for the nodes that have one size setting."""
-    pool = words.home.all_pools.by_node[edit.like]
-    own = CloudPool.of(edit.like, words.cluster) if pool.maximum is None else None
+    pool = wording.target_pools.all_pools.by_node[edit.like]
+    own = CloudPool.of(edit.like, wording.cluster) if pool.maximum is None else None
     return own if own and own.kind.sizes else pool.name
 
 
-def _new_size(pool: CloudPool, growth: Growth, count: int, words: Wording) -> int | None:
+def _new_size(pool: CloudPool, growth: Growth, count: int, wording: Wording) -> int | None:
     """Return None if the files may lack nodes, because a number could then shrink the pool."""
-    if not words.cluster.snapshot.complete:
+    if not wording.cluster.snapshot.complete:
         return None
     if not pool.kind.sizes:
         return growth.size
-    now = pool.count_nodes(words.cluster)
+    now = pool.count_nodes(wording.cluster)
     return None if now is None else now + count
 
 
 def _with_unknown_size(
-    step: Step, edit: AddNode, count: int, pool: CloudPool, words: Wording
+    step: Step, edit: AddNode, count: int, pool: CloudPool, wording: Wording
 ) -> Step:
     """Leave the size to the user, with the check that tells it."""
-    confirm, size = _list_nodes(edit, words), f"the node count plus {count}"
+    confirm, size = _list_nodes(edit, wording), f"the node count plus {count}"
     if pool.kind.sizes:
         confirm, size = cloud_command(pool.kind.sizes, pool.names), f"its size, plus {count}"
     elif pool.kind.cloud is GOOGLE:
-        zones = len(words.home.all_pools.by_node[edit.like].zones) or 1
-        each = count if edit.added_nodes(words).zone else math.ceil(count / zones)
+        zones = len(wording.target_pools.all_pools.by_node[edit.like].zones) or 1
+        each = count if edit.added_nodes(wording).zone else math.ceil(count / zones)
         size = f"the most nodes in one zone, plus {each}"
         size += ". GKE gives each zone that size" if zones > 1 else ""
     elif more := pool.kind.with_maximum.format(size=_NEW_SIZE):
@@ -123,11 +125,11 @@ def _with_unknown_size(
 
 
 def _zone_rows(
-    edits: Sequence[AddNode], growth: Growth, pool: CloudPool, words: Wording
+    edits: Sequence[AddNode], growth: Growth, pool: CloudPool, wording: Wording
 ) -> Iterator[Row]:
     """Say so if the command cannot choose the zone that the nodes must be in."""
-    needed = sorted({edit.added_nodes(words).zone for edit in edits} - {""})
-    zones = sorted({*words.home.all_pools.by_node[edits[0].like].zones, *needed})
+    needed = sorted({edit.added_nodes(wording).zone for edit in edits} - {""})
+    zones = sorted({*wording.target_pools.all_pools.by_node[edits[0].like].zones, *needed})
     is_groups_zone = len(needed) == 1 and needed[0] in pool.names.get("name", growth.group)
     if needed and zones[1:] and pool.kind.cloud is not GOOGLE and not is_groups_zone:
         yield Row(
@@ -137,23 +139,23 @@ def _zone_rows(
         )
 
 
-def _new_pool(step: Step, edit: AddNode, words: Wording, maximum: int = 0) -> _Made:
-    if (pool := NewPool.of(edit, words)) and not (maximum and pool.later_labels):
+def _new_pool(step: Step, edit: AddNode, wording: Wording, maximum: int = 0) -> _Made:
+    if (pool := NewPool.of(edit, wording)) and not (maximum and pool.later_labels):
         return pool.fill(step, maximum), list(pool.rows())
     if pool and maximum:
         why = f"a pool cannot give its nodes {join_all(list(pool.later_labels))}"
         return step, [Row(Label.NOTE, f"{why}, so each new node needs that label from you")]
-    by_name = (words.pod.spec.node_selector.keys() & POOL_LABELS) - dict(edit.labels).keys()
+    by_name = (wording.pod.spec.node_selector.keys() & POOL_LABELS) - dict(edit.labels).keys()
     note = Row(Label.NOTE, "the pod selects its pool by name, so change that too")
-    step = with_machine_set(step, edit, words, maximum) or step
+    step = with_machine_set(step, edit, wording, maximum) or step
     return step, [note] if by_name and pool is None else []
 
 
-def _labelling(edit: AddNode, words: Wording) -> Iterator[Step]:
+def _labelling(edit: AddNode, wording: Wording) -> Iterator[Step]:
     """Yield the step that gives new nodes the labels that their pool does not give."""
-    labels: Mapping[str, str] = edit.extra_labels(words)
-    if not joins_pool(edit, words):
-        labels = pool.later_labels if (pool := NewPool.of(edit, words)) else {}
+    labels: Mapping[str, str] = edit.extra_labels(wording)
+    if not joins_pool(edit, wording):
+        labels = pool.later_labels if (pool := NewPool.of(edit, wording)) else {}
     pairs = [
         f"{key}={'NEW_VALUE' if value.startswith(NEW_DOMAIN) else value}"
         for key, value in labels.items()
@@ -163,23 +165,25 @@ def _labelling(edit: AddNode, words: Wording) -> Iterator[Step]:
         yield Step(LabelNode.code, f"label the new nodes with {join_all(pairs)}", command=command)
 
 
-def _list_nodes(edit: AddNode, words: Wording) -> str:
+def _list_nodes(edit: AddNode, wording: Wording) -> str:
     """Return the command that lists the nodes of the pool."""
-    like = words.cluster.nodes[edit.like].labels
+    like = wording.cluster.nodes[edit.like].labels
     pairs = [f"{key}={like[key]}" for key in POOL_LABELS if like.get(key)]
     selector = ("-l", pairs[0]) if pairs else ()
     return kubectl("get", "nodes", *selector, *(("-L", ZONE) if ZONE in like else ()))
 
 
-def kind_of_growth(kind: RemedyKind, edits: Edits, words: Wording) -> RemedyKind:
+def kind_of_growth(kind: RemedyKind, edits: Edits, wording: Wording) -> RemedyKind:
     """Correct the kind of a fix that adds nodes, by what is known of their pool."""
     nodes = [edit for edit in edits if isinstance(edit, AddNode)]
-    if not all(joins_pool(edit, words) for edit in nodes):
+    if not all(joins_pool(edit, wording) for edit in nodes):
         # The pool has no node in that zone.
         return RemedyKind.NEW_POOL if kind is RemedyKind.GROW_POOL else kind
     if kind is not RemedyKind.ADD_MACHINES or not nodes:
         return kind
     # Only the autoscaler's status names some pools, such as those of Cluster API.
-    groups = ((e.like, e.growth([e.added_nodes(words)], words).group) for e in nodes)
-    has_command = all(group and CloudPool.of(like, words.cluster, group) for like, group in groups)
+    groups = ((e.like, e.growth([e.added_nodes(wording)], wording).group) for e in nodes)
+    has_command = all(
+        group and CloudPool.of(like, wording.cluster, group) for like, group in groups
+    )
     return kind_of(edits) if has_command else kind

@@ -53,15 +53,15 @@ class RecreateJob(Edit):
     def message(self) -> str:
         return f"delete Job {self.job}{' and its claims' if self.with_claims else ''}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         return f"delete Job {self.job}, which still has earlier settings of {self.owner}"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         notes = self.owner.known.job_notes
-        for container in words.pod.spec.containers:
+        for container in wording.pod.spec.containers:
             if container.name in notes:
                 yield Row(Label.NOTE, notes[container.name])
-        if bound := _bound(self._claims(words.pod, words.cluster.snapshot)):
+        if bound := _bound(self._claims(wording.pod, wording.cluster.snapshot)):
             yield Row(Label.HARM, f"the data of {noun_and_names('claim', bound)} is lost")
             yield LOSES_DATA
 

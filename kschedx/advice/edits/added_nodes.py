@@ -195,58 +195,58 @@ class AddNode(Edit):
         order = ", one at a time" if self.count_at_once else ""
         return f"add {nodes} like {self.like}{size}{different}{order}"
 
-    def added_nodes(self, words: Wording) -> AddedNodes:
+    def added_nodes(self, wording: Wording) -> AddedNodes:
         """Return the new nodes in the terms in which people order them."""
-        like = words.cluster.nodes[self.like]
+        like = wording.cluster.nodes[self.like]
         zone = dict(self.labels).get(ZONE, "")
-        if not zone and (self.in_zone or needs_zone(words.pod, words.cluster)):
+        if not zone and (self.in_zone or needs_zone(wording.pod, wording.cluster)):
             zone = like.labels.get(ZONE, "")
         if self.needs_new_pool:
             return AddedNodes(self.count, "", zone, "")
-        pool = words.home.all_pools.by_node[self.like]
+        pool = wording.target_pools.all_pools.by_node[self.like]
         return AddedNodes(self.count, pool.name, zone, machine_type(like.node))
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         if self.needs_new_pool:
-            return self._describe_new_kind(words, _in_zone(self.added_nodes(words).zone))
-        action = self.describe_with((), words)
+            return self._describe_new_kind(wording, _in_zone(self.added_nodes(wording).zone))
+        action = self.describe_with((), wording)
         return f"{action}, one at a time" if self.count_at_once else action
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
-        parts = [edit.added_nodes(words) for edit in (self, *others)]
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+        parts = [edit.added_nodes(wording) for edit in (self, *others)]
         if self.needs_new_pool:
-            return self._describe_in_zones(others, words)
+            return self._describe_in_zones(others, wording)
         if len({(part.pool, part.machine_type) for part in parts}) > 1:
             return ""
-        action = self._action(parts, words)
+        action = self._action(parts, wording)
         zones = _by_zone(parts)
         if len(zones) == 1 or "" in zones:
-            return f"{action}{_in_zone(min(zones))}{self._label_clause(words)}"
+            return f"{action}{_in_zone(min(zones))}{self._label_clause(wording)}"
         shares = ", ".join(f"{zones[zone]}{_in_zone(zone)}" for zone in sorted(zones))
-        return f"{action}{self._label_clause(words)}: {shares}"
+        return f"{action}{self._label_clause(wording)}: {shares}"
 
-    def _describe_in_zones(self, others: Sequence[Self], words: Wording) -> str:
+    def _describe_in_zones(self, others: Sequence[Self], wording: Wording) -> str:
         """Describe the same new kind of node in several zones; empty if the kinds differ."""
         edits = self, *others
         if len({(e.room, e.worker, e.untainted, e.for_zone("").labels) for e in edits}) > 1:
             return ""
-        zones = sorted({edit.added_nodes(words).zone for edit in edits} - {""})
+        zones = sorted({edit.added_nodes(wording).zone for edit in edits} - {""})
         together = replace(self, count=sum(edit.count for edit in edits))
         return together._describe_new_kind(
-            words, f" in {noun_and_names('zone', zones)}" if zones else ""
+            wording, f" in {noun_and_names('zone', zones)}" if zones else ""
         )
 
-    def _action(self, parts: Sequence[AddedNodes], words: Wording) -> str:
+    def _action(self, parts: Sequence[AddedNodes], wording: Wording) -> str:
         """Return words such as "add 2 nodes to pool general (m6i.2xlarge)"."""
-        like, home = words.cluster.nodes[self.like].node, words.home
+        like, target_pools = wording.cluster.nodes[self.like].node, wording.target_pools
         count = sum(part.count for part in parts)
-        pool, nodes = home.all_pools.by_node[self.like], format_count(count, "node")
+        pool, nodes = target_pools.all_pools.by_node[self.like], format_count(count, "node")
         if pool.maximum is not None:  # Cluster Autoscaler would remove a node that is added by hand
             if any(part.zone not in ("", *pool.zones) for part in parts):
                 return f"give pool {pool.name} another node group, with a minimum of {nodes}"
-            return self._raise_limits(self.growth(parts, words), pool.name, count)
-        if home.speaks_of_pools and pool.nodes[1:]:
-            if pool.is_labelled or home.all_pools.items[1:]:
+            return self._raise_limits(self.growth(parts, wording), pool.name, count)
+        if target_pools.speaks_of_pools and pool.nodes[1:]:
+            if pool.is_labelled or target_pools.all_pools.items[1:]:
                 return f"add {nodes} to pool {pool.name} ({machine_type(like)})"
             return f"add {nodes} like the others ({machine_type(like)})"
         if pool.is_labelled and len({part.zone for part in parts}) > 1:  # no one node is the model
@@ -256,9 +256,11 @@ class AddNode(Edit):
             f"add {agree(count, 'a node', nodes)} like {self.like} ({machine_size(like)}){to_pool}"
         )
 
-    def growth(self, parts: Sequence[AddedNodes], words: Wording) -> Growth:
+    def growth(self, parts: Sequence[AddedNodes], wording: Wording) -> Growth:
         """Return the settings with which the copied node's pool gets all these nodes."""
-        return Growth.of(words.home.all_pools.by_node[self.like], _by_zone(parts), words.cluster)
+        return Growth.of(
+            wording.target_pools.all_pools.by_node[self.like], _by_zone(parts), wording.cluster
+        )
 
     def _raise_limits(self, growth: Growth, pool: str, count: int) -> str:
         each = " per zone" if growth.zones > 1 and not growth.has_total else ""
@@ -271,35 +273,42 @@ class AddNode(Edit):
             return f"raise the minimum and the maximum of {name} {to}"
         return f"raise the minimum of {name} from {growth.minimum} {to}"
 
-    def extra_labels(self, words: Wording) -> dict[str, str]:
+    def extra_labels(self, wording: Wording) -> dict[str, str]:
         """Return the labels that the nodes need, and that their pool does not give."""
-        labels, home = {key: value for key, value in self.labels if key != ZONE}, words.home
-        if labels or not home.speaks_of_pools:
+        labels, target_pools = (
+            {key: value for key, value in self.labels if key != ZONE},
+            wording.target_pools,
+        )
+        if labels or not target_pools.speaks_of_pools:
             return labels
-        like = words.cluster.nodes[self.like].labels
-        pool = [words.cluster.nodes[name] for name in home.all_pools.by_node[self.like].nodes]
-        keys = sorted(home.selectors.keys() & like.keys() - {ZONE})
+        like = wording.cluster.nodes[self.like].labels
+        pool = [
+            wording.cluster.nodes[name] for name in target_pools.all_pools.by_node[self.like].nodes
+        ]
+        keys = sorted(target_pools.selectors.keys() & like.keys() - {ZONE})
         return {k: like[k] for k in keys if any(node.labels.get(k) != like[k] for node in pool)}
 
-    def _label_clause(self, words: Wording) -> str:
+    def _label_clause(self, wording: Wording) -> str:
         joint = ", but with " if dict(self.labels).keys() - {ZONE} else ", with "
-        names = [f"the label {k}={value}" for k, value in sorted(self.extra_labels(words).items())]
+        names = [
+            f"the label {k}={value}" for k, value in sorted(self.extra_labels(wording).items())
+        ]
         return f"{joint}{join_all(names)}" if names else ""
 
-    def _describe_new_kind(self, words: Wording, place: str) -> str:
+    def _describe_new_kind(self, wording: Wording, place: str) -> str:
         """Describe nodes that no pool has, with all that they need."""
-        like, labels = words.cluster.nodes[self.like], dict(self.labels)
+        like, labels = wording.cluster.nodes[self.like], dict(self.labels)
         labels.pop(ZONE, None)
         pool, needs = _take_machine(labels)
         if self.untainted:  # the sentence does not name the copied node
-            labels = self._required_labels(words) | labels
+            labels = self._required_labels(wording) | labels
         resized = any(name in (CPU, MEMORY) for name, _ in self.room)
         sizes = dict(self.room)
         if pool or resized or self.worker or self.untainted:  # only "like n1" implies the rest
-            sizes = self._devices(words, like) | sizes
-            needs += self._device_claims(words)
+            sizes = self._devices(wording, like) | sizes
+            needs += self._device_claims(wording)
         if pool or self.untainted:
-            sizes = self._large_requests(words, like) | sizes
+            sizes = self._large_requests(wording, like) | sizes
         if sizes:
             amounts = join_all([_amount(name, amount) for name, amount in sizes.items()])
             rounded = sizes.keys() & _ROUND_AMOUNTS.keys()
@@ -313,7 +322,9 @@ class AddNode(Edit):
         if pool:
             return f"add a {pool}{size}{place}{having}"
         if resized and not self.untainted:
-            model = words.home.name(words.home.all_pools.by_node[self.like].nodes)
+            model = wording.target_pools.name(
+                wording.target_pools.all_pools.by_node[self.like].nodes
+            )
             return (
                 f"add {nodes} larger than "
                 f"{f'those of {model}' if model else self.like}{place}{more}"
@@ -325,21 +336,21 @@ class AddNode(Edit):
         model = self.like if len(sizes) > 1 else f"{self.like} ({machine_size(like.node)})"
         return f"add {nodes} like {model}{place}, but with {join_all(needs)}"
 
-    def _required_labels(self, words: Wording) -> dict[str, str]:
+    def _required_labels(self, wording: Wording) -> dict[str, str]:
         """Return the copied labels that the pod's rules name, but for those that any node has."""
-        copied = self._new_labels(words.cluster.nodes[self.like].node)
+        copied = self._new_labels(wording.cluster.nodes[self.like].node)
         keys = copied.keys() - dict(self.labels).keys()
         return {
             key: copied[key]
-            for key in required_label_keys(words.pod, words.cluster)
+            for key in required_label_keys(wording.pod, wording.cluster)
             if key in keys and domain_word(key) not in ("node", "zone")
             if not (key in OS_LABELS and copied[key] == "linux")
         }
 
-    def _large_requests(self, words: Wording, like: NodeView) -> dict[str, int]:
+    def _large_requests(self, wording: Wording, like: NodeView) -> dict[str, int]:
         """Return the cpu and memory that a new node needs, if a usual node may lack them."""
-        asked, taken = words.cluster.view(words.pod).requests, self.empty_node(words.cluster)
-        selected = [words.cluster.nodes[name] for name in words.home.open_nodes]
+        asked, taken = wording.cluster.view(wording.pod).requests, self.empty_node(wording.cluster)
+        selected = [wording.cluster.nodes[name] for name in wording.target_pools.open_nodes]
         large = {}
         for name in (CPU, MEMORY):
             limits = (node.allocatable.get(name, 0) for node in selected)
@@ -348,31 +359,31 @@ class AddNode(Edit):
                 large[name] = needed + -needed % _ROUND_AMOUNTS[name]
         return large
 
-    def _devices(self, words: Wording, like: NodeView) -> dict[str, int]:
+    def _devices(self, wording: Wording, like: NodeView) -> dict[str, int]:
         """Return the extended resources for which the pod relies on the copied node."""
-        offered = {*like.allocatable, *resources_of_devices(like.name, words.cluster.snapshot)}
-        asked = sorted(words.cluster.view(words.pod).requests.items())
+        offered = {*like.allocatable, *resources_of_devices(like.name, wording.cluster.snapshot)}
+        asked = sorted(wording.cluster.view(wording.pod).requests.items())
         return {
             name: amount for name, amount in asked if amount and "/" in name and name in offered
         }
 
-    def _device_claims(self, words: Wording) -> Iterator[str]:
-        slices = words.cluster.snapshot.all(RESOURCE_SLICE.if_loaded).values()
-        if words.pod.spec.resource_claims and any(s.spec.node_name == self.like for s in slices):
+    def _device_claims(self, wording: Wording) -> Iterator[str]:
+        slices = wording.cluster.snapshot.all(RESOURCE_SLICE.if_loaded).values()
+        if wording.pod.spec.resource_claims and any(s.spec.node_name == self.like for s in slices):
             yield f"devices like those of {self.like}"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        yield from super().rows(words)
-        pool, added = words.home.all_pools.by_node[self.like], self.added_nodes(words)
+    def rows(self, wording: Wording) -> Iterator[Row]:
+        yield from super().rows(wording)
+        pool, added = wording.target_pools.all_pools.by_node[self.like], self.added_nodes(wording)
         is_plain = pool.is_labelled and pool.maximum is None
-        if is_local(words.cluster.nodes[self.like].node):
+        if is_local(wording.cluster.nodes[self.like].node):
             yield Row(Label.NOTE, "the cluster's computer must have that much to spare")
         elif added.pool and pool.autoscaler == KARPENTER:
             note = "Karpenter manages that pool: change its NodePool, or add the nodes outside it"
             yield Row(Label.NOTE, note)
         elif added.pool and is_plain and added.zone not in ("", *pool.zones):
             note = "the pool has no node there yet, so it may need another subnet or node group"
-            if had_node_in_zone_of_volume(self, words):
+            if had_node_in_zone_of_volume(self, wording):
                 note = "the pool has no node there now, but the pod's volume was made on one"
             yield Row(Label.NOTE, note)
         if self.room and (wanted := dict(self.labels).get(INSTANCE_TYPE)):
@@ -509,8 +520,8 @@ class AcceptNewPool(PodEdit):
     def message(self) -> str:
         return f"accept the nodes with {self.key}={self.name}"
 
-    def describe(self, words: Wording) -> str:
-        return f"let {words.workload} also select the nodes with {self.key}={self.name}"
+    def describe(self, wording: Wording) -> str:
+        return f"let {wording.workload} also select the nodes with {self.key}={self.name}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         selector, affinity = dict(pod.spec.node_selector), pod.spec.affinity
@@ -530,15 +541,15 @@ def _with_rule(affinity: Affinity, rule: NodeSelectorRequirement) -> Affinity:
     return replace(affinity, node_affinity=replace(nodes, required=NodeSelector(terms)))
 
 
-def had_node_in_zone_of_volume(edit: AddNode, words: Wording) -> bool:
+def had_node_in_zone_of_volume(edit: AddNode, wording: Wording) -> bool:
     """Return whether the pod's volume shows that its pool has had a node in the edit's zone.
 
     A pod that selects its pool by name got its volume where a node of that pool was.
     """
-    like = words.cluster.nodes[edit.like].labels
-    selector = words.pod.spec.node_selector
+    like = wording.cluster.nodes[edit.like].labels
+    selector = wording.pod.spec.node_selector
     selects_pool = any(key in like and selector.get(key) == like[key] for key in POOL_LABELS)
-    volumes = [volume for _, volume in bound_volumes(words.pod, words.cluster.snapshot)]
-    labels = edit.empty_node(words.cluster).labels
+    volumes = [volume for _, volume in bound_volumes(wording.pod, wording.cluster.snapshot)]
+    labels = edit.empty_node(wording.cluster).labels
     affinities = filter(None, map(affinity_of, volumes))
     return selects_pool and any(reaches(affinity, labels) for affinity in affinities)

@@ -36,8 +36,8 @@ class PreferAntiAffinity(AffinityEdit):
     def message(self) -> str:
         return f"make the anti-affinity by {self.topology_key} preferred instead of required"
 
-    def describe(self, words: Wording) -> str:
-        return f"make the anti-affinity of {words.workload} preferred"
+    def describe(self, wording: Wording) -> str:
+        return f"make the anti-affinity of {wording.workload} preferred"
 
     @property
     def drawback(self) -> str:

@@ -89,8 +89,8 @@ class RaiseNodePoolLimit(NodePoolEdit):
     def change(self) -> str:
         return f"raise {join_names([f'limits.{name} to {value}' for name, value in self.limits])}"
 
-    def describe(self, words: Wording) -> str:
-        now = words.cluster.snapshot.all(NodePool)[self.node_pool].spec.limits
+    def describe(self, wording: Wording) -> str:
+        now = wording.cluster.snapshot.all(NodePool)[self.node_pool].spec.limits
         (name, value), *others = self.limits
         more = "".join(f", and limits.{key} from {now[key]} to {new}" for key, new in others)
         return f"raise limits.{name} of NodePool {self.node_pool} from {now[name]} to {value}{more}"
@@ -178,7 +178,7 @@ class RaiseGroupMaximum(NodeGroupEdit):
     def message(self) -> str:
         return f"{self.change} in node group {self.group}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         noun = "pool" if self.is_pool else "node group"
         return f"raise the maximum of {noun} {self.group} from {self.before} to {self._amount}"
 
@@ -188,9 +188,9 @@ class RaiseGroupMaximum(NodeGroupEdit):
         is_one_zone = pool and pool.kind is GKE and len(zones) > len(self.parts)
         return None if is_one_zone else pool  # gcloud would give the others that maximum too
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        yield from super().rows(words)
-        pool, sizes = self._pool(words.cluster), {target_of([part]) for part in self.parts}
+    def rows(self, wording: Wording) -> Iterator[Row]:
+        yield from super().rows(wording)
+        pool, sizes = self._pool(wording.cluster), {target_of([part]) for part in self.parts}
         if pool and pool.kind is GKE and len(sizes) == 1:  # the status is the same with a total
             total = f"--total-max-nodes {self.after * len(self.parts)}"
             yield Row(Label.NOTE, f"if the pool has a total limit, set {total} instead")

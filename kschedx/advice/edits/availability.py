@@ -41,8 +41,8 @@ class SetScalerLimits(Edit):
             f"to {self.minimum} and {self.maximum} replicas"
         )
 
-    def describe(self, words: Wording) -> str:
-        target, fields = self._change(words.cluster)
+    def describe(self, wording: Wording) -> str:
+        target, fields = self._change(wording.cluster)
         settings = [f"{path.rpartition('.')[2]} {value}" for path, value in fields.items()]
         return f"set {join_all(settings)} in {target.kind} {target.name}"
 
@@ -94,12 +94,12 @@ class KeepReplicas(Edit):
             return f"first remove replicas from the last applied manifest of {self.owner}"
         return f"remove replicas from the manifest of {self.owner}"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         added = () if self.is_autoscaled else (f"+ replicas: {self.replicas}",)
         removed = () if self.stated is None else (f"- replicas: {self.stated}",)
         if removed or added:
             yield Diff(str(self.owner), "spec", (*removed, *added)).row
-        if (owners := self._owners(words.cluster)) is None:
+        if (owners := self._owners(wording.cluster)) is None:
             return
         if owners.server_side:
             note = "first let another field manager own replicas, or the apply resets them to 1"

@@ -88,10 +88,10 @@ class MovePodsWithoutClaims(DeletePods):
         claims = f"{agree(len(self.claims), 'claim', 'claims')} {' and '.join(self.claims)}"
         return f"move {' and '.join(self.pods)} by deleting it with {claims}"
 
-    def warning(self, words: Wording, harm: str) -> str:
-        claims = f"{agree(len(self.claims), 'claim', 'claims')} {words.names(self.claims)}"
+    def warning(self, wording: Wording, harm: str) -> str:
+        claims = f"{agree(len(self.claims), 'claim', 'claims')} {wording.names(self.claims)}"
         loss = "the data would be lost" if self.lost else "the new volume would be empty"
-        return f"Do not delete {claims} to move {words.names(self.pods)}: {loss}."
+        return f"Do not delete {claims} to move {wording.names(self.pods)}: {loss}."
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         return DeletePods.apply_to_cluster(self, with_empty_claims(self.claims, cluster))
@@ -185,25 +185,25 @@ class RecreateClaim(Edit):
     def message(self) -> str:
         return f"recreate claim {self.claim}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         used = f"StorageClass {self.storage_class}"
-        if _binding_late(self.storage_class, words.cluster):
+        if _binding_late(self.storage_class, wording.cluster):
             used = f"a copy of {used} that has WaitForFirstConsumer"
-        return f"recreate claim {words.name(self.claim)} with {used}"
+        return f"recreate claim {wording.name(self.claim)} with {used}"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         proof = "its volume is newer than the pod, which has never had a node"
         yield Row(Label.NOTE, proof, is_detail=True)
-        if is_own_claim(self.claim, words.pod):
+        if is_own_claim(self.claim, wording.pod):
             yield Row(
                 Label.HARM, "gives up its volume, which is empty unless you copied data to it"
             )
         else:
             yield Row(Label.HARM, "gives up its volume: make sure that no other pod wrote to it")
 
-    def warning(self, words: Wording, harm: str) -> str:
+    def warning(self, wording: Wording, harm: str) -> str:
         loss = "its data would be lost" if self.lost else "its new volume would be empty"
-        return f"Do not delete claim {words.name(self.claim)}: {loss}."
+        return f"Do not delete claim {wording.name(self.claim)}: {loss}."
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         claim = cluster.snapshot.all(PersistentVolumeClaim)[self.claim]
@@ -272,8 +272,8 @@ class CorrectSelector(LabelVolume):
     def message(self) -> str:
         return f"recreate claim {self.claim}, selecting {self.labels[0]}"
 
-    def describe(self, words: Wording) -> str:
-        return f"recreate claim {words.name(self.claim)} with the selector {self.labels[0]}"
+    def describe(self, wording: Wording) -> str:
+        return f"recreate claim {wording.name(self.claim)} with the selector {self.labels[0]}"
 
     @property
     def proviso(self) -> str:
@@ -364,8 +364,8 @@ class ProvideClaim(KeyedEdit):
                 return apply_patch(workload, _class_patch(place, self.storage_class))
         return workload
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        yield from super().rows(words)
+    def rows(self, wording: Wording) -> Iterator[Row]:
+        yield from super().rows(wording)
         if self.former is None:
             yield Row(Label.NOTE, "replace SIZE with what the app needs, such as 10Gi")
 

@@ -38,7 +38,7 @@ class CorrectNodeLabel(MeantLabel, PodEdit):
             return f"select nodes by the label {self.new_key} instead of {self.key}"
         return f"select nodes with {self.new_key}={self.new_value}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         return self.message if self.new_value is None else f"{self.message} instead"
 
 
@@ -68,8 +68,8 @@ class CorrectValue(MeantValue, PodEdit):
     def message(self) -> str:
         return f"change the {self.noun} {self.wrong} to {self.right}"
 
-    def describe(self, words: Wording) -> str:
-        return f"{self.message} in {words.workload}"
+    def describe(self, wording: Wording) -> str:
+        return f"{self.message} in {wording.workload}"
 
     def unread_patch(self, original: Any, path: str) -> tuple[Operation, ...]:
         return tuple(self.operations(value_at(original, path[1:].replace("/", ".")), path))
@@ -91,8 +91,8 @@ class UseDefaultScheduler(CorrectValue):
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     proviso: ClassVar[str] = "if that scheduler will do"
 
-    def describe(self, words: Wording) -> str:
-        return f"change the schedulerName of {words.workload} from {self.wrong} to {self.right}"
+    def describe(self, wording: Wording) -> str:
+        return f"change the schedulerName of {wording.workload} from {self.wrong} to {self.right}"
 
 
 class LookInNamespace(PodEdit):
@@ -108,7 +108,7 @@ class LookInNamespace(PodEdit):
     def message(self) -> str:
         return f"add namespace {self.namespace} to the pod affinity"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         return f"let the pod affinity look in namespace {self.namespace}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
@@ -138,7 +138,7 @@ class CorrectStorageClass(Edit):
     def message(self) -> str:
         return f"recreate StorageClass {self.name} with the {self.noun} {self.right}"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         yield Row(Label.NOTE, "existing volumes stay as they are")
 
     def _patch(self, cluster: ClusterView) -> list[Operation]:
@@ -193,7 +193,7 @@ class CorrectVolumeNode(Edit):
         objects = f"PersistentVolume {self.volume} and its claim"
         return f"recreate {objects} with {self.right} in the node affinity"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         yield volume_affinity_diff(self.volume, (self.wrong,), self.right).row
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:

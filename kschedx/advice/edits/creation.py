@@ -60,8 +60,8 @@ class CorrectServiceAccount(UnreadFieldEdit):
     def message(self) -> str:
         return self.correction.message
 
-    def describe(self, words: Wording) -> str:
-        return self.correction.describe(words)
+    def describe(self, wording: Wording) -> str:
+        return self.correction.describe(wording)
 
     def apply_to_workload(self, workload: W) -> W:
         return with_annotation(super().apply_to_workload(workload), ACCOUNT, self.correction.right)
@@ -112,10 +112,10 @@ class SetResources(PodEdit):
         amounts = few_names([f"{amount} in container {name}" for name, amount in self.amounts])
         return f"set {self.side}.{self.resource} to {amounts}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         return self.message
 
-    def describe_with(self, others: Any, words: Wording) -> str:
+    def describe_with(self, others: Any, wording: Wording) -> str:
         amounts: dict[str, set[str]] = {}
         for edit in (self, *others):
             field = f"{edit.side}.{edit.resource}"
@@ -124,7 +124,7 @@ class SetResources(PodEdit):
             f"{field} to {min(values)}" if len(values) == 1 else field
             for field, values in amounts.items()
         ]
-        return f"set {join_names(fields)} in {words.workload}"
+        return f"set {join_names(fields)} in {wording.workload}"
 
     @property
     def proviso(self) -> str:

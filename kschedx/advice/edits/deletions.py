@@ -36,13 +36,13 @@ class DeletePods(Edit):
         pods = (view.pod for view in map(cluster.find, self.pods) if view is not None)
         return any(pod.metadata.controller and not pod.terminating for pod in pods)
 
-    def warning(self, words: Wording, harm: str) -> str:
-        if self.any_is_recreated(words.cluster):
-            return f"Do not delete {words.pods(self.pods)}: {harm}."
+    def warning(self, wording: Wording, harm: str) -> str:
+        if self.any_is_recreated(wording.cluster):
+            return f"Do not delete {wording.pods(self.pods)}: {harm}."
         they = agree(len(self.pods), "it has", "they have")
-        pods = noun_and_names("pod", [*map(words.name, self.pods)])
-        if self._has_more_alike(words.cluster):
-            pods, they = f"pods such as {words.name(self.pods[0])}", "they have"
+        pods = noun_and_names("pod", [*map(wording.name, self.pods)])
+        if self._has_more_alike(wording.cluster):
+            pods, they = f"pods such as {wording.name(self.pods[0])}", "they have"
         return f"Do not delete {pods}: {they} no controller and would not come back."
 
     def _has_more_alike(self, cluster: ClusterView) -> bool:
@@ -74,8 +74,8 @@ class DeleteBarePod(DeletePods):
     def drawback(self) -> str:
         return "nothing recreates a pod without a controller"
 
-    def describe(self, words: Wording) -> str:
-        return f"delete pod {words.names(self.pods)}"
+    def describe(self, wording: Wording) -> str:
+        return f"delete pod {wording.names(self.pods)}"
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         command = delete_command(self.pods)
@@ -101,9 +101,9 @@ class EndDeletion(DeletePods):
         are = agree(len(self.pods), "is", "are")
         return f"{' and '.join(ways)} on {self.node}, which {are} terminating already"
 
-    def warning(self, words: Wording, harm: str) -> str:
+    def warning(self, wording: Wording, harm: str) -> str:
         verb = "remove the finalizers of" if any(self.finalizers) else "force-delete"
-        return f"Do not {verb} {words.pods(self.pods)}: {harm}."
+        return f"Do not {verb} {wording.pods(self.pods)}: {harm}."
 
 
 class RecreatePods(Edit):
@@ -120,10 +120,10 @@ class RecreatePods(Edit):
     def message(self) -> str:
         return f"delete {' and '.join(self.pods)}, to be recreated by the controller"
 
-    def describe(self, words: Wording) -> str:
-        pods = noun_and_names("pod", [*map(words.name, self.pods)])
+    def describe(self, wording: Wording) -> str:
+        pods = noun_and_names("pod", [*map(wording.name, self.pods)])
         they = agree(len(self.pods), "it is", "they are")
-        when = " once the change is applied" if words.new else ""
+        when = " once the change is applied" if wording.new else ""
         return f"delete {pods}{when}, so that {they} recreated"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:

@@ -201,8 +201,8 @@ class DeleteDeviceClaim(KeyedEdit):
     def message_in(self, namespace: str) -> str:
         return f"delete claim {relative_name(self.claim, namespace)}, which no pod uses"
 
-    def warning(self, words: Wording, harm: str) -> str:
-        return f"Do not delete claim {words.name(self.claim)}: {harm}."
+    def warning(self, wording: Wording, harm: str) -> str:
+        return f"Do not delete claim {wording.name(self.claim)}: {harm}."
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         return cluster.without_objects(ResourceClaim, [self.claim])
@@ -292,7 +292,7 @@ class ServeResource(DeviceClassEdit):
     def message(self) -> str:
         return f"set extendedResourceName {self.resource} in DeviceClass {self.device_class}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         return (
             f"let DeviceClass {self.device_class} serve requests for {self.resource}, "
             "with extendedResourceName"

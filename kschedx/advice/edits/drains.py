@@ -65,10 +65,10 @@ class AddDrainOptions(Edit):
     def message(self) -> str:
         return f"add {join_names(self.added)}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         return f"add {join_names(self.added)} to the drain command"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         if self.with_data:
             yield Row(Label.ASK, "whoever needs that data")
         if BYPASS in self.added:
@@ -96,7 +96,7 @@ class RestartElsewhere(BeforeDrain):
     usual_kind: ClassVar[RemedyKind] = RemedyKind.STEP_ASIDE
     cost: ClassVar[Cost] = Cost.REPAIRED
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         yield Row(Label.ASK, "the workload's owner", is_detail=True)
 
     def apply_to_workload(self, workload: W) -> W:
@@ -110,10 +110,10 @@ class RestartElsewhere(BeforeDrain):
         are = agree(len(self.nodes), "is", "are")
         return f"restart Deployment {self.workload} while {join_names(self.nodes)} {are} cordoned"
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
-        names = [words.name(each.workload) for each in (self, *others)]
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+        names = [wording.name(each.workload) for each in (self, *others)]
         deployments = f"{agree(len(names), 'Deployment', 'Deployments')} {few_names(names)}"
-        if nodes := not_cordoned(self.nodes, words.cluster):
+        if nodes := not_cordoned(self.nodes, wording.cluster):
             return f"restart {deployments} after you cordon {few_names(nodes)}"
         return f"restart {deployments}, whose new pods then start on other nodes"
 
@@ -146,17 +146,17 @@ class AddReplicaForDrain(BeforeDrain):
             "until it is over"
         )
 
-    def describe(self, words: Wording) -> str:
-        name = f"{self.kind} {words.name(self.workload)}"
+    def describe(self, wording: Wording) -> str:
+        name = f"{self.kind} {wording.name(self.workload)}"
         return f"scale {name} from {self.before} to {self.replicas} replicas for now"
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
-        names = few_names([words.name(each.workload) for each in (self, *others)])
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+        names = few_names([wording.name(each.workload) for each in (self, *others)])
         return f"add a replica to {names} for now"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         yield Row(Label.ASK, "the workload's owner", is_detail=True)
-        yield from _why_cordon(not_cordoned(self.nodes, words.cluster))
+        yield from _why_cordon(not_cordoned(self.nodes, wording.cluster))
 
     def apply_to_workload(self, workload: W) -> W:
         if Owner.of(workload) != self.owner:
@@ -206,11 +206,11 @@ class BudgetEdit(Edit):
     def ask(self) -> str:
         return f"the owner of PodDisruptionBudget {self.budget}"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         yield Row(Label.ASK, "the budget's owner", is_detail=True)
 
-    def name_with(self, others: Sequence[BudgetEdit], words: Wording) -> str:
-        names = [words.name(edit.budget) for edit in (self, *others)]
+    def name_with(self, others: Sequence[BudgetEdit], wording: Wording) -> str:
+        names = [wording.name(edit.budget) for edit in (self, *others)]
         return noun_and_names("PodDisruptionBudget", names)
 
     def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
@@ -238,8 +238,8 @@ class AllowOneEviction(BudgetEdit):
     def message(self) -> str:
         return f"set maxUnavailable: 1 in PodDisruptionBudget {self.budget}"
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
-        return f"set maxUnavailable 1 in {self.name_with(others, words)}"
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+        return f"set maxUnavailable 1 in {self.name_with(others, wording)}"
 
     def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
         return replace(budget, spec=replace(budget.spec, min_available=None, max_unavailable=1))
@@ -299,13 +299,13 @@ class SetOperatorField(Edit):
     def message(self) -> str:
         return f"set {self.setting} in {self.resource}"
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         if any(other.setting != self.setting for other in others):
             return ""
         return f"set {self.setting} in {few_names([each.resource for each in (self, *others)])}"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        yield from super().rows(words)
+    def rows(self, wording: Wording) -> Iterator[Row]:
+        yield from super().rows(wording)
         if not self._is_compared:
             yield Row(Label.UNSURE, NOT_COMPARED, is_detail=True)
 
@@ -329,9 +329,9 @@ class AddInstance(SetOperatorField):
     usual_kind: ClassVar[RemedyKind] = RemedyKind.STEP_ASIDE
     cost: ClassVar[Cost] = Cost.POD_CHANGED
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         yield Row(Label.NOTE, "the new instance must copy the data first, which takes extra time")
-        yield from _why_cordon(not_cordoned(self.nodes, words.cluster))
+        yield from _why_cordon(not_cordoned(self.nodes, wording.cluster))
 
 
 class OneNodeAtATime(Edit):

@@ -17,7 +17,6 @@ from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.release import is_older
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import Templated, Workload
-from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.operators import Operated
 from kschedx.model.cluster.ownership import (
     template_owner,
@@ -27,6 +26,7 @@ from kschedx.model.cluster.ownership import (
 from kschedx.model.cluster.printed_commands import ResourcePatch, patch_command
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.round_amounts import round_amounts
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.template_differences import TemplateDifferences
 from kschedx.model.cluster.units import Unit
 from kschedx.model.cluster.views import ClusterView
@@ -53,8 +53,8 @@ class Wording(Naming, dict=True):
     """What happens without the fix; None if that was not simulated."""
 
     @cached_property
-    def home(self) -> Home:
-        return Home(self.pod, self.cluster)
+    def target_pools(self) -> TargetPools:
+        return TargetPools(self.pod, self.cluster)
 
     @property
     def workload(self) -> str:
@@ -289,14 +289,14 @@ class Edit(Record):
         """The edit as a short instruction, without a full stop."""
         raise NotImplementedError
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         """Return the edit as one short clause that begins with a verb.
 
         It has no capital and no full stop, so that it can be joined with others.
         """
-        return self.describe_with((), words) or self.message
+        return self.describe_with((), wording) or self.message
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         """Return one instruction for this edit and others of its kind; empty if each needs one."""
         return ""
 
@@ -314,7 +314,7 @@ class Edit(Record):
         """Yield what the edit gives up for this pod. By default, `drawback` and its data."""
         return filter(None, [self.drawback, *self.lost_data(pod)])
 
-    def open_proviso(self, words: Wording) -> str:
+    def open_proviso(self, wording: Wording) -> str:
         """Return `proviso`, unless the pod shows that it holds."""
         return self.proviso
 
@@ -322,14 +322,14 @@ class Edit(Record):
         """Yield a clause on the data that the pod no longer has after the edit."""
         return iter(())
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         """Yield the edit's Harm, Ask and Note rows. What the simulation shows is not among them."""
-        yield from (Row(Label.HARM, text) for text in self.drawbacks(words.pod))
+        yield from (Row(Label.HARM, text) for text in self.drawbacks(wording.pod))
         if self.ask:
             text = ", ".join(filter(None, (self.ask, self.question)))
             yield Row(Label.ASK, text, is_detail=self.is_ask_obvious)
 
-    def warning(self, words: Wording, harm: str) -> str:
+    def warning(self, wording: Wording, harm: str) -> str:
         """Return a sentence of the form "Do not ...: `harm`.".
 
         Only destructive edits that users are likely to try have a warning. The others return "".
@@ -408,8 +408,8 @@ class KeyedEdit(Edit):
     def message(self) -> str:
         return self.message_in("")
 
-    def describe(self, words: Wording) -> str:
-        return self.message_in(words.namespace)
+    def describe(self, wording: Wording) -> str:
+        return self.message_in(wording.namespace)
 
 
 _MOST_COUNTS: Final = 5000

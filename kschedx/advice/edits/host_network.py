@@ -31,9 +31,9 @@ class DropHostPort(PodEdit):
     def message(self) -> str:
         return f"remove host port {self.port}/{self.protocol}"
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         ports = noun_and_names("host port", [str(each.port) for each in (self, *others)])
-        return f"remove the {ports} from {words.workload}"
+        return f"remove the {ports} from {wording.workload}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_containers(
@@ -55,16 +55,16 @@ class ChangeHostPort(PodEdit):
     def message(self) -> str:
         return f"change host port {self.port}/{self.protocol} to {self.new_port}"
 
-    def describe(self, words: Wording) -> str:
-        return f"change the host port of {words.workload} from {self.port} to {self.new_port}"
+    def describe(self, wording: Wording) -> str:
+        return f"change the host port of {wording.workload} from {self.port} to {self.new_port}"
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         numbers = few_names([str(edit.new_port) for edit in (self, *others)])
-        return f"give {words.workload} other host ports, such as {numbers}"
+        return f"give {wording.workload} other host ports, such as {numbers}"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        yield from super().rows(words)
-        if words.pod.spec.host_network:
+    def rows(self, wording: Wording) -> Iterator[Row]:
+        yield from super().rows(wording)
+        if wording.pod.spec.host_network:
             yield Row(Label.NOTE, "with hostNetwork, also set the port in its program and probes")
 
     def apply_to_pod(self, pod: Pod) -> Pod:
@@ -97,8 +97,8 @@ class LeaveHostNetwork(PodEdit):
     drawback: ClassVar[str] = "it no longer sees or serves the node's network"
     message: ClassVar[str] = "set hostNetwork: false and remove every host port"
 
-    def describe(self, words: Wording) -> str:
-        return f"turn off hostNetwork in {words.workload} and remove its host ports"
+    def describe(self, wording: Wording) -> str:
+        return f"turn off hostNetwork in {wording.workload} and remove its host ports"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         without = pod.with_spec(host_network=False)

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from kschedx.base.record import Record
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.ownership import top_controller_of
+from kschedx.model.cluster.pod_workload import top_controller_key
 from kschedx.model.cluster.views import ClusterView
 
 
@@ -28,15 +28,12 @@ class PodCounts(Record):
     ready: int
 
 
-def workload_key(pod: Pod, cluster: ClusterView) -> tuple[str, str, str]:
-    """Return a value that is the same for all pods of one workload."""
-    top = top_controller_of(pod, cluster.snapshot)
-    return (pod.namespace, top.kind, top.name) if top else (pod.namespace, "Pod", pod.name)
-
-
 def count_pods(pod: Pod, cluster: ClusterView) -> PodCounts:
     """Return how many pods of this pod's workload have a node, and how many are Ready."""
-    counts, key = cluster.cached_for_pods(_count_all, pod.namespace), workload_key(pod, cluster)
+    counts, key = (
+        cluster.cached_for_pods(_count_all, pod.namespace),
+        top_controller_key(pod, cluster.snapshot),
+    )
     return PodCounts(
         counts.get((key, True), 0) + counts.get((key, False), 0), counts.get((key, True), 0)
     )
@@ -44,7 +41,11 @@ def count_pods(pod: Pod, cluster: ClusterView) -> PodCounts:
 
 def _count_all(cluster: ClusterView, namespace: str) -> Mapping[tuple[object, bool], int]:
     pods = (view.pod for views in cluster.pods_in_namespace(namespace).values() for view in views)
-    return Counter((workload_key(pod, cluster), pod.ready) for pod in pods if not pod.terminating)
+    return Counter(
+        (top_controller_key(pod, cluster.snapshot), pod.ready)
+        for pod in pods
+        if not pod.terminating
+    )
 
 
 def count_ready(pod: Pod, cluster: ClusterView) -> int:

@@ -74,12 +74,12 @@ class MovePod(Edit):
     def message(self) -> str:
         return f"move {self.pod} from {self.node} to {self.place}"
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         moves = self, *others
         nodes = few_names(list(dict.fromkeys(move.node for move in moves)))
-        if (count := len(_by_workload(moves, words))) > 1:  # the Harm rows name them
+        if (count := len(_by_workload(moves, wording))) > 1:  # the Harm rows name them
             return f"move {len(moves)} pods of {count} workloads off {nodes}"
-        return f"move {words.pods(move.pod for move in moves)} off {nodes}"
+        return f"move {wording.pods(move.pod for move in moves)} off {nodes}"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         pod = cluster.snapshot.all(Pod)[self.pod]
@@ -148,34 +148,34 @@ def held_pods(edits: Edits) -> list[str]:
     return [key for edit in edits if isinstance(edit, HoldPods) for key in edit.running]
 
 
-def move_rows(edits: Edits, words: Wording) -> Iterator[Row]:
+def move_rows(edits: Edits, wording: Wording) -> Iterator[Row]:
     """Yield what the moves among these edits cost each workload, the worst first."""
     moves = [edit for edit in edits if isinstance(edit, MovePod)]
     worst_first = sorted(moves, key=lambda move: -move.price)
-    for workload, own in _by_workload(worst_first, words).items():
-        yield from _workload_rows(workload, own, words)
-    snapshot = words.cluster.snapshot
+    for workload, own in _by_workload(worst_first, wording).items():
+        yield from _workload_rows(workload, own, wording)
+    snapshot = wording.cluster.snapshot
     if keys := [m.pod for m in moves if own_empty_dirs(snapshot.all(Pod)[m.pod], snapshot)]:
-        yield Row(Label.HARM, f"loses the emptyDir data of {words.pods(keys)}")
+        yield Row(Label.HARM, f"loses the emptyDir data of {wording.pods(keys)}")
     for move in moves:
-        how = f"{words.name(move.pod)} is evicted while {move.node} is cordoned"
+        how = f"{wording.name(move.pod)} is evicted while {move.node} is cordoned"
         yield Row(Label.NOTE, f"{how}, and its replacement fits {move.place}", is_detail=True)
 
 
-def _by_workload(moves: Iterable[MovePod], words: Wording) -> dict[str, list[MovePod]]:
-    snapshot, groups = words.cluster.snapshot, dict[str, list[MovePod]]()
+def _by_workload(moves: Iterable[MovePod], wording: Wording) -> dict[str, list[MovePod]]:
+    snapshot, groups = wording.cluster.snapshot, dict[str, list[MovePod]]()
     for move in moves:
-        name = workload_name(snapshot.all(Pod)[move.pod], snapshot, words.namespace)
+        name = workload_name(snapshot.all(Pod)[move.pod], snapshot, wording.namespace)
         groups.setdefault(name, []).append(move)
     return groups
 
 
-def _workload_rows(workload: str, moves: Sequence[MovePod], words: Wording) -> Iterator[Row]:
+def _workload_rows(workload: str, moves: Sequence[MovePod], wording: Wording) -> Iterator[Row]:
     """Yield what one workload loses. Its pods move one at a time."""
-    pods = [words.cluster.snapshot.all(Pod)[move.pod] for move in moves]
-    price, ready = moves[0].price, count_ready(pods[0], words.cluster)
+    pods = [wording.cluster.snapshot.all(Pod)[move.pod] for move in moves]
+    price, ready = moves[0].price, count_ready(pods[0], wording.cluster)
     if price is Price.LOST_WORK:
-        seconds = max(work_seconds(pod, words.cluster) for pod in pods)
+        seconds = max(work_seconds(pod, wording.cluster) for pod in pods)
         work = f"{format_roughly(seconds)} of work" if seconds else "the work so far"
         failed = format_count(len(pods), "failed pod")
         yield Row(Label.HARM, f"{workload} loses {work}, and counts {failed}")
@@ -184,7 +184,7 @@ def _workload_rows(workload: str, moves: Sequence[MovePod], words: Wording) -> I
     elif any(pod.ready for pod in pods):
         yield Dip(workload, ready, ready - 1, has_more=True).row
     elif price is Price.RESTART:
-        yield Row(Label.HARM, f"restarts {words.pods(pod.key for pod in pods)}")
+        yield Row(Label.HARM, f"restarts {wording.pods(pod.key for pod in pods)}")
 
 
 # Edits that keep other pods out of the way of a rollout.
@@ -217,23 +217,25 @@ class HoldPods(Edit):
         gate = f", or recreate {them} with a scheduling gate" if self.gates else ""
         return f"suspend {join_names(self.pods)} until {self.until}{gate}"
 
-    def describe(self, words: Wording) -> str:
-        return f"{join_names(self._actions(words))} until {self.until}"
+    def describe(self, wording: Wording) -> str:
+        return f"{join_names(self._actions(wording))} until {self.until}"
 
     def _holds(self, cluster: ClusterView) -> list["_Hold"]:
         pods = map(cluster.snapshot.all(Pod).__getitem__, self.pods)
         one_each = {(pod.namespace, pod.metadata.controller or pod.name): pod for pod in pods}
         return [_Hold(pod, self.running, cluster) for pod in one_each.values()]
 
-    def _actions(self, words: Wording) -> list[str]:
+    def _actions(self, wording: Wording) -> list[str]:
         """Return what the user does to hold back the pods, once for each of their workloads."""
-        return list(dict.fromkeys(hold.action(words) for hold in self._holds(words.cluster)))
+        return list(dict.fromkeys(hold.action(wording) for hold in self._holds(wording.cluster)))
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        holds = self._holds(words.cluster)
-        yield from (row for hold in holds for row in hold.harm_rows(words))
-        yield from dict.fromkeys(row for hold in holds for row in hold.change(words.namespace).rows)
-        yield Row(Label.ASK, agree(len(self._actions(words)), "its owner", "their owners"))
+    def rows(self, wording: Wording) -> Iterator[Row]:
+        holds = self._holds(wording.cluster)
+        yield from (row for hold in holds for row in hold.harm_rows(wording))
+        yield from dict.fromkeys(
+            row for hold in holds for row in hold.change(wording.namespace).rows
+        )
+        yield Row(Label.ASK, agree(len(self._actions(wording)), "its owner", "their owners"))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         """Return the step. Its command holds the pods that nothing would bring back."""
@@ -307,24 +309,24 @@ class _Hold(Record):
         pods = replicas(self.pod, self.cluster)
         return sum(not each.spec.node_name or each.key in self.running for each in pods)
 
-    def action(self, words: Wording) -> str:
+    def action(self, wording: Wording) -> str:
         pod, item = self.pod, self._item
         if pod.metadata.controller is None:
-            return f"remove pod {words.name(pod.key)}"
+            return f"remove pod {wording.name(pod.key)}"
         if self._job:
             return f"suspend Job {words.name(f'{pod.namespace}/{self._job}')}"
-        name = workload_name(pod, self.cluster.snapshot, words.namespace)
+        name = workload_name(pod, self.cluster.snapshot, wording.namespace)
         if not isinstance(item, Scalable):
             return f"scale {name} down by {format_count(self._count, 'pod')}"
         fewer = format_count(max(0, item.replicas - self._count), "replica")
         return f"scale {name} from {item.replicas} to {fewer}"
 
-    def harm_rows(self, words: Wording) -> Iterator[Row]:
+    def harm_rows(self, wording: Wording) -> Iterator[Row]:
         if self.pod.metadata.controller is None:
             return
         placed = [each for each in replicas(self.pod, self.cluster) if each.spec.node_name]
         stopped = [each for each in placed if self._job or each.key in self.running]
-        name = workload_name(self.pod, self.cluster.snapshot, words.namespace)
+        name = workload_name(self.pod, self.cluster.snapshot, wording.namespace)
         if stopped:
             yield Row(Label.HARM, f"stops {format_count(len(stopped), 'running pod')} of {name}")
         if stopped and len(stopped) == len(placed) and not self._job:
@@ -394,7 +396,7 @@ class HoldNewPods(KeyedEdit):
     like: Owner
     """The workload that must not create pods."""
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         yield Row(Label.ASK, "its owner, not to restart, change or scale it meanwhile")
 
     def message_in(self, namespace: str) -> str:

@@ -84,12 +84,12 @@ class Uncordon(NodeEdit):
     def message(self) -> str:
         return f"uncordon {self.node}"
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         return f"uncordon {few_names([each.node for each in (self, *others)])}"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        yield from super().rows(words)
-        if is_dedicated_control_plane(self.node, words.cluster):
+    def rows(self, wording: Wording) -> Iterator[Row]:
+        yield from super().rows(wording)
+        if is_dedicated_control_plane(self.node, wording.cluster):
             yield Row(Label.HARM, "lets workloads run on the control plane")
 
     def apply_to_node(self, node: Node) -> Node:
@@ -111,7 +111,7 @@ class RemoveTaint(NodeEdit):
     def message(self) -> str:
         return f"remove taint {self.taint} from {self.node}"
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         if any(other.node != self.node for other in others):
             return ""
         taints = noun_and_names("taint", [str(each.taint) for each in (self, *others)])
@@ -140,7 +140,7 @@ class LabelNode(NodeEdit):
     def message(self) -> str:
         return f"label {self.node} {self.key}={self.value}"
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         if others and all((other.key, other.value) == (self.key, self.value) for other in others):
             nodes = join_names([each.node for each in (self, *others)])
             return f"label {nodes} with {self.key}={self.value}"
@@ -149,7 +149,7 @@ class LabelNode(NodeEdit):
         labels = join_names([f"{each.key}={each.value}" for each in (self, *others)])
         return f"label {self.node} with {labels}"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         yield Row(Label.ASK, f"{self.ask}, whether such pods may run there")
 
     def apply_to_node(self, node: Node) -> Node:
@@ -178,14 +178,14 @@ class RaiseMaxPods(NodeEdit):
     def message(self) -> str:
         return f"raise the kubelet's maxPods on {self.node} from {self.before} to {self.after}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         return (
             f"raise maxPods on {self.node} from {self.before} to {self.after}, "
             "and restart the kubelet"
         )
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        yield from super().rows(words)
+    def rows(self, wording: Wording) -> Iterator[Row]:
+        yield from super().rows(wording)
         diff = diff_of(
             f"{KUBELET} of {self.node}", {"maxPods": self.before}, {"maxPods": self.after}
         )
@@ -220,7 +220,7 @@ class LabelNodes(Edit):
         values = " or ".join(self._by_value())
         return f"label {named} {self.key}={values} (copied from {self.source or 'name'})"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         nodes = few_names([node for node, _ in self.values])
         source = f"the label {self.source}" if self.source else "its name"
         return f"give {nodes} the label {self.key}, with the value of {source}"

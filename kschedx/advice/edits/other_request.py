@@ -53,15 +53,15 @@ class LowerOtherRequest(Edit):
     def message(self) -> str:
         return f"in {self.owner}, {' and '.join(each.message for each in self.parts)}"
 
-    def describe(self, words: Wording) -> str:
-        name, pod = name_owner(self.owner, words.namespace), self.pod_in(words.cluster.snapshot)
-        clause = self.cut.describe(replace(words, pod=pod, source=name))
+    def describe(self, wording: Wording) -> str:
+        name, pod = name_owner(self.owner, wording.namespace), self.pod_in(wording.cluster.snapshot)
+        clause = self.cut.describe(replace(wording, pod=pod, source=name))
         if pod.spec.containers[1:] or pod.spec.init_containers:  # it names only the container
             clause += f" in {name}"
         return f"{clause}, with maxSurge 0 and maxUnavailable 1" if self.strategy else clause
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        yield Row(Label.ASK, f"the owner of {name_owner(self.owner, words.namespace)}")
+    def rows(self, wording: Wording) -> Iterator[Row]:
+        yield Row(Label.ASK, f"the owner of {name_owner(self.owner, wording.namespace)}")
 
     def other_workloads(self, snapshot: Snapshot) -> Sequence[Workload]:
         item = template_owner(self.pod_in(snapshot), snapshot)

@@ -68,35 +68,35 @@ class AddToleration(PodEdit):
     def message(self) -> str:
         return f"tolerate {self.taint}"
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         if not others and (purpose := self._purpose):
-            return f"let {words.workload} run on {purpose.kind} nodes, with a toleration"
+            return f"let {wording.workload} run on {purpose.kind} nodes, with a toleration"
         taints = noun_and_names("taint", [str(each.taint) for each in (self, *others)])
-        return f"let {words.workload} tolerate the {taints}"
+        return f"let {wording.workload} tolerate the {taints}"
 
     @property
     def proviso(self) -> str:
         return self._purpose.proviso if self._purpose else ""
 
-    def open_proviso(self, words: Wording) -> str:
+    def open_proviso(self, wording: Wording) -> str:
         if self._purpose is not GPU:
             return self.proviso
-        pod, cluster = words.pod, words.cluster
+        pod, cluster = wording.pod, wording.cluster
         has_choice = has_other_nodes(self.taint.key, pod, cluster)
         return self.proviso if has_choice and not needs_devices(cluster.view(pod)) else ""
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        count = 0 if self._purpose else self._count_pods_there(words)
-        for row in super().rows(words):
+    def rows(self, wording: Wording) -> Iterator[Row]:
+        count = 0 if self._purpose else self._count_pods_there(wording)
+        for row in super().rows(wording):
             yield row.as_detail() if self._purpose or count else row
         if count:
             runs = agree(count, "runs", "run")
             yield Row(Label.NOTE, f"{count} of its pods already {runs} there with that toleration")
 
-    def _count_pods_there(self, words: Wording) -> int:
+    def _count_pods_there(self, wording: Wording) -> int:
         """Count the workload's pods that were let onto such nodes, and not just came earlier."""
-        snapshot, nodes = words.cluster.snapshot, words.cluster.nodes
-        item = template_owner(words.pod, snapshot)
+        snapshot, nodes = wording.cluster.snapshot, wording.cluster.nodes
+        item = template_owner(wording.pod, snapshot)
         if not isinstance(item, Workload):
             return 0
         return sum(
@@ -141,9 +141,9 @@ class DropNodeSelector(PodEdit):
     def message(self) -> str:
         return f"remove {self.key}={self.value} from the nodeSelector"
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         labels = join_names([f"{each.key}={each.value}" for each in (self, *others)])
-        return f"remove {labels} from the nodeSelector of {words.workload}"
+        return f"remove {labels} from the nodeSelector of {wording.workload}"
 
     def lost_data(self, pod: Pod) -> Iterator[str]:
         return _left_behind(pod)
@@ -182,8 +182,8 @@ class DropNodeName(PodEdit):
     def message(self) -> str:
         return f"remove nodeName {self.node}"
 
-    def describe(self, words: Wording) -> str:
-        return f"remove nodeName from {words.workload}, so that the scheduler chooses a node"
+    def describe(self, wording: Wording) -> str:
+        return f"remove nodeName from {wording.workload}, so that the scheduler chooses a node"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_spec(node_name="")
@@ -218,8 +218,8 @@ class DropNodeAffinity(AffinityEdit):
     def message(self) -> str:
         return " ".join(filter(None, ("remove the required node affinity", self.required)))
 
-    def describe(self, words: Wording) -> str:
-        return f"remove the required node affinity of {words.workload}"
+    def describe(self, wording: Wording) -> str:
+        return f"remove the required node affinity of {wording.workload}"
 
     def lost_data(self, pod: Pod) -> Iterator[str]:
         return _left_behind(pod)
@@ -252,8 +252,8 @@ class WidenNodeAffinity(AffinityEdit):
     def lost_data(self, pod: Pod) -> Iterator[str]:
         return _left_behind(pod)
 
-    def describe(self, words: Wording) -> str:
-        return f"let the node affinity of {words.workload} accept {self.key}={self.value} too"
+    def describe(self, wording: Wording) -> str:
+        return f"let the node affinity of {wording.workload} accept {self.key}={self.value} too"
 
     def loosen(self, affinity: Affinity) -> Affinity:
         return affinity.with_accepted_value(self.key, self.value)
@@ -284,9 +284,9 @@ class DropPodAffinity(AffinityEdit):
         rule = f"the required {side} to pods matching {self.selector} by {self.topology_key}"
         return f"remove {rule}, so that it may run {then}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         side = "anti-affinity" if self.anti else "affinity"
-        return f"remove the required {side} to pods with {self.selector} from {words.workload}"
+        return f"remove the required {side} to pods with {self.selector} from {wording.workload}"
 
     @property
     def drawback(self) -> str:
@@ -320,7 +320,7 @@ class WidenPodAffinity(AffinityEdit):
             f"{self.topology_key} to {self.wider}"
         )
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         wider, before = domain_word(self.wider), domain_word(self.topology_key)
         return (
             f"require only the same {wider} as the pods with {self.selector}, not the same {before}"
@@ -344,8 +344,8 @@ class KeepOnOneNode(PodEdit):
         labels = ",".join(f"{key}={value}" for key, value in self.labels)
         return f"keep all its pods on one node (required pod affinity to {labels})"
 
-    def describe(self, words: Wording) -> str:
-        return f"keep all pods of {words.workload} on one node, with a pod affinity"
+    def describe(self, wording: Wording) -> str:
+        return f"keep all pods of {wording.workload} on one node, with a pod affinity"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         term = PodAffinityTerm(HOSTNAME, LabelSelector(dict(self.labels)))
@@ -368,8 +368,8 @@ class RunBeside(KeepOnOneNode):
     def message(self) -> str:
         return f"run on the same node as {self.other}, with a pod affinity"
 
-    def describe(self, words: Wording) -> str:
-        return f"let {words.workload} {self.message}"
+    def describe(self, wording: Wording) -> str:
+        return f"let {wording.workload} {self.message}"
 
 
 # Topology spread
@@ -416,7 +416,7 @@ class HonorTaints(SpreadEdit):
     def message(self) -> str:
         return f"set nodeTaintsPolicy: Honor in the spread over {self.topology_key}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         return "let the spread rule ignore tainted nodes (nodeTaintsPolicy: Honor)"
 
     def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
@@ -435,7 +435,7 @@ class LowerMinDomains(SpreadEdit):
     def message(self) -> str:
         return f"lower minDomains over {self.topology_key} from {self.before} to {self.after}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         return f"lower minDomains from {self.before} to {self.after}"
 
     def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
@@ -460,7 +460,7 @@ class CountOwnRevision(SpreadEdit):
         where = "required anti-affinity by" if self.apart else "spread over"
         return f"set matchLabelKeys: [{self.label}] in the {where} {self.topology_key}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         rule = "anti-affinity" if self.apart else "spread rule"
         return f"let the {rule} count only the pods of the same revision (matchLabelKeys)"
 

@@ -34,8 +34,8 @@ class RaisePriority(Priority, PodEdit):
     def message(self) -> str:
         return f"use {self.class_words}"
 
-    def describe(self, words: Wording) -> str:
-        return f"raise the priority of {words.workload} with {self.class_words}"
+    def describe(self, wording: Wording) -> str:
+        return f"raise the priority of {wording.workload} with {self.class_words}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_spec(priority=None, priority_class_name=self.class_name)
@@ -61,11 +61,11 @@ class AllowPreemption(RaisePriority):
     def message(self) -> str:
         return f"use {self.class_words} with preemptionPolicy PreemptLowerPriority"
 
-    def describe(self, words: Wording) -> str:
-        return f"let {words.workload} preempt, with {self.class_words}"
+    def describe(self, wording: Wording) -> str:
+        return f"let {wording.workload} preempt, with {self.class_words}"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        yield from super().rows(words)
+    def rows(self, wording: Wording) -> Iterator[Row]:
+        yield from super().rows(wording)
         note = "the class must have preemptionPolicy PreemptLowerPriority, which is the default"
         yield Row(Label.NOTE, note, is_detail=True)
 

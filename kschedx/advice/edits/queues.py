@@ -72,7 +72,7 @@ class RaiseQueueAmount(QueueEdit, AmountEdit):
         before, after = exact(self.resource, self.before), exact(self.resource, self.after)
         return f"raise {self.phrase.format(self.queue)}: {self.resource} from {before} to {after}"
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         amounts = [f"{show(each.resource, each.after)} {each.resource}" for each in (self, *others)]
         return f"raise {self.phrase.format(self.queue)} to {join_names(amounts)}"
 

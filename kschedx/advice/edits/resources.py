@@ -134,27 +134,27 @@ class LowerRequest(LowerAmount, PodEdit):
     def message(self) -> str:
         return f"lower container {self.container}'s {self.resource} request {self.change}"
 
-    def describe(self, words: Wording) -> str:
-        whose, fields = self._whose(words), self._fields(words)
+    def describe(self, wording: Wording) -> str:
+        whose, fields = self._whose(wording), self._fields(wording)
         if self.corrects_unit:
             return f"correct the {self.resource} {fields} of {whose} {self.change}"
-        before, after = words.amounts(self.resource, self.before, self.after)
+        before, after = wording.amounts(self.resource, self.before, self.after)
         if self.replaces_default:
             return f"give {whose} a {self.resource} request of its own, of up to {after}"
-        if self._is_unstated(words):
+        if self._is_unstated(wording):
             return f"give {whose} a {self.resource} {fields} of {after} instead of {before}"
         return f"lower the {self.resource} {fields} of {whose} from {before} to {after}"
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         cuts = self, *others
-        amounts = (words.amounts(cut.resource, cut.before, cut.after)[1] for cut in cuts)
+        amounts = (wording.amounts(cut.resource, cut.before, cut.after)[1] for cut in cuts)
         targets = [f"{amount} {cut.resource}" for cut, amount in zip(cuts, amounts, strict=True)]
-        with_limits = [cut.lowers_limit(words) for cut in cuts]
+        with_limits = [cut.lowers_limit(wording) for cut in cuts]
         fields = "requests and limits" if all(with_limits) else "requests"
         if any(with_limits) and not all(with_limits):
             fields = "resources"  # the diff shows which limits follow
         if all(cut.container == self.container for cut in others):
-            return f"lower the {fields} of {self._whose(words)} to {join_all(targets)}"
+            return f"lower the {fields} of {self._whose(wording)} to {join_all(targets)}"
         each = [f"{to} in {cut.container}" for cut, to in zip(cuts, targets, strict=True)]
         return f"lower the {fields} to {join_all(each)}"
 
@@ -162,35 +162,35 @@ class LowerRequest(LowerAmount, PodEdit):
     def proviso(self) -> str:
         return "" if self.takes_nothing_away or self.is_unused else "if the app can do with that"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         if self.replaces_default:
             yield Row(Label.NOTE, "that much still fits, but put in what the container needs")
-        if self.lowers_limit(words) != replace(self, keeps_limit=False).lowers_limit(words):
+        if self.lowers_limit(wording) != replace(self, keeps_limit=False).lowers_limit(wording):
             yield Row(Label.NOTE, "for the QoS class Guaranteed, lower the equal limit too")
         if self.as_in:
             yield Row(Label.NOTE, f"that is as much as {self.as_in}", is_detail=True)
 
-    def _whose(self, words: Wording) -> str:
-        spec = words.pod.spec
+    def _whose(self, wording: Wording) -> str:
+        spec = wording.pod.spec
         for each in spec.init_containers:
             if each.name == self.container:
                 return f"{'sidecar' if each.restartable else 'init container'} {each.name}"
         if len(spec.containers) + len(spec.init_containers) > 1:
             return f"container {self.container}"
-        return words.workload
+        return wording.workload
 
-    def _fields(self, words: Wording) -> str:
-        return "request and limit" if self.lowers_limit(words) else "request"
+    def _fields(self, wording: Wording) -> str:
+        return "request and limit" if self.lowers_limit(wording) else "request"
 
-    def lowers_limit(self, words: Wording) -> bool:
+    def lowers_limit(self, wording: Wording) -> bool:
         """Return whether the edit also changes the limit in the container's manifest."""
-        spec = (template_made_from(words.pod, words.cluster.snapshot) or words.pod).spec
+        spec = (template_made_from(wording.pod, wording.cluster.snapshot) or wording.pod).spec
         containers = *spec.init_containers, *spec.containers
         return any(self._limit_follows(c) for c in containers if c.name == self.container)
 
-    def _is_unstated(self, words: Wording) -> bool:
+    def _is_unstated(self, wording: Wording) -> bool:
         """Whether the container's manifest has no request to lower, as with a default."""
-        template = template_made_from(words.pod, words.cluster.snapshot)
+        template = template_made_from(wording.pod, wording.cluster.snapshot)
         return any(
             each.name == self.container and self.resource not in each.resources.requests
             for each in (template.spec.containers if template else ())
@@ -290,16 +290,16 @@ class CapRequest(LowerAmount):
             f"{self.container} in VerticalPodAutoscaler {self.autoscaler}"
         )
 
-    def describe(self, words: Wording) -> str:
-        _, after = words.amounts(self.resource, self.before, self.after)
-        item = self.stored_in(words.cluster)
+    def describe(self, wording: Wording) -> str:
+        _, after = wording.amounts(self.resource, self.before, self.after)
+        item = self.stored_in(wording.cluster)
         least = item.policy_for(self.container).min_allowed.get(self.resource, 0) if item else 0
         fields = (
             "minAllowed and maxAllowed"
             if amount(self.resource, least) > self.after
             else "maxAllowed"
         )
-        then = "" if words.new else ", and delete the pod"
+        then = "" if wording.new else ", and delete the pod"
         return (
             f"cap the {self.resource} of container {self.container} at {after} with {fields} in "
             f"spec.resourcePolicy.containerPolicies{then}"
@@ -310,9 +310,9 @@ class CapRequest(LowerAmount):
         risk = "run out of memory" if self.resource == MEMORY else "be slow"
         return f"the container gets less than is recommended, and may {risk}"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        yield from super().rows(words)
-        if self.stored_in(words.cluster) is None:
+    def rows(self, wording: Wording) -> Iterator[Row]:
+        yield from super().rows(wording)
+        if self.stored_in(wording.cluster) is None:
             owner = f"{VerticalPodAutoscaler.kind_name} {self.autoscaler}"
             path = f"spec.resourcePolicy.containerPolicies[{self.container}].maxAllowed"
             yield diff_of(owner, {}, {self.resource: self.quantity}, path).row
@@ -376,12 +376,12 @@ class LowerPodRequest(LowerAmount, PodEdit):
     def message(self) -> str:
         return f"lower the {self.resource} request in spec.resources {self.change}"
 
-    def describe(self, words: Wording) -> str:
-        before, after = words.amounts(self.resource, self.before, self.after)
-        fields = "request and limit" if self._limit_follows(words.pod) else "request"
+    def describe(self, wording: Wording) -> str:
+        before, after = wording.amounts(self.resource, self.before, self.after)
+        fields = "request and limit" if self._limit_follows(wording.pod) else "request"
         return (
             f"lower the pod-level {self.resource} {fields} of "
-            f"{words.workload} from {before} to {after}"
+            f"{wording.workload} from {before} to {after}"
         )
 
     def apply_to_pod(self, pod: Pod) -> Pod:

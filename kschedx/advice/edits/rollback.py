@@ -96,7 +96,7 @@ class UndoRollout(Edit):
     def message(self) -> str:
         return self.instructions.message
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         return self.clause
 
     def as_manual_step(self, *, is_cause: bool) -> ManualStep:
@@ -112,7 +112,7 @@ class UndoRollout(Edit):
             repairs_cause=is_cause,
         )
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         return iter(self.git_rows)
 
     def apply_to_workload(self, workload: W) -> W:
@@ -164,15 +164,15 @@ class ScaleBack(ScaleDown):
     is_earlier_count: bool = False
     """Whether the workload had this many replicas before."""
 
-    def describe(self, words: Wording) -> str:
-        if not self.is_earlier_count or self.as_lower_maximum(words):
-            return super().describe(words)
+    def describe(self, wording: Wording) -> str:
+        if not self.is_earlier_count or self.as_lower_maximum(wording):
+            return super().describe(wording)
         replicas = format_count(self.replicas, "replica")
-        return f"scale {self.kind} {words.name(self.workload)} back to {replicas}"
+        return f"scale {self.kind} {wording.name(self.workload)} back to {replicas}"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        pods = map(words.cluster.snapshot.all(Pod).__getitem__, self.pods)
-        name = name_owner(self.owner, words.namespace)
+    def rows(self, wording: Wording) -> Iterator[Row]:
+        pods = map(wording.cluster.snapshot.all(Pod).__getitem__, self.pods)
+        name = name_owner(self.owner, wording.namespace)
         if running := sum(bool(pod.spec.node_name) for pod in pods):
             yield Row(Label.HARM, f"stops {format_count(running, 'running pod')} of {name}")
         if not self.replicas:
@@ -202,9 +202,9 @@ class UndoOtherRollout(UndoRollout):
     def ask(self) -> str:
         return f"the owner of {self.owner}"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         assert self.owner is not None
-        name = name_owner(self.owner, words.namespace)
+        name = name_owner(self.owner, wording.namespace)
         yield Row(Label.HARM, f"replaces the pods of {name}, and undoes its whole last change")
         yield Row(Label.ASK, f"the owner of {name}")
         yield from self.git_rows

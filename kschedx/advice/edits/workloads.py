@@ -55,8 +55,8 @@ class SetStrategy(Edit):
         numbers = f"maxSurge {self.max_surge} and maxUnavailable {self.max_unavailable}"
         return f"set {numbers} in {self.kind} {self.deployment}"
 
-    def describe(self, words: Wording) -> str:
-        item = words.cluster.snapshot.get(workload_kind(self.kind), self.deployment)
+    def describe(self, wording: Wording) -> str:
+        item = wording.cluster.snapshot.get(workload_kind(self.kind), self.deployment)
         old = agree(self.max_unavailable, "an old pod", "old pods")
         if item is not None and item.desired_pods == 1:
             old = "the old pod"
@@ -95,9 +95,9 @@ class SetPartition(Edit):
             f"update one pod first (partition {self.partition} in StatefulSet {self.stateful_set})"
         )
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         return (
-            f"update only one pod of {words.name(self.stateful_set)} "
+            f"update only one pod of {wording.name(self.stateful_set)} "
             f"first (partition {self.partition})"
         )
 
@@ -135,9 +135,9 @@ class WorkloadEdit(Edit):
     def scale_command(self) -> str:
         return kubectl("scale", *self.arguments, f"--replicas={self.scales_to}")
 
-    def as_lower_maximum(self, words: Wording) -> str:
+    def as_lower_maximum(self, wording: Wording) -> str:
         """Describe a scale-down as the change of an autoscaler that it takes; empty without one."""
-        snapshot = words.cluster.snapshot
+        snapshot = wording.cluster.snapshot
         workload = snapshot.get(workload_kind(self.kind), self.workload)
         scaler = scaler_of_owner(workload, snapshot) if workload else None
         replicas = self.scales_to
@@ -174,17 +174,17 @@ class ScaleDown(WorkloadEdit):
             f"{join_names(self.pods)}"
         )
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         replicas = f"{self.replicas + len(self.pods)} to {format_count(self.replicas, 'replica')}"
-        scaling = f"scale {self.kind} {words.name(self.workload)} from {replicas}"
-        return self.as_lower_maximum(words) or scaling
+        scaling = f"scale {self.kind} {wording.name(self.workload)} from {replicas}"
+        return self.as_lower_maximum(wording) or scaling
 
     @property
     def drawback(self) -> str:
         return f"deletes {format_count(len(self.pods), 'pod')} of {self.owner}"
 
-    def warning(self, words: Wording, harm: str) -> str:
-        return f"Do not {self.describe(words)}: {harm}."
+    def warning(self, wording: Wording, harm: str) -> str:
+        return f"Do not {self.describe(wording)}: {harm}."
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         first, fewer = cluster.snapshot.all(Pod)[self.pods[0]], len(self.pods)
@@ -222,12 +222,12 @@ class RaiseQuota(KeyedEdit):
     def with_room_to_roll(self) -> Self:
         return replace(self, after=max(self.after, self.for_rollout))
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        yield from super().rows(words)
+    def rows(self, wording: Wording) -> Iterator[Row]:
+        yield from super().rows(wording)
         if self.for_rollout == self.after:
             yield FOR_NEXT_ROLLOUT
-        item = template_owner(words.pod, words.cluster.snapshot)
-        scaler = item and scaler_of(ObjectIdentity.of(item), words.cluster.snapshot)
+        item = template_owner(wording.pod, wording.cluster.snapshot)
+        scaler = item and scaler_of(ObjectIdentity.of(item), wording.cluster.snapshot)
         if item and scaler and (more := scaler.maximum - item.replicas) > 0:
             most = f"the {scaler.maximum} replicas that its autoscaler allows, with their rollout,"
             yield Row(Label.NOTE, f"{most} need {self.resource} {self.for_more(more).hard}")
@@ -248,21 +248,21 @@ class RaiseQuota(KeyedEdit):
         quota = relative_name(self.quota, namespace)
         return f"raise {self.resource} to {self.hard} in ResourceQuota {quota}"
 
-    def _amounts(self, words: Wording) -> str:
-        before, after = words.amounts(counted_resource(self.resource), self.before, self.after)
+    def _amounts(self, wording: Wording) -> str:
+        before, after = wording.amounts(counted_resource(self.resource), self.before, self.after)
         return f"from {before} to {after}"
 
-    def describe(self, words: Wording) -> str:
-        quota = words.name(self.quota)
-        return f"raise {self.resource} of ResourceQuota {quota} {self._amounts(words)}"
+    def describe(self, wording: Wording) -> str:
+        quota = wording.name(self.quota)
+        return f"raise {self.resource} of ResourceQuota {quota} {self._amounts(wording)}"
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         if any(other.quota != self.quota for other in others):
             return ""
-        limits = [f"{edit.resource} {edit._amounts(words)}" for edit in (self, *others)]
+        limits = [f"{edit.resource} {edit._amounts(wording)}" for edit in (self, *others)]
         if others[1:]:  # the old amounts are in the diff
             limits = [f"{edit.resource} to {edit.hard}" for edit in (self, *others)]
-        return f"raise {join_all(limits)} in ResourceQuota {words.name(self.quota)}"
+        return f"raise {join_all(limits)} in ResourceQuota {wording.name(self.quota)}"
 
     def _before_and_after(self, cluster: ClusterView) -> tuple[ResourceQuota, ResourceQuota]:
         quota = cluster.snapshot.all(ResourceQuota)[self.quota]
@@ -328,8 +328,8 @@ class ReduceReplicas(KeyedEdit, WorkloadEdit):
         replicas = format_count(self.after, "replica")
         return f"scale {self.kind} {name} from {self.before} to {replicas}"
 
-    def describe(self, words: Wording) -> str:
-        return self.as_lower_maximum(words) or super().describe(words)
+    def describe(self, wording: Wording) -> str:
+        return self.as_lower_maximum(wording) or super().describe(wording)
 
     @property
     def proviso(self) -> str:

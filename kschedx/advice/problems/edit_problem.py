@@ -16,14 +16,14 @@ class EditProblem(Problem):
     """A problem with one context for the steps, the prices and the words of its fixes."""
 
     @cached_property
-    def words(self) -> Wording:
+    def wording(self) -> Wording:
         raise NotImplementedError
 
     def simulate(self, candidate: Candidate) -> Candidate:
-        return with_price(candidate, self.words)
+        return with_price(candidate, self.wording)
 
     def word(self, candidate: Candidate) -> Fix:
-        return worded(candidate, self.words)
+        return worded(candidate, self.wording)
 
 
 class SolvedProblem(EditProblem):
@@ -33,7 +33,7 @@ class SolvedProblem(EditProblem):
     context: Wording
 
     @cached_property
-    def words(self) -> Wording:
+    def wording(self) -> Wording:
         return self.context
 
     def propose(self, review: Review) -> Iterable[Candidate]:

@@ -22,7 +22,6 @@ from kschedx.advice.wording.fixes import wording_for
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply, recorded_for
 from kschedx.changes.deploy.target import SCALED, Target, workloads_of
-from kschedx.changes.verdicts.origin import RiskFacts
 from kschedx.changes.detection.facts import (
     HarmByApply,
     JobNotAdmitted,
@@ -34,6 +33,7 @@ from kschedx.changes.detection.new_pods.pending import PodsWithoutNode
 from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.changes.detection.rollout_result import AssessedRollout
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.changes.verdicts.origin import RiskFacts
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.ownership import pods_of, replica_sets_of
@@ -136,7 +136,7 @@ def _for_refused_pods(facts: PodsNotCreated, _: OriginSearch) -> Problem | None:
         ):
             snapshot = snapshot.without_object(type(item), key_of(item))
     solver = RefusalSolver(target.workload, snapshot, applied.control_plane, None, owner)
-    return SolvedProblem(solver.solve, words_for_target(solver.words(new=True), target, applied))
+    return SolvedProblem(solver.solve, words_for_target(solver.wording(new=True), target, applied))
 
 
 def _for_queued_job(facts: JobNotAdmitted, _: OriginSearch) -> Problem | None:

@@ -35,7 +35,7 @@ from kschedx.model.api.meta import OwnerReference
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.names import top_workload
+from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.effect_reader import pods_under
 from kschedx.replay.simulate.scenario import PlainChange
@@ -65,10 +65,10 @@ class NewPodProblem(EditProblem):
         )
 
     @cached_property
-    def words(self) -> Wording:
+    def wording(self) -> Wording:
         evidence = self.found.pending.first.evidence
-        words = wording_for(evidence.pod, evidence.cluster, new=True)
-        return words_for_target(words, self._target, self.found.applied)
+        wording = wording_for(evidence.pod, evidence.cluster, new=True)
+        return words_for_target(wording, self._target, self.found.applied)
 
     def propose(self, review: Review) -> list[Candidate]:
         pod = self.found.pending.first
@@ -109,7 +109,7 @@ class NewPodProblem(EditProblem):
         cluster = plane.initial_state(applied.with_non_workloads).cluster
         if not all(edit.can_be_made_in(cluster) for edit in edits):
             return False
-        snapshot = apply_all(edits, self.words.pod, cluster)[1].snapshot
+        snapshot = apply_all(edits, self.wording.pod, cluster)[1].snapshot
         scenario = PlainChange(plane, snapshot, applied.scenario.change())
         edited = [(self._target, edits), *others]
         for target, own_edits in edited:
@@ -125,17 +125,17 @@ class NewPodProblem(EditProblem):
         applied = self.found.applied
         waiting = next(live.pod for live in applied.pods(target) if not live.node)
         cluster = self.found.pending.first.evidence.cluster
-        words = words_for_target(wording_for(waiting, cluster, new=True), target, applied)
-        return without_own_pod(in_context(Candidate(edits), words), waiting)
+        wording = words_for_target(wording_for(waiting, cluster, new=True), target, applied)
+        return without_own_pod(in_context(Candidate(edits), wording), waiting)
 
     def simulate(self, candidate: Candidate) -> Candidate:
-        return without_own_pod(with_price(candidate, self.words), self.words.pod)
+        return without_own_pod(with_price(candidate, self.wording), self.wording.pod)
 
     def word(self, candidate: Candidate) -> Fix:
-        fix = worded(candidate, self.words)
+        fix = worded(candidate, self.wording)
         if not candidate.parts:
             return fix
-        contexts = [part.context or self.words for part in candidate.parts]
+        contexts = [part.context or self.wording for part in candidate.parts]
         parts = map(worded, candidate.parts, contexts)
         names = [top_workload(words.pod, words.cluster.snapshot).name for words in contexts]
         count = format_count(len(names) + 1, "workload")
@@ -161,18 +161,18 @@ def _stored(target: Target, applied: SimulatedApply) -> Workload | None:
     return target.before if isinstance(target.before, Workload) else None
 
 
-def words_for_target(words: Wording, target: Target, applied: SimulatedApply) -> Wording:
+def words_for_target(wording: Wording, target: Target, applied: SimulatedApply) -> Wording:
     """Return the words for a new pod. They name a CronJob, and not the Job that stands for it."""
     cron_jobs = applied.plan.manifests.cron_jobs
     cron_job = next((each for each in cron_jobs if ObjectName.of(each) == target.shown), None)
     if cron_job is None:
-        return words
+        return wording
     owner = OwnerReference(
         cron_job.kind_name, cron_job.name, cron_job.metadata.uid, controller=True
     )
-    pod = replace(words.pod, metadata=replace(words.pod.metadata, owner_references=(owner,)))
-    cluster = words.cluster.with_objects([cron_job])
-    return wording_for(pod, cluster, new=True, baseline=words.baseline)
+    pod = replace(wording.pod, metadata=replace(wording.pod.metadata, owner_references=(owner,)))
+    cluster = wording.cluster.with_objects([cron_job])
+    return wording_for(pod, cluster, new=True, baseline=wording.baseline)
 
 
 def without_own_pod(fix: Candidate, pod: Pod) -> Candidate:

@@ -94,7 +94,7 @@ class PodProblem(EditProblem):
         )
 
     @cached_property
-    def words(self) -> Wording:
+    def wording(self) -> Wording:
         evidence = self.evidence
         baseline = evidence.waiting_outcome
         return wording_for(evidence.pod, evidence.cluster, unit=evidence.unit, baseline=baseline)
@@ -106,8 +106,8 @@ class PodProblem(EditProblem):
         found = [each for each in candidates if not each.harm]
         if self.asked:
             found = [self.asked, *(e for e in found if self.asked.codes[0] not in e.codes)]
-        lawful = list(filter(review.would_show, found)) or found
-        best = min(lawful, key=lambda each: sort_key(each, self.facts), default=None)
+        accepted = list(filter(review.would_show, found)) or found
+        best = min(accepted, key=lambda each: sort_key(each, self.facts), default=None)
         for candidate in found:
             yield candidate
             if candidate is best and not (candidate.complete or self.is_second):
@@ -145,8 +145,8 @@ class PodProblem(EditProblem):
         if keeps_place(candidate, self.facts):
             candidate = candidate.with_rows(KEEPS_PLACE)
         if self.names_victims and candidate.outcome and not candidate.harm:
-            candidate = candidate.with_rows(*eviction_rows(candidate.outcome, self.words))
-        return worded(candidate.with_rows(*self._check_of_use(candidate)), self.words)
+            candidate = candidate.with_rows(*eviction_rows(candidate.outcome, self.wording))
+        return worded(candidate.with_rows(*self._check_of_use(candidate)), self.wording)
 
     def with_remarks(self, fixes: Fixes) -> Fixes:
         """Add the warnings, unless a fix contradicts them or the advice is to wait."""

@@ -37,17 +37,17 @@ from kschedx.advice.trials.search import Trial
 from kschedx.advice.wording.fixes import worded, wording_for
 from kschedx.base.record import cached_property, field, replace
 from kschedx.base.work import Allowance, SearchKind
-from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
-from kschedx.changes.verdicts.outcomes import change_outcome
-from kschedx.changes.verdicts.risk import DRAIN, ChangeOutcome, Risk, RiskCode
 from kschedx.changes.detection.detectors.availability import preemptors_of
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
+from kschedx.changes.verdicts.outcomes import change_outcome
+from kschedx.changes.verdicts.risk import DRAIN, ChangeOutcome, Risk, RiskCode
 from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, Suspect
 from kschedx.diagnosis.explain.history.culprit import Culprit
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.names import top_workload
+from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.cluster.quotas import QuotaRefusal
 from kschedx.replay.simulate.orders import MAX_RUNS
 from kschedx.replay.simulate.pod_limit import MAX_PODS_PER_CONTROLLER
@@ -167,8 +167,8 @@ class RiskProblem(Problem):
             return problem.word(candidate)
         if candidate.harm:
             goal = self._solved[0]
-            words = wording_for(goal.pod(), goal.cluster, None if goal.rollout else "")
-            return worded(candidate, words)
+            wording = wording_for(goal.pod(), goal.cluster, None if goal.rollout else "")
+            return worded(candidate, wording)
         if (own := self._trial_of(candidate)) is None:
             return worded(candidate, candidate.context) if candidate.context else Fix.of(candidate)
         if keeps_place(candidate, self.facts):

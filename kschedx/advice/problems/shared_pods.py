@@ -24,8 +24,8 @@ from kschedx.diagnosis.rows.evictions import eviction_rows
 from kschedx.diagnosis.rows.outcomes import scheduled_pods
 from kschedx.diagnosis.rows.row import Label, Row, simulated
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.placing import work_to_place
@@ -45,7 +45,7 @@ class SharedProblem(EditProblem):
     may_move: bool
 
     @cached_property
-    def words(self) -> Wording:
+    def wording(self) -> Wording:
         return wording_for(self.pods[0], self.cluster, "")
 
     def propose(self, review: Review) -> Iterator[Candidate]:
@@ -68,7 +68,7 @@ class SharedProblem(EditProblem):
     def _new_nodes(self, views: Sequence[PodView]) -> Iterator[Candidate]:
         """Yield the new nodes that may give room to all the pods."""
         cluster, scheduler, pods = self.cluster, self.scheduler, self.pods
-        for node in islice(copies_for(views[0], Home(pods[0], cluster)), _MAX_MODELS):
+        for node in islice(copies_for(views[0], TargetPools(pods[0], cluster)), _MAX_MODELS):
             if node.needs_new_pool:
                 continue
             competitors = find_competitors(node, views, cluster, scheduler)

@@ -94,7 +94,7 @@ class WorkloadProblem(Problem):
             from kschedx.advice.remedies.refusal_search import RefusalSolver
 
             solver = RefusalSolver(item, evidence.snapshot, self._plane)
-            solved, words = solver.solve(review, self.found), solver.words(new=False)
+            solved, words = solver.solve(review, self.found), solver.wording(new=False)
             found = [in_context(each, words) for each in solved]
             may_roll_back = isinstance(diagnosis, Refused)
         elif isinstance(diagnosis, SelectsNoNode):

@@ -16,8 +16,8 @@ from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.incident import Proposal
 from kschedx.advice.trials.search import Trial
 from kschedx.base.record import replace
-from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.changes.detection.detectors.availability import preemptors_of
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.explain.forecasts.higher_priority import MAX_USER_PRIORITY, priority_for
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY, amount
@@ -46,8 +46,8 @@ class NeverPreempt(RaisePriority):
     def message(self) -> str:
         return f"use {self.class_words} with preemptionPolicy {PREEMPT_NEVER}"
 
-    def describe(self, words: Wording) -> str:
-        return f"give {words.workload} a PriorityClass that does not preempt"
+    def describe(self, wording: Wording) -> str:
+        return f"give {wording.workload} a PriorityClass that does not preempt"
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
         pod, cluster = super().apply(pod, cluster)

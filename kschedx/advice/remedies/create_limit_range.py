@@ -68,7 +68,7 @@ class CreateLimitRange(Edit):
         amounts = [f"{side}.{resource} {value}" for side, resource, value in self.amounts]
         return Row(Label.NOTE, f"a container that sets none gets {join_all(amounts)}")
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         yield self.note
 
     def _defaults(self, side: str) -> dict[str, Quantity]:

@@ -10,8 +10,8 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.risk_of_change import changed_nodes
-from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.changes.detection.runs import drain_in
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.api.meta import LabelSelector, ObjectMeta
 from kschedx.model.api.pod import Pod, TopologySpreadConstraint
 from kschedx.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
@@ -40,9 +40,9 @@ class SpreadReplicas(PodEdit):
     def message(self) -> str:
         return f"add a topology spread constraint for {self.topology_key}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         domains = "zones" if self.topology_key == ZONE else "nodes"
-        return f"spread the pods of {words.workload} over the {domains}"
+        return f"spread the pods of {wording.workload} over the {domains}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         rule = TopologySpreadConstraint(
@@ -72,7 +72,7 @@ class CreateBudget(Edit):
     def message(self) -> str:
         return f"give {self.owner} a PodDisruptionBudget with maxUnavailable 1"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         return f"give {self.owner.name} a PodDisruptionBudget"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
@@ -100,7 +100,7 @@ class AddReplica(AddReplicaForDrain):
     def message(self) -> str:
         return f"scale {self.kind} {self.workload} from {self.before} to {self.replicas} replicas"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         return self.message
 
 
@@ -111,7 +111,7 @@ class StartNewPodsFirst(SetStrategy):
     usual_kind: ClassVar[RemedyKind] = RemedyKind.STRATEGY
     proviso: ClassVar[str] = "if two versions may run together"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         return "let the rollout start a new pod first (maxSurge 1, maxUnavailable 0)"
 
 

@@ -39,10 +39,10 @@ class CompleteSecurityContext(UnreadFieldEdit):
     def message(self) -> str:
         return f"set {', '.join(_MISSING[rule][0] for rule in self.rules)} in securityContext"
 
-    def describe(self, words: Wording) -> str:
-        return f"set the missing securityContext fields in {words.workload}"
+    def describe(self, wording: Wording) -> str:
+        return f"set the missing securityContext fields in {wording.workload}"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         if "root-unset" in self.rules:
             yield Row(Label.NOTE, "an image that runs as root also needs runAsUser")
 

@@ -30,7 +30,7 @@ class CreateServiceAccount(Edit):
     cost: ClassVar[Cost] = Cost.REPAIRED
     name: str
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         yield Row(Label.NOTE, "it has only the rights that bindings give to its name")
 
     @property
@@ -79,8 +79,8 @@ class RemovePriorityClass(PodEdit):
     message: ClassVar[str] = "remove priorityClassName"
     proviso: ClassVar[str] = "if the default priority will do"
 
-    def describe(self, words: Wording) -> str:
-        return f"{self.message} from {words.workload}"
+    def describe(self, wording: Wording) -> str:
+        return f"{self.message} from {wording.workload}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_spec(priority_class_name="")

@@ -59,8 +59,8 @@ class PutFieldsBack(PodEdit):
     def message(self) -> str:
         return f"put back the earlier {self._names}"
 
-    def describe(self, words: Wording) -> str:
-        return f"put back the earlier {self._names} of {words.workload}"
+    def describe(self, wording: Wording) -> str:
+        return f"put back the earlier {self._names} of {wording.workload}"
 
     @property
     def _names(self) -> str:

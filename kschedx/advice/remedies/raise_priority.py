@@ -23,8 +23,8 @@ from kschedx.diagnosis.explain.forecasts.higher_priority import (
 )
 from kschedx.diagnosis.explain.forecasts.priority_claim import has_claim_to_priority
 from kschedx.model.api.scheduling import PREEMPT_NEVER
-from kschedx.model.cluster.target_pools import Home
-from kschedx.model.cluster.names import top_workload
+from kschedx.model.cluster.pod_workload import top_workload
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.simulate.chance import MAX_NODES
@@ -55,14 +55,14 @@ def _over_competitors(incident: Incident) -> Iterator[Proposal]:
     if not (takers and incident.is_foreseen):
         return
     cluster = incident.cluster
-    nodes = Home(incident.pod, cluster).open_nodes
+    nodes = TargetPools(incident.pod, cluster).open_nodes
     own = top_workload(incident.pod, cluster.snapshot)
     waiting = [view.pod for view in cluster.waiting.values()]
     competitors = [
         pod
         for pod in waiting
         if top_workload(pod, cluster.snapshot) != own
-        if not nodes.isdisjoint(Home(pod, cluster).open_nodes)
+        if not nodes.isdisjoint(TargetPools(pod, cluster).open_nodes)
     ]
     highest = max(pod.priority for pod in (*takers, *competitors))
 

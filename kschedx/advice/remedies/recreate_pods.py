@@ -43,16 +43,16 @@ class LowerPartition(SetPartition):
     def message(self) -> str:
         return f"set partition {self.partition} in StatefulSet {self.stateful_set}"
 
-    def describe(self, words: Wording) -> str:
-        name = words.name(self.stateful_set)
+    def describe(self, wording: Wording) -> str:
+        name = wording.name(self.stateful_set)
         return f"lower the partition of StatefulSet {name} to {self.partition}"
 
 
 class DeleteReplica(DeletePods):
     """An edit that deletes a replica, so that another of the same workload gets its node."""
 
-    def describe(self, words: Wording) -> str:
-        return f"delete pod {words.names(self.pods)}, which has taken its node"
+    def describe(self, wording: Wording) -> str:
+        return f"delete pod {wording.names(self.pods)}, which has taken its node"
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         command = delete_command(self.pods)

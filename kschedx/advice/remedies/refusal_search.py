@@ -172,7 +172,7 @@ class RefusalSolver(Solver[_Trial]):
         assert self._goal is not None
         return self._goal.simulate(Trial(edits, owner=Owner.of(self._item)))
 
-    def words(self, *, new: bool) -> Wording:
+    def wording(self, *, new: bool) -> Wording:
         return wording_for(self._pod, self._written, new=new, baseline=self._outcome(()))
 
     def _is_admitted(self, edits: Edits) -> bool:

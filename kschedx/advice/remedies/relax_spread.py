@@ -36,8 +36,8 @@ class RaiseMaxSkew(SpreadEdit, CountEdit):
     def message(self) -> str:
         return f"raise maxSkew over {self.topology_key} from {self.before} to {self.after}"
 
-    def describe(self, words: Wording) -> str:
-        several = sum(map(is_hard, words.pod.spec.topology_spread_constraints)) > 1
+    def describe(self, wording: Wording) -> str:
+        several = sum(map(is_hard, wording.pod.spec.topology_spread_constraints)) > 1
         over = f" for each {domain_word(self.topology_key)}" if several else ""
         return f"raise maxSkew{over} from {self.before} to {self.after}"
 
@@ -45,8 +45,8 @@ class RaiseMaxSkew(SpreadEdit, CountEdit):
     def drawback(self) -> str:
         return f"one {domain_word(self.topology_key)} may have {self.after} pods more than another"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        yield from super().rows(words)
+    def rows(self, wording: Wording) -> Iterator[Row]:
+        yield from super().rows(wording)
         yield Row(Label.NOTE, "with more replicas, pods can be Pending again")
 
     def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
@@ -64,7 +64,7 @@ class SpreadIfPossible(SpreadEdit):
     def message(self) -> str:
         return f"set whenUnsatisfiable: {_ANYWAY} in the spread over {self.topology_key}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         return f"make the spread rule a preference ({_ANYWAY})"
 
     @property

@@ -14,9 +14,9 @@ from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.search import Trial
 from kschedx.base.record import replace
 from kschedx.base.words import few_names
-from kschedx.changes.verdicts.risk import Risk, RiskCode
 from kschedx.changes.scenarios.failure import SimulatedFailure
 from kschedx.changes.scenarios.missing_pods import unreachable_volume
+from kschedx.changes.verdicts.risk import Risk, RiskCode
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Node
 from kschedx.model.cluster.claims import affinity_of, bound_volumes, reaches
@@ -110,7 +110,7 @@ class RepairFailedNodes(Edit):
     def message(self) -> str:
         return "have failed nodes powered off and tainted out-of-service automatically"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         yield Row(
             Label.NOTE, "the node repair of a managed service has the same effect, but takes longer"
         )

@@ -20,8 +20,8 @@ from kschedx.diagnosis.explain.forecasts.higher_priority import MAX_USER_PRIORIT
 from kschedx.model.api.quantity import CPU, MEMORY
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.ownership import Owner, template_owner
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.replay.simulate.controllers.kinds import controller_of
 from kschedx.replay.simulate.world import World
@@ -40,7 +40,7 @@ def _is_worth_trying(incident: Incident) -> bool:
     if not incident.is_rollout_stuck or Ability.FILTER_NODE not in incident.scheduler.abilities:
         return False
     # The details have it too, except in a large cluster, which always has a stranger to shrink.
-    if incident.wants_details and not Home(incident.pod, incident.cluster).speaks_of_pools:
+    if incident.wants_details and not TargetPools(incident.pod, incident.cluster).speaks_of_pools:
         return True
     harmless = (fix for fix in incident.fixes if not (fix.harm or any(fix.losses())))
     return not any(fix.reaches_goal for fix in harmless)

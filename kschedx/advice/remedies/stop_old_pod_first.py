@@ -44,7 +44,7 @@ class ChangeStrategy(Edit):
         target = self.target
         return f"{self.change.action} in {target.kind} {target.namespace}/{target.name}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         return self.change.action
 
     def drawbacks(self, pod: Pod) -> Iterator[str]:

@@ -23,9 +23,9 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
-from kschedx.model.cluster.names import top_workload
 from kschedx.model.cluster.ownership import is_one_per_node, workload_kind
 from kschedx.model.cluster.placement import RequiredNodeAffinity
+from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.taints import DRAINING_MANAGERS
 from kschedx.replay.simulate.effect import Effect

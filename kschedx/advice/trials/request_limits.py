@@ -11,7 +11,7 @@ from kschedx.base.work import MAX_EXTRA_WORK, spare_limit
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY, exact
-from kschedx.model.cluster.target_pools import Home
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
 
 _STEPS: Final = {CPU: 1, MEMORY: 2**20}
@@ -58,7 +58,9 @@ def _guesses(cut: LowerRequest, pod: Pod, cluster: ClusterView) -> Iterator[int]
     """Yield the requests with which the pod just fills a node: as it is, or without some pods."""
     name, keys = cut.resource, pod.labels.keys()
     others = cluster.view(pod).requests.get(name, 0) - cut.before
-    for node in map(cluster.nodes.__getitem__, sorted(Home(pod, cluster).open_nodes)[:_MAX_NODES]):
+    for node in map(
+        cluster.nodes.__getitem__, sorted(TargetPools(pod, cluster).open_nodes)[:_MAX_NODES]
+    ):
         alike = (p for p in node.pods if p.namespace == pod.namespace and p.labels.keys() == keys)
         freed = {0, *(each.requests.get(name, 0) for each in alike)}
         yield from (node.free(name) + amount - others for amount in freed)

@@ -29,30 +29,30 @@ _RECREATED: Final = {
 _JOBS: Final = ("Job", "Job.batch.volcano.sh", "CronJob")
 
 
-def recreations(steps: Sequence[Step], words: Wording) -> Iterator[str]:
+def recreations(steps: Sequence[Step], wording: Wording) -> Iterator[str]:
     """Yield clauses such as "recreate the pod" for the line of action."""
     for step in steps:
-        if step.target and step.target.kind in _RECREATED and _exists(step, words):
+        if step.target and step.target.kind in _RECREATED and _exists(step, wording):
             yield f"recreate {_RECREATED[step.target.kind]}"
 
 
-def _exists(step: Step, words: Wording) -> bool:
+def _exists(step: Step, wording: Wording) -> bool:
     """Return whether the step changes an object of the user's that has been created already."""
-    is_planned = words.new and step.target is not None and step.target.kind in POD_SPEC_PATHS
+    is_planned = wording.new and step.target is not None and step.target.kind in POD_SPEC_PATHS
     return not (is_planned or step.owner)
 
 
-def place_rows(places: Sequence[Lasting], words: Wording) -> Iterator[Row]:
+def place_rows(places: Sequence[Lasting], wording: Wording) -> Iterator[Row]:
     """Yield what the steps entail, apart from where they last."""
     for place in places:
         yield from (row for row in place.rows if row.label is not Label.IN_GIT)
-        yield from _follow_up_rows(place.step, words)
+        yield from _follow_up_rows(place.step, wording)
     deletes = any(place.step.code == RecreatePods.code for place in places)
     if any(place.may_keep_pod for place in places) and not deletes:
         yield Row(Label.NOTE, "afterwards, delete the pod if its operator does not replace it")
 
 
-def _follow_up_rows(step: Step, words: Wording) -> Iterator[Row]:
+def _follow_up_rows(step: Step, wording: Wording) -> Iterator[Row]:
     target = step.target
     if step.code == RecreatePods.code and step.edit is None and not step.command:
         count = len(step.deleted_pods)
@@ -60,21 +60,21 @@ def _follow_up_rows(step: Step, words: Wording) -> Iterator[Row]:
         yield Row(Label.NOTE, f"afterwards, delete {pods} not replaced automatically")
     if target is None or target.kind in ("Node", KUBELET) or step.owner:
         return
-    name = _name(target, words)
+    name = _name(target, wording)
     if step.changes_claim_template:
         yield Row(Label.NOTE, _claim_template_note(step))
-    elif target.kind in _JOBS and _exists(step, words):
+    elif target.kind in _JOBS and _exists(step, wording):
         yield Row(Label.HARM, _job_harm(step, target, name))
     elif step.command or step.patch or step.deployed_by or step.scaled_by:
         return
     elif target.kind in WORKLOADS_BY_NAME:
         yield Row(Label.NOTE, f"not in the template of {name}: something else adds it to the pods")
-    elif target.kind not in POD_SPEC_PATHS and not _shows_own_diff(step, words):
+    elif target.kind not in POD_SPEC_PATHS and not _shows_own_diff(step, wording):
         yield Row(Label.IN_GIT, f"change {name}")
 
 
-def _shows_own_diff(step: Step, words: Wording) -> bool:
-    return step.edit is not None and any(row.lines for row in step.edit.rows(words))
+def _shows_own_diff(step: Step, wording: Wording) -> bool:
+    return step.edit is not None and any(row.lines for row in step.edit.rows(wording))
 
 
 def _claim_template_note(step: Step) -> str:
@@ -95,61 +95,65 @@ def _job_harm(step: Step, target: ObjectIdentity, name: str) -> str:
     return f"{name} must be deleted and recreated, so it loses any work that it has done"
 
 
-def _name(target: ObjectIdentity, words: Wording) -> str:
+def _name(target: ObjectIdentity, wording: Wording) -> str:
     return f"{target.kind} {words.name(f'{target.namespace}/{target.name}'.removeprefix('/'))}"
 
 
-def diffs_by_owner(places: Sequence[Lasting], words: Wording) -> dict[tuple[Row, ...], list[Diff]]:
+def diffs_by_owner(
+    places: Sequence[Lasting], wording: Wording
+) -> dict[tuple[Row, ...], list[Diff]]:
     """Return the steps' diffs under the rows that name their owner, those without one first."""
     steps, found = [place.step for place in places], dict[tuple[Row, ...], list[Diff]]({(): []})
     for place in places:
         diffs = found.setdefault(place.owner_rows, [])
-        diff = place.diff if place.step.owner else _diff(place.step.target, steps, words)
-        diff = diff or _scaling_diff(place.step, words) or _operator_field_diff(place.step, words)
+        diff = place.diff if place.step.owner else _diff(place.step.target, steps, wording)
+        diff = (
+            diff or _scaling_diff(place.step, wording) or _operator_field_diff(place.step, wording)
+        )
         if diff is not None and diff not in diffs:
             diffs.append(diff)
     return found
 
 
-def _diff(target: ObjectIdentity | None, steps: Sequence[Step], words: Wording) -> Diff | None:
+def _diff(target: ObjectIdentity | None, steps: Sequence[Step], wording: Wording) -> Diff | None:
     """Return the diff of all patches that the steps make to one object."""
     patch = [operation for step in steps if step.target == target for operation in step.patch]
     if target is None or target.kind == KUBELET or not patch:
         return None
-    item = find_object(target, snapshot := words.cluster.snapshot)
+    item = find_object(target, snapshot := wording.cluster.snapshot)
     before = as_document(item) if item is not None else {}
     if target.kind in POD_SPEC_PATHS and (item is None or target.kind in ("Pod", *_JOBS)):
-        source = recreatable(target, words.pod, snapshot) or words.pod
+        source = recreatable(target, wording.pod, snapshot) or wording.pod
         before = as_document(replace(written_spec(source), priority=None))
         for field in reversed(POD_SPEC_PATHS[target.kind].split("/")[1:]):
             before = {field: before}
     if item is not None and patched(before, patch) is None:  # a field that is not read
         before = snapshot.original(item) or _with_parents(before, patch)
     after = patched(before, patch)
-    return None if after in (None, before) else diff_of(_name(target, words), before, after)
+    return None if after in (None, before) else diff_of(_name(target, wording), before, after)
 
 
-def _scaling_diff(step: Step, words: Wording) -> Diff | None:
+def _scaling_diff(step: Step, wording: Wording) -> Diff | None:
     """Return the diff of a scaling that lost its command to the tool that deploys the workload."""
     target, replicas = step.target, step.edit.scales_to if step.edit else None
     if target is None or replicas is None or step.command or step.owner or step.scaled_by:
         return None
-    item = find_object(target, words.cluster.snapshot)
+    item = find_object(target, wording.cluster.snapshot)
     if not isinstance(item, Scalable):
         return None
     before, after = as_document(item), as_document(item.with_replicas(replicas))
-    return diff_of(_name(target, words), before, after)
+    return diff_of(_name(target, wording), before, after)
 
 
-def _operator_field_diff(step: Step, words: Wording) -> Diff | None:
+def _operator_field_diff(step: Step, wording: Wording) -> Diff | None:
     """Return the diff of a custom resource's field, if no command sets it."""
     if step.command or not isinstance(edit := step.edit, SetOperatorField):
         return None
     target = edit.target
     place = edit.group, target.kind, target.namespace, target.name
-    stored = words.cluster.snapshot.custom_resource(*place)
+    stored = wording.cluster.snapshot.custom_resource(*place)
     before = stored.value(edit.path) if stored is not None else None
-    return field_diff(_name(target, words), f"spec.{edit.path}", before, edit.value)
+    return field_diff(_name(target, wording), f"spec.{edit.path}", before, edit.value)
 
 
 def _with_parents(document: Any, patch: Sequence[Operation]) -> Any:

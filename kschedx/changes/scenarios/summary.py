@@ -5,9 +5,9 @@ from typing import Final, Self
 
 from kschedx.base.record import Record, replace
 from kschedx.base.words import few_names
-from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.changes.scenarios.missing_input import input_rows, saving_rows
 from kschedx.changes.scenarios.pods import name_pods
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.diagnosis.rows.evictions import eviction_rows, rows_beside_table
 from kschedx.diagnosis.rows.naming import Naming
 from kschedx.diagnosis.rows.row import Label, Row
@@ -81,11 +81,11 @@ def victims_of(events: Iterable[SimulationEvent]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(key for e in events for key in e.facts.get("victims", ())))
 
 
-def preemption_rows(outcome: Outcome, words: Naming) -> Iterator[Row]:
+def preemption_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
     """Yield what the table does not say about preemptions, and the victims as a detail."""
-    shown = list(rows_beside_table(outcome, words))
+    shown = list(rows_beside_table(outcome, naming))
     yield from shown
-    for row in eviction_rows(outcome, words, Label.PREEMPTION):
+    for row in eviction_rows(outcome, naming, Label.PREEMPTION):
         if row not in shown:
             yield row.as_detail()
 

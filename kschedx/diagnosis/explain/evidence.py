@@ -42,12 +42,12 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.workload import Templated, Workload
 from kschedx.model.cluster.events import events_of
-from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.names import relative_name, workload_name
 from kschedx.model.cluster.needs import Need
 from kschedx.model.cluster.node_kinds import is_control_plane
 from kschedx.model.cluster.ownership import pods_of, template_of, template_owner
 from kschedx.model.cluster.start_progress import StartProgress
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.template_differences import TemplateDifferences
 from kschedx.model.cluster.units import Unit
 from kschedx.model.cluster.views import ClusterView
@@ -169,21 +169,27 @@ class Evidence(Record, dict=True):
         return frozenset(filter(shortage.exceeds_all, shortage.common))
 
     @cached_property
-    def home(self) -> Home:
-        return Home(self.pod, self.cluster)
+    def target_pools(self) -> TargetPools:
+        return TargetPools(self.pod, self.cluster)
 
     @cached_property
     def _scope(self) -> tuple[str, bool]:
         """The `scope`, and whether it names the value of a label."""
-        funnel, home = self.funnel, self.home
+        funnel, target_pools = self.funnel, self.target_pools
         nodes = {*funnel.left_nodes, *funnel.unavailable}
-        pools = home.name(nodes)
-        named = home.all_pools.containing(nodes) if pools else []
+        pools = target_pools.name(nodes)
+        named = target_pools.all_pools.containing(nodes) if pools else []
         by_label = any("=" in pool.name for pool in named)  # such as dedicated=data
         if pools and nodes == {n for pool in named for n in pool.nodes}:
             return f" of {pools}", by_label
-        if home.speaks_of_pools and funnel.excluded and nodes == home.access.selected:
-            for key, values in home.selectors.items() if len(home.selectors) == 1 else ():
+        if (
+            target_pools.speaks_of_pools
+            and funnel.excluded
+            and nodes == target_pools.access.selected
+        ):
+            for key, values in (
+                target_pools.selectors.items() if len(target_pools.selectors) == 1 else ()
+            ):
                 label = f"{key}={few_names(values, 'or')}" if any(values) else key
                 return f" with {label}", any(values)
         may_use = " that it may use" if funnel.excluded else ""
@@ -204,7 +210,7 @@ class Evidence(Record, dict=True):
 
     def nodes_in_words(self, nodes: Sequence[str]) -> str:
         """Return words such as "n1 and n2", or "5 nodes of pool data" in a large cluster."""
-        pools = self.home.name(nodes)
+        pools = self.target_pools.name(nodes)
         return f"{len(nodes)} nodes of {pools}" if pools else few_names(nodes)
 
     @property
@@ -228,13 +234,13 @@ class Evidence(Record, dict=True):
         A node that lacks several resources counts for the scarcest.
         """
         recoverable = self.what_if.recoverable
-        funnel = funnel_of(self.attempt, self.home, recoverable)
+        funnel = funnel_of(self.attempt, self.target_pools, recoverable)
         shortage = Shortage.of(self.attempt, funnel, self.cluster)
         if shortage is None or not shortage.common or len(shortage.resources) == 1:
             return funnel, shortage
         if not changes_funnel(self.attempt, self.cluster, recoverable, shortage.resource):
             return funnel, shortage
-        refined = funnel_of(self.attempt, self.home, recoverable, shortage.resource)
+        refined = funnel_of(self.attempt, self.target_pools, recoverable, shortage.resource)
         return refined, Shortage.of(self.attempt, refined, self.cluster)
 
     @property
@@ -276,7 +282,7 @@ class Evidence(Record, dict=True):
         if self.situation is Situation.REJECTED_BEFORE_NODES:
             # It lacks more than a node.
             return ScaleUpReport(forecast) if forecast and forecast.node else None
-        return with_events(forecast, self.home, self.waited)
+        return with_events(forecast, self.target_pools, self.waited)
 
     @cached_property
     def waiting_outcome(self) -> Outcome | None:

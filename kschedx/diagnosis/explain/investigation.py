@@ -383,8 +383,8 @@ def _after_waiting(evidence: Evidence) -> Iterator[Row]:
     outcome = evidence.waiting_outcome
     if outcome is None or outcome.not_checked or not 0 < outcome.waiting == outcome.placed:
         return
-    words = Naming(evidence.cluster, evidence.pod.namespace)
-    if rest := what_stops_the_rest(outcome.best, words):
+    naming = Naming(evidence.cluster, evidence.pod.namespace)
+    if rest := what_stops_the_rest(outcome.best, naming):
         yield Row(Label.THEN, rest, is_replayed=True)
 
 

@@ -165,7 +165,7 @@ def _holders_of_port(evidence: Evidence, diagnosis: Any) -> Hashable:
 
 
 def _obstacle_of_rollout(evidence: Evidence, diagnosis: Any) -> Hashable:
-    pools = tuple(pool.name for pool in evidence.home.pools)
+    pools = tuple(pool.name for pool in evidence.target_pools.pools)
     return (
         _last_obstacle(evidence, diagnosis),
         pools,

@@ -34,58 +34,58 @@ _MAX_WORKLOADS: Final = 8
 
 
 def eviction_rows(
-    outcome: Outcome, words: Naming, label: Label = Label.HARM, *, with_fates: bool = True
+    outcome: Outcome, naming: Naming, label: Label = Label.HARM, *, with_fates: bool = True
 ) -> Iterator[Row]:
     """Yield who is preempted, who does not come back, and which budgets that breaks."""
-    victims = _victims(outcome, words) if with_fates else _only_victims(outcome, words)
-    for text in (*victims, *_budgets(outcome, words)):
+    victims = _victims(outcome, naming) if with_fates else _only_victims(outcome, naming)
+    for text in (*victims, *_budgets(outcome, naming)):
         yield Row(label, text, is_replayed=True)
-    yield from _doubts(outcome, words)
+    yield from _doubts(outcome, naming)
 
 
-def rows_beside_table(outcome: Outcome, words: Naming) -> Iterator[Row]:
+def rows_beside_table(outcome: Outcome, naming: Naming) -> Iterator[Row]:
     """Yield what a table of effects does not say about the preemptions."""
     harm = _of_others(outcome.named_harm, outcome)
-    group = group_clause(outcome.victims, words.cluster.snapshot, words.namespace)
-    for text in filter(None, (*_new_node_waits(harm, outcome), *_lost_work(harm, words), group)):
+    group = group_clause(outcome.victims, naming.cluster.snapshot, naming.namespace)
+    for text in filter(None, (*_new_node_waits(harm, outcome), *_lost_work(harm, naming), group)):
         yield Row(Label.PREEMPTION, text, is_replayed=True)
-    for text in _budgets(outcome, words):
+    for text in _budgets(outcome, naming):
         yield Row(Label.PREEMPTION, text, is_detail=True, is_replayed=True)
-    yield from _doubts(outcome, words)
+    yield from _doubts(outcome, naming)
 
 
-def _only_victims(outcome: Outcome, words: Naming) -> Iterator[str]:
+def _only_victims(outcome: Outcome, naming: Naming) -> Iterator[str]:
     if outcome.victims:
-        yield all_victims(outcome, words)
+        yield all_victims(outcome, naming)
 
 
-def _doubts(outcome: Outcome, words: Naming) -> Iterator[Row]:
-    if outcome.victims and not words.cluster.snapshot.read(PodDisruptionBudget):
+def _doubts(outcome: Outcome, naming: Naming) -> Iterator[Row]:
+    if outcome.victims and not naming.cluster.snapshot.read(PodDisruptionBudget):
         yield Row(Label.UNSURE, "disruption budgets were not read")
     if not all(each.is_known for each in outcome.named_returns.losses):
         yield Row(Label.UNSURE, "whether the evicted pods come back was not checked")
 
 
-def priority_rows(outcome: Outcome, words: Naming) -> Iterator[Row]:
+def priority_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
     """Yield the priority of the preempted pods, if it is known."""
     harm = outcome.harm
-    if harm.losses and PRIORITY not in words.cluster.snapshot.unknown_in(Pod):
+    if harm.losses and PRIORITY not in naming.cluster.snapshot.unknown_in(Pod):
         have = agree(harm.most, "pod has", "pods have")
         at_most = " at most" if harm.priorities[1:] else ""
         text = f"the evicted {have} priority {harm.priorities[-1]}{at_most}"
         yield Row(Label.PREEMPTION, text, is_replayed=True)
 
 
-def all_victims(outcome: Outcome, words: Naming) -> str:
+def all_victims(outcome: Outcome, naming: Naming) -> str:
     """Return who is preempted in one phrase, such as "evicts 5 pods of a, b and c"."""
-    return f"evicts {victims_in_words(outcome.named_harm, words, varies=outcome.has_range)}"
+    return f"evicts {victims_in_words(outcome.named_harm, naming, varies=outcome.has_range)}"
 
 
-def victims_in_words(harm: Harm, words: Naming, *, varies: bool = False) -> str:
+def victims_in_words(harm: Harm, naming: Naming, *, varies: bool = False) -> str:
     """Return words such as "5 pods of a, b and c"."""
     if len(harm.losses) == 1:
-        return _pods_lost(harm.losses[0], words)
-    workloads = workloads_in_words([each.workload for each in harm.losses], words)
+        return _pods_lost(harm.losses[0], naming)
+    workloads = workloads_in_words([each.workload for each in harm.losses], naming)
     if varies:  # each run evicts pods of only some of these workloads
         return f"{_count(harm)}, which timing chooses among those of {workloads}"
     return f"{_count(harm)} of {workloads}"
@@ -105,21 +105,21 @@ def _of_others(harm: Harm, outcome: Outcome) -> Harm:
     )
 
 
-def _victims(outcome: Outcome, words: Naming) -> Iterator[str]:
+def _victims(outcome: Outcome, naming: Naming) -> Iterator[str]:
     if not outcome.named_harm.losses:  # the victims may only get a node in the meantime
         return
     harm = _of_others(outcome.named_harm, outcome)
     returns = _of_others(outcome.named_returns, outcome)
     if len(harm.losses) > MAX_NAMES_LISTED or returns != harm:
         if harm.losses:
-            yield f"evicts {victims_in_words(harm, words, varies=outcome.has_range)}"
-        yield from _fates(returns, harm, words)
+            yield f"evicts {victims_in_words(harm, naming, varies=outcome.has_range)}"
+        yield from _fates(returns, harm, naming)
     else:
-        yield from (f"evicts {_pods_lost(each, words)}{_fate(each)}" for each in harm.losses)
+        yield from (f"evicts {_pods_lost(each, naming)}{_fate(each)}" for each in harm.losses)
         if sum(each.most for each in harm.losses) > harm.most:
             yield f"evicts {_count(harm)} in all, and timing decides which"
     yield from _new_node_waits(harm, outcome)
-    yield from _lost_work(harm, words)
+    yield from _lost_work(harm, naming)
     for own in (each for each in outcome.named_harm.losses if each not in harm.losses):
         count = format_range(own.fewest, own.most)
         yield f"evicts {count} of its own old pods, which the rollout replaces anyway"
@@ -128,8 +128,8 @@ def _victims(outcome: Outcome, words: Naming) -> Iterator[str]:
     if outcome.has_range and harm.may_hit_any:
         yield "may evict any pod of lower priority instead"
     elif others := outcome.also_at_risk:
-        yield f"may evict {few_names([_pods_of(each, words) for each in others], 'or')} instead"
-    if clause := group_clause(outcome.victims, words.cluster.snapshot, words.namespace):
+        yield f"may evict {few_names([_pods_of(each, naming) for each in others], 'or')} instead"
+    if clause := group_clause(outcome.victims, naming.cluster.snapshot, naming.namespace):
         yield clause
 
 
@@ -149,25 +149,25 @@ def _fate(lost: Loss) -> str:
     return ""
 
 
-def _fates(harm: Harm, named: Harm, words: Naming) -> Iterator[str]:
+def _fates(harm: Harm, named: Harm, naming: Naming) -> Iterator[str]:
     """Yield who does not come back, for evictions that one row has summed up."""
     if bare := harm.bare_pods:
         have = agree(len(bare), "has", "have")
-        yield f"{words.names(bare)} {have} no controller, and would not come back"
+        yield f"{naming.names(bare)} {have} no controller, and would not come back"
     owned = [each for each in harm.losses if each.workload.kind != BARE_POD and each.most_pending]
     owned = [each for each in owned if not each.were_pending]
     if down := [each.workload for each in owned if each.fewest_pending >= each.of]:
-        names = workloads_in_words(down, words)
+        names = workloads_in_words(down, naming)
         yield f"{names} {agree(len(down), 'ends', 'end')} with no running pod"
     others = [each for each in owned if each.workload not in down]
     if len(others) <= MAX_NAMES_LISTED:
-        yield from (_stays_pending(each, words) for each in others)
+        yield from (_stays_pending(each, naming) for each in others)
     else:
         most = harm.of_controllers[1]
         only = [
             each.workload for each in named.losses if each.most_pending and not named.losses[1:]
         ]
-        such_as = f", such as one of {workloads_in_words(only, words)}" if only else ""
+        such_as = f", such as one of {workloads_in_words(only, naming)}" if only else ""
         yield f"leaves up to {format_count(most, 'evicted pod')} without a node{such_as}"
 
 
@@ -178,26 +178,26 @@ def _new_node_waits(harm: Harm, outcome: Outcome) -> Iterator[str]:
         yield f"{wait} until {autoscalers} has added a node"
 
 
-def _lost_work(harm: Harm, words: Naming) -> Iterator[str]:
+def _lost_work(harm: Harm, naming: Naming) -> Iterator[str]:
     """Yield how long the oldest evicted pod of a Job has run."""
-    pods = (words.cluster.snapshot.get(Pod, key) for each in harm.losses for key in each.pods)
-    if work := max((work_seconds(pod, words.cluster) for pod in pods if pod), default=0):
+    pods = (naming.cluster.snapshot.get(Pod, key) for each in harm.losses for key in each.pods)
+    if work := max((work_seconds(pod, naming.cluster) for pod in pods if pod), default=0):
         loses = agree(harm.most, "the evicted pod loses", "evicted pods lose up to")
         yield f"{loses} {format_roughly(work)} of work"
 
 
-def _stays_pending(lost: Loss, words: Naming) -> str:
+def _stays_pending(lost: Loss, naming: Naming) -> str:
     count = format_range(lost.fewest_pending, lost.most_pending)
     if lost.of == 1:
-        return f"{workload_in_words(lost.workload, words)} may end with no running pod"
-    return f"{workload_in_words(lost.workload, words)} ends with {count} of {lost.of} pods Pending"
+        return f"{workload_in_words(lost.workload, naming)} may end with no running pod"
+    return f"{workload_in_words(lost.workload, naming)} ends with {count} of {lost.of} pods Pending"
 
 
-def _budgets(outcome: Outcome, words: Naming) -> Iterator[str]:
+def _budgets(outcome: Outcome, naming: Naming) -> Iterator[str]:
     harm = outcome.harm
-    if broken := [*map(words.name, harm.broken_budgets)]:
+    if broken := [*map(naming.name, harm.broken_budgets)]:
         yield f"breaks {noun_and_names('PodDisruptionBudget', broken)}"
-    if at_risk := [*map(words.name, harm.budgets_at_risk)]:
+    if at_risk := [*map(naming.name, harm.budgets_at_risk)]:
         yield f"may break {noun_and_names('PodDisruptionBudget', at_risk)}"
 
 
@@ -205,10 +205,10 @@ def _count(harm: Harm) -> str:
     return format_range(harm.fewest, harm.most, format_count(harm.most, "pod"))
 
 
-def _pods_lost(lost: Loss, words: Naming) -> str:
+def _pods_lost(lost: Loss, naming: Naming) -> str:
     """Return words such as "pod low", or "2 of the 6 pods of Deployment scorer"."""
     perhaps = "" if lost.fewest else "perhaps "
-    workload = workload_in_words(lost.workload, words)
+    workload = workload_in_words(lost.workload, naming)
     if lost.workload.kind == BARE_POD:
         return f"{perhaps}{workload}"
     if lost.of == 1:
@@ -218,24 +218,24 @@ def _pods_lost(lost: Loss, words: Naming) -> str:
     return f"{format_range(lost.fewest, lost.most)} of the {lost.of} pods of {workload}"
 
 
-def workload_in_words(name: ObjectName, words: Naming) -> str:
+def workload_in_words(name: ObjectName, naming: Naming) -> str:
     """Return words such as "Deployment web", or "pod low" for a pod without a controller."""
     kind = "pod" if name.kind == BARE_POD else name.kind
     return f"{kind} {words.name(f'{name.namespace}/{name.name}')}"
 
 
-def workloads_in_words(names: Sequence[ObjectName], words: Naming) -> str:
+def workloads_in_words(names: Sequence[ObjectName], naming: Naming) -> str:
     """Name up to eight workloads. Only a single one has its kind."""
     if len(names) == 1:
-        return workload_in_words(names[0], words)
-    listed = [words.name(f"{each.namespace}/{each.name}") for each in names]
+        return workload_in_words(names[0], naming)
+    listed = [naming.name(f"{each.namespace}/{each.name}") for each in names]
     if len(listed) > _MAX_WORKLOADS:
         listed[_MAX_WORKLOADS - 1 :] = [f"{len(listed) - _MAX_WORKLOADS + 1} other workloads"]
     return join_all(listed)
 
 
-def _pods_of(name: ObjectName, words: Naming) -> str:
-    workload = workload_in_words(name, words)
+def _pods_of(name: ObjectName, naming: Naming) -> str:
+    workload = workload_in_words(name, naming)
     return workload if name.kind == BARE_POD else f"pods of {workload}"
 
 

@@ -13,7 +13,7 @@ from kschedx.replay.simulate.outcome import DrainEndState
 
 
 def loss_rows(
-    effects: Sequence[Effect], words: Naming, prefix: str = "", suffix: str = ""
+    effects: Sequence[Effect], naming: Naming, prefix: str = "", suffix: str = ""
 ) -> Iterator[Row]:
     """Yield a row for each kind of serious loss, the worst first.
 
@@ -27,14 +27,14 @@ def loss_rows(
     else:
         known = [each for each in short if not each.not_checked]
         down, fewer = ([e for e in known if e.ends_down == is_down] for is_down in (True, False))
-        yield from _listed(down, words, prefix, "ends", "end", "with no Ready pod")
-        yield from _listed(fewer, words, prefix, "ends", "end", "with fewer Ready pods")
+        yield from _listed(down, naming, prefix, "ends", "end", "with no Ready pod")
+        yield from _listed(fewer, naming, prefix, "ends", "end", "with fewer Ready pods")
         unknown = [each for each in short if each.not_checked]
-        yield from _listed(unknown, words, prefix, "may end", "may end", "with fewer Ready pods")
+        yield from _listed(unknown, naming, prefix, "may end", "may end", "with fewer Ready pods")
     down = [each for each in effects if each.goes_down and each.is_serious and not each.ends_down]
     longest = format_rounded(max((each.down_seconds for each in down), default=0))
     time = agree(len(down), f"about {longest}", f"up to {longest}")
-    yield from _listed(down, words, prefix, "is", "are", f"down for {time}")
+    yield from _listed(down, naming, prefix, "is", "are", f"down for {time}")
 
 
 def lost_claim_rows(end_state: DrainEndState, anyway: DrainEndState | None = None) -> Iterator[Row]:
@@ -46,12 +46,12 @@ def lost_claim_rows(end_state: DrainEndState, anyway: DrainEndState | None = Non
 
 
 def lost_data_rows(
-    end_state: DrainEndState, words: Naming, anyway: DrainEndState | None = None
+    end_state: DrainEndState, naming: Naming, anyway: DrainEndState | None = None
 ) -> Iterator[Row]:
     """Yield the pods whose emptyDir data is lost, apart from those that lose it `anyway`."""
     known = anyway.lost_data if anyway else ()
     if pods := [key for key in end_state.lost_data if key not in known]:
-        yield harm_row(f"the emptyDir data of {words.pods(pods)} is lost")
+        yield harm_row(f"the emptyDir data of {naming.pods(pods)} is lost")
 
 
 def doubt_rows(effects: Sequence[Effect]) -> Iterator[Row]:
@@ -60,18 +60,18 @@ def doubt_rows(effects: Sequence[Effect]) -> Iterator[Row]:
         yield Row(Label.UNSURE, each.not_checked)
 
 
-def _listed(effects: Sequence[Effect], words: Naming, prefix: str, *clause: str) -> Iterator[Row]:
+def _listed(effects: Sequence[Effect], naming: Naming, prefix: str, *clause: str) -> Iterator[Row]:
     """Yield a row on these workloads. `clause` has the verb for one, for several, and the rest."""
     of_one, of_several, rest = clause
     if len(effects) == 1:
-        yield harm_row(f"{prefix}{_names(effects, words)} {of_one} {rest}")
+        yield harm_row(f"{prefix}{_names(effects, naming)} {of_one} {rest}")
     elif effects:
         count = f"{len(effects)} workloads {of_several} {rest}"
-        yield harm_row(f"{prefix}{count}: {_names(effects, words)}")
+        yield harm_row(f"{prefix}{count}: {_names(effects, naming)}")
 
 
-def _names(effects: Sequence[Effect], words: Naming) -> str:
-    return workloads_in_words([each.workload for each in effects], words)
+def _names(effects: Sequence[Effect], naming: Naming) -> str:
+    return workloads_in_words([each.workload for each in effects], naming)
 
 
 def harm_row(text: str) -> Row:

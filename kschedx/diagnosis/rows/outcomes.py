@@ -34,20 +34,20 @@ def growth(outcome: Outcome) -> str:
     return f"{names} adds {format_range(fewest, most, format_count(most, 'node'))}" if names else ""
 
 
-def why_uncertain(outcome: Outcome, words: Naming) -> str:
+def why_uncertain(outcome: Outcome, naming: Naming) -> str:
     """Return what keeps a workload from its goal in the worst order of events."""
     if outcome.others_placed or outcome.stop is None:
-        return f"{words.pods(outcome.others_placed) or 'another pod'} may take the room first"
+        return f"{naming.pods(outcome.others_placed) or 'another pod'} may take the room first"
     return f"depends on timing: at worst, {stop_in_words(outcome.stop, 'a pod')}"
 
 
-def what_stops_the_rest(outcome: Outcome, words: Naming) -> str:
+def what_stops_the_rest(outcome: Outcome, naming: Naming) -> str:
     """Return what the workload's other pods run into; empty if that is only more of the same."""
     stop = outcome.stop
     if stop is None or outcome.reaches_goal:
         return ""
     if stop.pod and workload_kind(outcome.workload.kind).has_ordinals:
-        return stop_in_words(stop, words.name(stop.pod))
+        return stop_in_words(stop, naming.name(stop.pod))
     if stop.code is StopCode.NO_NODE and not outcome.nodes:
         return "the pod still fits no node"
     if stop.code is not StopCode.NO_NODE or outcome.replaces_pods:
@@ -80,14 +80,14 @@ class Dip(Record):
     """False if it does not drop in some orders of events."""
 
     @classmethod
-    def of(cls, outcome: Outcome, words: Naming, baseline: Outcome | None = None) -> Self | None:
+    def of(cls, outcome: Outcome, naming: Naming, baseline: Outcome | None = None) -> Self | None:
         """Return the drop in an outcome, unless it also happens in the `baseline`."""
         before, lowest = outcome.ready_before, outcome.lowest_ready
         if outcome.drain or lowest >= min(
             before, outcome.wanted, baseline.lowest_ready if baseline else before
         ):
             return None
-        name = words.name(f"{outcome.workload.namespace}/{outcome.workload.name}")
+        name = naming.name(f"{outcome.workload.namespace}/{outcome.workload.name}")
         own = (each.lowest for each in outcome.effects if each.workload == outcome.workload)
         is_certain = all(each.max < before for each in own)
         return cls(name, before, lowest, outcome.wanted > before, outcome.replaces_pods, is_certain)

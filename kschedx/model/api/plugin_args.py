@@ -3,7 +3,6 @@
 Upstream: kube-scheduler config/v1/types_pluginargs.go (v0.35.4).
 """
 
-import re
 from collections.abc import Mapping
 from typing import Annotated, Any, Final, TypeVar
 
@@ -59,16 +58,9 @@ class NodeAffinityArgs(PluginArgs, frozen=True, kw_only=True):
     added_affinity: NodeAffinity | None = None
 
 
-_UNITS: Final = {"h": 3600, "m": 60, "s": 1, "ms": 1e-3, "us": 1e-6, "µs": 1e-6, "ns": 1e-9}
 _DURATION: Final = r"\+?(?:0|(?:[0-9]+(?:\.[0-9]*)?(?:h|ms|m|s|us|µs|ns))+)"
 Duration = Annotated[str, msgspec.Meta(pattern=rf"^{_DURATION}$")]
 """A Go duration, such as "1m30s" or "20ms"."""
-
-
-def seconds(duration: Duration) -> float:
-    """Convert a Go duration to seconds."""
-    parts = re.findall(r"([0-9.]+)([a-zµ]+)", duration)
-    return sum(float(number) * _UNITS[unit] for number, unit in parts)
 
 
 class DynamicResourcesArgs(PluginArgs, frozen=True, kw_only=True):

@@ -5,28 +5,16 @@ time.ParseDuration.
 Differences: a timestamp forgets its time zone; functions with a time zone are not evaluated.
 """
 
-import re
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
+from kschedx.base.durations import NANOSECONDS_PER_UNIT, parse_nanoseconds
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.model.cel.errors import EvaluationError
 from kschedx.model.cel.values import NO_OVERLOAD, Duration, Timestamp, fits_int64
 
 _SECOND: Final = 10**9
-_UNITS: Final = {
-    "ns": 1,
-    "us": 10**3,
-    "µs": 10**3,
-    "μs": 10**3,
-    "ms": 10**6,
-    "s": _SECOND,
-    "m": 60 * _SECOND,
-    "h": 3600 * _SECOND,
-}
-_PIECE: Final = r"([0-9]+(?:\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h)"
-_DURATION: Final = lazy_compile(rf"([+-]?)((?:{_PIECE})+|0)")
 _TIMESTAMP: Final = lazy_compile(
     r"([0-9]{4}-[0-9]{2}-[0-9]{2})T([0-9]{2}:[0-9]{2}:[0-9]{2})(?:[.,]([0-9]+))?"
     r"(?:Z|([+-])([0-9]{2}):([0-9]{2}))"
@@ -38,19 +26,8 @@ _LAST: Final = 253402300800 * _SECOND
 
 def parse_duration(text: str) -> Duration | None:
     """Parse a duration such as "1h30m". Return None if it is invalid."""
-    match = _DURATION.fullmatch(text)
-    if match is None:
-        return None
-    total = 0
-    for number, unit in re.findall(_PIECE, match[2]):
-        whole, _, fraction = number.partition(".")
-        if len(whole) > 20:  # noqa: PLR2004 - more than 64 bits
-            return None
-        total += int(whole or 0) * _UNITS[unit] + int(fraction[:18] or 0) * _UNITS[unit] // (
-            10 ** len(fraction[:18])
-        )
-    total = -total if match[1] == "-" else total
-    return Duration(total) if fits_int64(total) else None
+    nanoseconds = parse_nanoseconds(text)
+    return None if nanoseconds is None else Duration(nanoseconds)
 
 
 def parse_timestamp(text: str) -> Timestamp | None:
@@ -68,7 +45,7 @@ def parse_timestamp(text: str) -> Timestamp | None:
     if sign:
         if int(hours) > 24 or int(minutes) > 60:  # noqa: PLR2004 - Go takes these limits
             return None
-        offset = (int(hours) * 60 + int(minutes)) * _UNITS["m"]
+        offset = (int(hours) * 60 + int(minutes)) * NANOSECONDS_PER_UNIT["m"]
         nanoseconds += offset if sign == "-" else -offset
     return to_timestamp(nanoseconds)
 
@@ -143,5 +120,8 @@ FUNCTIONS: Final[tuple[tuple[str, Callable[..., object] | None], ...]] = (
     *((f"{name}(timestamp;) int", _field(read)) for name, read in _FIELDS.items()),
     ("getMilliseconds(timestamp;) int", lambda value: int(value) % _SECOND // 10**6),
     *((f"{name}(timestamp; string) int", None) for name in (*_FIELDS, "getMilliseconds")),
-    *((f"{name}(duration;) int", _unit(_UNITS[unit])) for name, unit in _OF_DURATION.items()),
+    *(
+        (f"{name}(duration;) int", _unit(NANOSECONDS_PER_UNIT[unit]))
+        for name, unit in _OF_DURATION.items()
+    ),
 )

@@ -184,9 +184,21 @@ def start_seconds(timestamp: str | None) -> float:
 
 
 def seconds_between(earlier: str | None, later: str | None) -> float:
-    """Return the seconds from one timestamp to another. If one is unknown, no comparison holds."""
+    """Return the seconds from one timestamp to another. It is NaN if one of them is unknown."""
     start, end = start_seconds(earlier or None), start_seconds(later or None)
     return math.nan if math.inf in (start, end) else end - start
+
+
+def whole_seconds_between(earlier: str | None, later: str | None) -> int | None:
+    """Return the whole seconds from the timestamp `earlier` to the timestamp `later`.
+
+    Return 0 if `later` is before `earlier`, and None if either timestamp is missing or invalid.
+    """
+    try:
+        passed = datetime.fromisoformat(later or "") - datetime.fromisoformat(earlier or "")
+    except (ValueError, TypeError):
+        return None
+    return max(0, int(passed.total_seconds()))
 
 
 @cached_for_last

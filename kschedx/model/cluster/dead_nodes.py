@@ -9,9 +9,9 @@ from kschedx.base.record import Record
 from kschedx.base.words import agree, noun_and_names
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import MIRROR, Pod
-from kschedx.model.cluster.names import top_workload
 from kschedx.model.cluster.ownership import is_one_per_node, workload_kind
 from kschedx.model.cluster.placement import ZONE
+from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.cluster.workload_progress import living, on_dead_nodes
 from kschedx.model.ecosystem.taints import LEAVING
 from kschedx.model.snapshot.snapshot import Snapshot

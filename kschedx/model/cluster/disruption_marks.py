@@ -6,6 +6,7 @@ Sources: the FAQ of Cluster Autoscaler, "What types of pods can prevent CA from 
 
 from typing import Final
 
+from kschedx.base.durations import parse_nanoseconds
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.clock import Calendar, age_of
 from kschedx.model.ecosystem.eviction_marks import DO_NOT_DISRUPT, SAFE_TO_EVICT
@@ -18,9 +19,7 @@ def forbids_disruption(pod: Pod, calendar: Calendar) -> bool:
     value = pod.metadata.annotations.get(DO_NOT_DISRUPT)
     if value is None or value == "true":
         return value is not None
-    from kschedx.model.cel.times import parse_duration
-
-    duration, age = parse_duration(value), age_of(pod.status.start_time, calendar) or 0
+    duration, age = parse_nanoseconds(value), age_of(pod.status.start_time, calendar) or 0
     return duration is not None and age * _NANOSECONDS_PER_SECOND < duration
 
 

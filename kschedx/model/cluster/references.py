@@ -1,12 +1,12 @@
 """References to objects in reports, with enough detail to identify them."""
 
-from datetime import datetime
 from typing import Self
 
 from kschedx.base.published import published
 from kschedx.base.record import Record
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.clock import whole_seconds_between
 from kschedx.model.snapshot.snapshot import key_of
 
 
@@ -116,17 +116,5 @@ class TerminatingPod(Record):
             pod.metadata.deletion_timestamp or "",
             pod.spec.termination_grace_period_seconds,
             pod.metadata.finalizers,
-            seconds_between(pod.metadata.deletion_timestamp, taken_at),
+            whole_seconds_between(pod.metadata.deletion_timestamp, taken_at),
         )
-
-
-def seconds_between(first: str | None, then: str | None) -> int | None:
-    """Return the seconds from the timestamp `first` to the timestamp `then`.
-
-    Return 0 if `then` is earlier, and None if either timestamp is missing or invalid.
-    """
-    try:
-        passed = datetime.fromisoformat(then or "") - datetime.fromisoformat(first or "")
-    except (ValueError, TypeError):
-        return None
-    return max(0, int(passed.total_seconds()))

@@ -1,4 +1,4 @@
-"""A pod's home: the pools that its author meant it for."""
+"""A pod's target pools: the pools that its author meant it for."""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final
@@ -38,7 +38,7 @@ class Access(Record):
     """The nodes with a taint for which it has, or almost has, a toleration of its own."""
 
 
-class Home(Record, dict=True):
+class TargetPools(Record, dict=True):
     """The pools that a pod is meant for. Answers are about these, and offer no other as a fix."""
 
     pod: Pod

@@ -54,7 +54,7 @@ from kschedx.diagnosis.explain.resources.requests import (
 from kschedx.diagnosis.explain.situation import FITS_NO_NODE, Situation
 from kschedx.diagnosis.explain.topic import Topic, TopicParagraph
 from kschedx.diagnosis.rows.row import Label, Row, in_label_order
-from kschedx.model.cluster.names import top_workload
+from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.cluster.pools import Pool
 from kschedx.model.cluster.references import ObjectName, PodReference
 from kschedx.model.cluster.statements import Statement
@@ -467,7 +467,7 @@ def with_summary(outline: Explanation, found: Investigation, *, with_rows: bool)
         return outline
     return replace(
         outline,
-        pools=evidence.home.pools,
+        pools=evidence.target_pools.pools,
         winners=evidence.attempt.winners,
         agreement=evidence.agreement,
         waiting_outcome=evidence.waiting_outcome,

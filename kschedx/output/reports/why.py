@@ -25,8 +25,8 @@ from kschedx.diagnosis.rows.effects import loss_clause
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.dead_nodes import DeadNodes, silence_of
 from kschedx.model.cluster.held_nodes import HeldNode
-from kschedx.model.cluster.names import BARE_POD
 from kschedx.model.cluster.ownership import workload_kind
+from kschedx.model.cluster.pod_workload import BARE_POD
 from kschedx.model.cluster.surroundings import AlsoReported
 from kschedx.output.reports.admission import AdmissionExplanation
 from kschedx.output.reports.explanation import ExplainedWorkload, Explanation, ReportedDiagnosis

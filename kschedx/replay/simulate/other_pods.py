@@ -104,17 +104,17 @@ class Anyway(Record):
         start = world.events[: world.events_at_start]
         pods = {_identity(event.pod) for event in start if event.code == "preempts"}
         victims: set[str] = set()
-        owed = Counter[Owner | None]()
+        unreplaced = Counter[Owner | None]()
         for event in world.events if pods else ():
             pod = _identity(event.pod)
             if event.code == "preempts" and pod in pods:
                 victims = set(event.facts["victims"])
             elif event.code == "deleted" and event.pod.key in victims and pod not in pods:
                 pods.add(pod)
-                owed[event.pod.owner] += 1
-            elif event.code == "created" and owed[event.pod.owner]:
+                unreplaced[event.pod.owner] += 1
+            elif event.code == "created" and unreplaced[event.pod.owner]:
                 pods.add(pod)
-                owed[event.pod.owner] -= 1
+                unreplaced[event.pod.owner] -= 1
         return cls(frozenset(pods))
 
     def has(self, live: LivePod) -> bool:

@@ -6,11 +6,11 @@ from itertools import islice
 from typing import Final
 
 from kschedx.base.work import MAX_EXTRA_WORK, Units
-from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.new_nodes import lasting_taints
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.placement import HOSTNAME, RequiredNodeAffinity, untolerated_taints
 from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.scheduler import Ability, Scheduler
@@ -34,7 +34,7 @@ def quick_attempt(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> A
 
 
 def _open_with_room(pod: PodView, cluster: ClusterView) -> Iterator[NodeView]:
-    names = cluster.in_order(Home(pod.pod, cluster).open_nodes)
+    names = cluster.in_order(TargetPools(pod.pod, cluster).open_nodes)
     return (node for node in map(cluster.nodes.__getitem__, names) if node.has_room_for(pod))
 
 

@@ -19,9 +19,9 @@ from kschedx.model.api.cluster_autoscaler import NodeGroupStatus
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.dead_nodes import dead_zones
-from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.pools import pools_of
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.node_groups import CLUSTER_AUTOSCALER, GKE_POOL, OWN_LABEL
 from kschedx.model.snapshot.group_members import total_maximum
@@ -141,9 +141,9 @@ class NodeGroupSearch(Record):
     def _new_groups(self, key: str, size: int) -> Iterator[NodeGroupEdit]:
         cluster = self.outcomes.cluster
         pod = cluster.waiting.get(key) or cluster.view(self.pod)
-        home = Home(pod.pod, cluster)
-        for node in islice(copies_for(pod, home), _MAX_NEW_GROUPS * 2):
-            pool, labels = home.all_pools.by_node[node.like], dict(node.labels)
+        target_pools = TargetPools(pod.pod, cluster)
+        for node in islice(copies_for(pod, target_pools), _MAX_NEW_GROUPS * 2):
+            pool, labels = target_pools.all_pools.by_node[node.like], dict(node.labels)
             is_new = labels.pop(ZONE, None) not in (None, *pool.zones) or node.room
             if is_new and pool.autoscaler == CLUSTER_AUTOSCALER and not (labels or node.untainted):
                 zone = dict(node.labels).get(ZONE) or cluster.nodes[node.like].labels.get(ZONE)

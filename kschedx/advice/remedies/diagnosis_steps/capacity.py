@@ -415,7 +415,7 @@ def no_pod_slot_steps(found: NoPodSlot, evidence: Evidence) -> Iterator[ManualSt
     if held and not (work and (len(owners) > 1 or owners == {evidence.own_workload})):
         selector = ("-l", held.selector) if held.selector else ()
         step = reading_step(
-            f"Check whether the pods {held.words} are all needed",
+            f"Check whether the pods {held.wording} are all needed",
             kubectl("get", "pods", "-n", held.pods[0].namespace, *selector),
             look_for="leaked or failing pods: repair what creates them, then delete them",
         )
@@ -527,7 +527,7 @@ def _capacity_quota(evidence: Evidence) -> str:
 
 def _common_group(evidence: Evidence) -> str:
     """Return the pool of the nodes that lack room; empty unless labels show exactly one."""
-    pool, *others = evidence.home.all_pools.containing(shortage_of(evidence).nodes)
+    pool, *others = evidence.target_pools.all_pools.containing(shortage_of(evidence).nodes)
     return pool.name if pool.is_labelled and not others else ""
 
 

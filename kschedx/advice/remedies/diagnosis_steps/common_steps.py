@@ -208,9 +208,9 @@ def with_command(manual: ManualStep, edit: Edit, evidence: Evidence) -> ManualSt
     from kschedx.advice.commands.lasting import make_lasting
     from kschedx.advice.wording.step_rows import place_rows
 
-    words = Wording(evidence.cluster, evidence.pod.namespace, evidence.pod)
-    place = make_lasting(edit.linked_step(evidence.pod, evidence.cluster), words)
-    notes = *manual.notes, *place_rows([place], words), *place.owner_rows
+    wording = Wording(evidence.cluster, evidence.pod.namespace, evidence.pod)
+    place = make_lasting(edit.linked_step(evidence.pod, evidence.cluster), wording)
+    notes = *manual.notes, *place_rows([place], wording), *place.owner_rows
     return replace(manual, command=place.step.command, notes=notes)
 
 

@@ -258,8 +258,8 @@ def likely_value(unmet: FailedRequirement, evidence: Evidence) -> str:
     choices = [{near for wanted in unmet.values for near in near_names(wanted, values)}]
     is_pool = unmet.key in POOL_LABELS or POOL_KEY.search(unmet.key)
     if is_pool and evidence.scale_up is None:
-        nodes, home = evidence.cluster.nodes, evidence.home
-        open_nodes = home.access.tolerated if home.speaks_of_pools else ()
+        nodes, target_pools = evidence.cluster.nodes, evidence.target_pools
+        open_nodes = target_pools.access.tolerated if target_pools.speaks_of_pools else ()
         choices += values, values & {nodes[name].labels.get(unmet.key) for name in open_nodes}
     return next((min(each) for each in choices if len(each) == 1), "")
 

@@ -33,8 +33,10 @@ class EvictUnhealthyPods(BudgetEdit):
             "which then lets pods go that are not Ready"
         )
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
-        return f"let {self.name_with(others, words)} allow the eviction of pods that are not Ready"
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+        return (
+            f"let {self.name_with(others, wording)} allow the eviction of pods that are not Ready"
+        )
 
     def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
         spec = replace(budget.spec, unhealthy_pod_eviction_policy="AlwaysAllow")
@@ -76,7 +78,7 @@ class RespectCordon(PodEdit):
     def message(self) -> str:
         return f"narrow the tolerations of {self.workload}, so that it stays off cordoned nodes"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         return (
             f"let {self.workload} tolerate only the NoSchedule taints that it needs, "
             "and not the cordon"
@@ -139,12 +141,12 @@ class InWorkload(Edit):
     def proviso(self) -> str:
         return self.edit.proviso
 
-    def describe(self, words: Wording) -> str:
-        return self.edit.describe(replace(words, source=self.workload))
+    def describe(self, wording: Wording) -> str:
+        return self.edit.describe(replace(wording, source=self.workload))
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         names = few_names(list(dict.fromkeys(each.workload for each in (self, *others))))
-        clauses = {each.edit.describe(replace(words, source=names)) for each in (self, *others)}
+        clauses = {each.edit.describe(replace(wording, source=names)) for each in (self, *others)}
         return "" if len(clauses) > 1 else clauses.pop()
 
     def drawbacks(self, pod: Pod) -> Iterator[str]:

@@ -6,7 +6,7 @@
 from collections.abc import Callable, Collection
 from typing import Final
 
-from kschedx.advice.edits.move_price import Price, count_pods, workload_key
+from kschedx.advice.edits.move_price import Price, count_pods
 from kschedx.base.record import Record, cached_property
 from kschedx.base.work import Units, charge
 from kschedx.diagnosis.rows.evictions import group_clause
@@ -29,6 +29,7 @@ from kschedx.model.cluster.ownership import (
 )
 from kschedx.model.cluster.pod_creation import refusals
 from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.pod_workload import top_controller_key
 from kschedx.model.cluster.quotas import next_quota_refusals
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.admission.admit import Admission
@@ -53,7 +54,7 @@ class Movable(Record, dict=True):
 
     def workload(self, key: str) -> object:
         """Return a value that is the same for the pods of one workload."""
-        return workload_key(self.cluster.snapshot.all(Pod)[key], self.cluster)
+        return top_controller_key(self.cluster.snapshot.all(Pod)[key], self.cluster)
 
     @cached_property
     def _prices(self) -> dict[str, Price | None]:
@@ -128,7 +129,7 @@ def _has_used_up_its_budget(view: PodView, movable: Movable) -> bool:
 
 
 def _is_of_the_waiting_workload(view: PodView, movable: Movable) -> bool:
-    return workload_key(view.pod, movable.cluster) == workload_key(
+    return top_controller_key(view.pod, movable.cluster.snapshot) == top_controller_key(
         movable.waiting.pod, movable.cluster
     )
 

@@ -7,9 +7,9 @@ from itertools import islice
 from kschedx.advice.remedies.moves.removals import spare_amount
 from kschedx.base.work import Units, charge
 from kschedx.model.api.quantity import PODS
-from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
 
 
@@ -25,10 +25,12 @@ class SpareRoom:
         """Return the nodes that the pod's labels and tolerations allow."""
         if pod.key not in self._open:
             # Equal sets are one object, so that no look-up compares their names.
-            home = Home(pod.pod, self._cluster)
-            if (access := id(home.access)) not in self._by_access:  # the cluster keeps it
-                equal = (each for each in self._by_access.values() if each == home.open_nodes)
-                self._by_access[access] = next(equal, home.open_nodes)
+            target_pools = TargetPools(pod.pod, self._cluster)
+            if (access := id(target_pools.access)) not in self._by_access:  # the cluster keeps it
+                equal = (
+                    each for each in self._by_access.values() if each == target_pools.open_nodes
+                )
+                self._by_access[access] = next(equal, target_pools.open_nodes)
             self._open[pod.key] = self._by_access[access]
         return self._open[pod.key]
 

@@ -17,11 +17,11 @@ from kschedx.base.work import MAX_EXTRA_WORK
 from kschedx.model.api.node import Node
 from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.dead_nodes import dead_zones
-from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.pools import pools_of
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.scheduler import Ability, Scheduler
 from kschedx.replay.simulate.placing import (
@@ -85,7 +85,7 @@ def takes_node(
 
 def fits_now(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> bool:
     """Return whether the pod fits a node. Most waiting pods need no replay to tell."""
-    names = Home(pod.pod, cluster).open_nodes
+    names = TargetPools(pod.pod, cluster).open_nodes
     most = cluster.cached_for_pods(_most_free, names)
     if any(need > most.get(name, 0) for name, need in pod.requests.items()):
         return False

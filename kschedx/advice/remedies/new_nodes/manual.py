@@ -259,7 +259,7 @@ def for_quota(step: ManualStep, scale_up: ScaleUpReport, evidence: Evidence) -> 
 
 def higher_maximum_step(nodes: AddNode, evidence: Evidence) -> ManualStep:
     """Return the step that lets Cluster Autoscaler add these nodes, which a simulation needed."""
-    pool = evidence.home.all_pools.by_node[nodes.like]
+    pool = evidence.target_pools.all_pools.by_node[nodes.like]
     name = f"pool {pool.name}" if pool.is_labelled else f"the pool of {nodes.like}"
     count = format_count(nodes.count, "node")
     step = ManualStep(

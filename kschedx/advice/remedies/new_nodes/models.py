@@ -18,7 +18,6 @@ from kschedx.model.api.selectors import NodeSelector
 from kschedx.model.cluster.claims import bound_volumes
 from kschedx.model.cluster.dead_nodes import dead_zones
 from kschedx.model.cluster.device_claims import device_claim_name, with_claims
-from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.new_nodes import lasting_taints, per_node_labels
 from kschedx.model.cluster.node_kinds import (
     is_control_plane,
@@ -29,6 +28,7 @@ from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.placement import HOSTNAME, ZONE, is_zone_label, untolerated_taints
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.pools import machine_type
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.node_kinds import POOL_LABELS
 from kschedx.model.ecosystem.storage_drivers import PER_NODE_SUFFIXES
@@ -84,12 +84,12 @@ def models(cluster: ClusterView) -> list[NodeView]:
     return [node for node in nodes if node.labels.get(ZONE) not in dead]
 
 
-def nodes_for_pod(attempt: Attempt, home: Home) -> Iterator[Edits]:
+def nodes_for_pod(attempt: Attempt, target_pools: TargetPools) -> Iterator[Edits]:
     """Yield the sets of edits that each add one node for the pod."""
-    cluster = home.cluster
+    cluster = target_pools.cluster
     if _claims_one_device(attempt.pod.pod, cluster):
         return
-    for edit in (*copies_for(attempt.pod, home), *_new_domains(attempt, cluster)):
+    for edit in (*copies_for(attempt.pod, target_pools), *_new_domains(attempt, cluster)):
         if any(amount > _LARGEST_MACHINE.get(name, amount) for name, amount in edit.room):
             continue
         taints = edit.provider_taints(cluster.nodes[edit.like].node)
@@ -110,34 +110,34 @@ def _claims_one_device(pod: Pod, cluster: ClusterView) -> bool:
     return any(_SERIAL_NUMBER.search(repr(claim.spec)) for claim in claims)
 
 
-def copies_for(pod: PodView, home: Home) -> Iterator[AddNode]:
+def copies_for(pod: PodView, target_pools: TargetPools) -> Iterator[AddNode]:
     """Yield edits that each add a copy of an existing node, those of the pod's own pools first.
 
     Of nodes that are alike, only one is copied. The copy gets the labels that the pod and its
     volumes need.
     """
-    cluster = home.cluster
+    cluster = target_pools.cluster
     needed = _needed_labels(pod.pod, cluster)
     if needed is None:
         return
     zone_matters = needs_zone(pod.pod, cluster)
     new = []
-    for node in _distinct_models(pod, home, by_zone=zone_matters):
+    for node in _distinct_models(pod, target_pools, by_zone=zone_matters):
         edit = node_like(node, pod.pod.spec.tolerations)
         if edit is not None:
             # Of several allowed values, the node may have another than the first.
-            wrong = needed.items() if node.name not in home.access.selected else ()
+            wrong = needed.items() if node.name not in target_pools.access.selected else ()
             wanted = dict((*wrong, *_first_values(_volume_affinities(pod.pod, cluster))))
             labels = {_usual_key(k, node): v for k, v in wanted.items() if node.labels.get(k) != v}
             if not _names_existing_pool(labels, cluster):
                 new.append(replace(edit, labels=tuple(sorted(labels.items()))))
-    new.sort(key=lambda edit: (rank_of(edit, home), edit.cpu_milli, edit.memory_bytes))
+    new.sort(key=lambda edit: (rank_of(edit, target_pools), edit.cpu_milli, edit.memory_bytes))
     fitting = [edit for edit in new if cluster.nodes[edit.like].max_copies_of(pod)]
     # Of many sizes only the largest can be the one that is needed.
     largest = sorted(new, key=lambda edit: (edit.cpu_milli, edit.memory_bytes))[-_MAX_SIZES:]
     chosen = list(dict.fromkeys([*(fitting or new)[:_MAX_SIZES], *largest]))
     if chosen and zone_matters and ZONE not in needed:
-        pools = home.all_pools
+        pools = target_pools.all_pools
         elsewhere = {zone for pool in pools.items for zone in pool.zones}
         elsewhere.difference_update(cluster.nodes[e.like].labels.get(ZONE) for e in chosen)
         chosen += map(chosen[0].for_zone, sorted(elsewhere)[:_MAX_SIZES])
@@ -158,20 +158,23 @@ def _usual_key(key: str, node: NodeView) -> str:
     return ZONE if is_copy else key
 
 
-def rank_of(edit: AddNode, home: Home) -> tuple[int, ...]:
+def rank_of(edit: AddNode, target_pools: TargetPools) -> tuple[int, ...]:
     """Return the key that sorts new nodes: the usual ones of the pod's own pools come first."""
-    if not home.speaks_of_pools:
+    if not target_pools.speaks_of_pools:
         return edit.needs_new_pool, edit.differences
-    pool, like = home.all_pools.by_node[edit.like], home.cluster.nodes[edit.like].node
+    pool, like = (
+        target_pools.all_pools.by_node[edit.like],
+        target_pools.cluster.nodes[edit.like].node,
+    )
     is_unusual = machine_type(like) != pool.machine_type
-    return edit.needs_new_pool, edit.differences, home.rank(edit.like), is_unusual
+    return edit.needs_new_pool, edit.differences, target_pools.rank(edit.like), is_unusual
 
 
-def _distinct_models(pod: PodView, home: Home, *, by_zone: bool) -> list[NodeView]:
+def _distinct_models(pod: PodView, target_pools: TargetPools, *, by_zone: bool) -> list[NodeView]:
     """Return one node of each pool, size and set of devices, and of the labels that matter."""
-    cluster = home.cluster
+    cluster = target_pools.cluster
     nodes = models(cluster)
-    nodes = [node for node in nodes if node.name not in home.foreign] or nodes
+    nodes = [node for node in nodes if node.name not in target_pools.foreign] or nodes
     devices = _devices_by_node(cluster) if needs_devices(pod) else {}
     ignored = {HOSTNAME, *(per_node_labels(nodes[0].node, cluster.snapshot) if nodes else ())}
     if nodes and not by_zone:

@@ -18,10 +18,10 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.rejections.funnel import Stage
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.node_kinds import closed_control_plane
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.autoscalers.factory import Autoscaling
 from kschedx.replay.autoscalers.scale_up import Obstacle
@@ -79,7 +79,7 @@ class MoreRoom(Record, dict=True):
         pod = next((p.pod for node in left for p in node.pods if needs_zone(p.pod, cluster)), None)
         if pod is None:
             return edit
-        zones = set(Home(pod, cluster).all_pools.by_node[edit.like].zones)
+        zones = set(TargetPools(pod, cluster).all_pools.by_node[edit.like].zones)
         for zone in sorted(zones - {cluster.nodes[edit.like].labels.get(ZONE), *self.lost_zones}):
             elsewhere = tuple(edit.for_zone(zone) if each is edit else each for each in edits)
             if not self.simulate(elsewhere).is_solved:
@@ -179,12 +179,14 @@ class MoreRoom(Record, dict=True):
         return next((name for name in names if is_only_way and only_cordoned(traces[name])), "")
 
     def _new_kinds(self, pod: PodView) -> Iterator[AddNode]:
-        home = Home(pod.pod, self.cluster)
-        for name in (name for name in dict.fromkeys(self.models) if name in home.open_nodes):
+        target_pools = TargetPools(pod.pod, self.cluster)
+        for name in (
+            name for name in dict.fromkeys(self.models) if name in target_pools.open_nodes
+        ):
             yield from filter(None, [node_like(self.cluster.nodes[name], pod.pod.spec.tolerations)])
-        yield from copies_for(pod, home)
+        yield from copies_for(pod, target_pools)
         if self.lost_zones:
-            for name in sorted(home.open_nodes):
+            for name in sorted(target_pools.open_nodes):
                 yield from filter(
                     None, [node_like(self.cluster.nodes[name], pod.pod.spec.tolerations)]
                 )

@@ -22,8 +22,8 @@ from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.advice.trials.places import would_be_shown
 from kschedx.advice.trials.search import Trial
 from kschedx.base.record import replace
-from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.ownership import workload_kind
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.room import ClaimInUse, HostPortTaken
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 def _for_pod(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
     if attempt.prefilter is None:
-        yield from nodes_for_pod(attempt, Home(attempt.pod.pod, cluster))
+        yield from nodes_for_pod(attempt, TargetPools(attempt.pod.pod, cluster))
 
 
 def _for_one_computer(incident: Incident) -> Iterator[Proposal]:

@@ -40,8 +40,10 @@ def _room_for(goal: Goal, owners: Sequence[Owner]) -> MoreRoom:
     def simulate(edits: Edits) -> Ending:
         tried = goal.simulate(Trial(edits))
         stuck = tried.first_failing.rollout
-        thieves = stuck.run.thieves if stuck else ()
-        competitors = filter(None, (tried.run.world.store.pods.get(each.pod) for each in thieves))
+        room_takers = stuck.run.thieves if stuck else ()
+        competitors = filter(
+            None, (tried.run.world.store.pods.get(each.pod) for each in room_takers)
+        )
         is_solved = tried.reaches_goal and not tried.pending_pods(owners[1:])
         return Ending(
             is_solved,

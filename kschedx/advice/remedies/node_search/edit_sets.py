@@ -33,12 +33,12 @@ from kschedx.diagnosis.explain.rejections.closest_nodes import (
     choices_per_node,
 )
 from kschedx.model.api.node import UNSCHEDULABLE
-from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.node_kinds import (
     is_control_plane,
     is_made_by_provider,
     is_serverless,
 )
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.taints import purpose_of
 from kschedx.replay.engine.attempt import Attempt
@@ -69,19 +69,21 @@ def is_fixable(attempt: Attempt) -> bool:
     )
 
 
-def candidates(attempt: Attempt, home: Home, usable: UsableNodes, closed: Set[str]) -> list[Edits]:
+def candidates(
+    attempt: Attempt, target_pools: TargetPools, usable: UsableNodes, closed: Set[str]
+) -> list[Edits]:
     """Return the sets of edits to try for a pod, by their kind and then by their cost.
 
     None of them is meant to put the pod on one of the `closed` nodes.
     """
-    cluster = home.cluster
+    cluster = target_pools.cluster
     sets = set(_per_node(attempt, cluster, closed))
     for remedy in remedies():
         sets.update(remedy.for_unschedulable_pod(attempt, cluster))
 
     def key(edits: Edits) -> tuple[object, ...]:
         labelled = (cluster.nodes[e.node].node for e in edits if isinstance(e, LabelNode))
-        pools = [rank_of(edit, home) for edit in edits if isinstance(edit, AddNode)]
+        pools = [rank_of(edit, target_pools) for edit in edits if isinstance(edit, AddNode)]
         cost, count, *rank, message = _rank(edits)
         on_control_plane = any(map(is_control_plane, labelled))
         return usable.kind_of(edits), cost, count, pools, rank, on_control_plane, message

@@ -42,10 +42,10 @@ from kschedx.diagnosis.explain.forecasts.if_pods_leave import ByHand
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.attachments import unattachable_nodes
-from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.ownership import template_owner
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.restart_groups import stopped_with
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.cause import NOT_CHECKED, FilterResult
@@ -202,13 +202,13 @@ class _PodSolver(Solver[Trial]):
     def _candidates(
         self, attempt: Attempt, cluster: ClusterView, usable: UsableNodes
     ) -> list[Edits]:
-        home = Home(attempt.pod.pod, cluster)
-        closed = frozenset() if self.hints.anywhere else home.foreign
+        target_pools = TargetPools(attempt.pod.pod, cluster)
+        closed = frozenset() if self.hints.anywhere else target_pools.foreign
         own = (causes for name, causes in attempt.grouped.causes.items() if name not in closed)
         is_cut_off = all(any(isinstance(c, VolumeOutOfReach) for c in causes) for causes in own)
         if self.hints.never_met or self.hints.cannot_grow or is_cut_off:
-            closed -= home.access.tolerated  # its own pools will not do, so an open one may
-        found = candidates(attempt, home, usable, closed)
+            closed -= target_pools.access.tolerated  # its own pools will not do, so an open one may
+        found = candidates(attempt, target_pools, usable, closed)
         return [edits for edits in found if are_supported(edits, cluster.snapshot)]
 
     def kind_of(self, edits: Edits) -> RemedyKind:
@@ -245,7 +245,7 @@ class _PodSolver(Solver[Trial]):
     def _with_nodes(self, edits: Edits) -> Candidate | None:
         """Return a repair that places the pod, with new nodes for the rest of its workload."""
         pod, cluster = apply_all(edits, self.pod, self.cluster)
-        node = next(copies_for(cluster.view(pod), Home(pod, cluster)), None)
+        node = next(copies_for(cluster.view(pod), TargetPools(pod, cluster)), None)
         if node is None or node.differences or not self._allows((*edits, node)):
             return None
         fix = self.schedule(edits) if self.siblings else None

@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
+from kschedx.base.durations import parse_nanoseconds
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.changes.deploy.commands import (
@@ -34,7 +35,6 @@ from kschedx.changes.deploy.shell.programs import kubectl_arguments, program_of
 from kschedx.changes.deploy.write_manifests import Diff, WriteManifests
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.model.api.selectors import EVERYTHING, Selector, parse_selector_text
-from kschedx.model.cel.times import parse_duration
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
 from kschedx.model.snapshot.files.yaml_values import YamlDocument, documents
 from kschedx.replay.apiserver.apply import Method
@@ -123,7 +123,7 @@ def _not_started(program: str) -> UnreadableError:
 
 def seconds_in(text: str, what: str) -> int:
     """Return the duration that a flag or `sleep` states. Raises UnreadableError."""
-    nanoseconds = parse_duration(f"{text}s" if what == "sleep" and text[-1:].isdigit() else text)
+    nanoseconds = parse_nanoseconds(f"{text}s" if what == "sleep" and text[-1:].isdigit() else text)
     if nanoseconds is None or nanoseconds < 0:
         raise UnreadableError(f"{what} needs a duration, such as 30s or 5m")
     return math.ceil(nanoseconds / 10**9)

@@ -4,8 +4,6 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from kschedx.base.words import few_names, noun_and_names
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import Risk
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.detectors.availability import (
     caused_by_preemption,
@@ -14,6 +12,8 @@ from kschedx.changes.detection.detectors.availability import (
 from kschedx.changes.detection.facts import HarmByApply
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.pending import NewPods
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import Risk
 from kschedx.diagnosis.rows.evictions import victims_in_words
 from kschedx.diagnosis.rows.naming import Naming
 from kschedx.diagnosis.rows.row import Label, Row
@@ -99,7 +99,7 @@ def _wording(applied: SimulatedApply) -> Naming:
     return Naming(applied.world.initial.cluster, "")
 
 
-def _headline(who: str, outcome: Outcome, effects: Sequence[Effect], words: Naming) -> str:
+def _headline(who: str, outcome: Outcome, effects: Sequence[Effect], naming: Naming) -> str:
     """Name the workloads that go down, or else the victims. Chance decides between equal pods."""
     owned = (each for each in harmed_in(effects) if each.workload.kind != BARE_POD)
     if down := [str(each.workload) for each in owned if not each.after.max]:
@@ -109,7 +109,7 @@ def _headline(who: str, outcome: Outcome, effects: Sequence[Effect], words: Nami
             f"{who} may evict pods of "
             f"{few_names([str(e.workload) for e in effects if e.is_bystander])}"
         )
-    return f"{who} would evict {victims_in_words(outcome.harm, words)}"
+    return f"{who} would evict {victims_in_words(outcome.harm, naming)}"
 
 
 def _victim_row(victim: str) -> Row:

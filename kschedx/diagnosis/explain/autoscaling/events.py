@@ -26,10 +26,10 @@ from kschedx.model.cluster.events import (
     names_any,
 )
 from kschedx.model.cluster.health import missing_machines
-from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.needs import GIVE_UP_SECONDS, RETRY_SECONDS
 from kschedx.model.cluster.ownership import pods_in_namespace
 from kschedx.model.cluster.statements import Origin
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.event_phrases import (
     KARPENTER_COMPONENTS,
@@ -83,16 +83,20 @@ _NODE_POOL: Final = lazy_compile(
 _LABEL: Final = lazy_compile(r"incompatible requirements, key ([\w./-]+)")
 
 
-def with_events(forecast: ScaleUp | None, home: Home, waited: int | None) -> ScaleUpReport | None:
+def with_events(
+    forecast: ScaleUp | None, target_pools: TargetPools, waited: int | None
+) -> ScaleUpReport | None:
     """Return the predicted scale-up, corrected by the autoscaler's newest event and the clock."""
-    pod, cluster = home.pod, home.cluster
+    pod, cluster = target_pools.pod, target_pools.cluster
     events = [
         event
         for event in events_of(cluster.snapshot, pod, *_ADDING, *_FAILED, *_DECLINED)
         if event.reason not in _OF_KARPENTER or event.component in KARPENTER_COMPONENTS
     ]
     if forecast and forecast.other and forecast.other.autoscaler == CLUSTER_AUTOSCALER:
-        events = [each for each in events if not _is_about_other_pools(each, forecast.other, home)]
+        events = [
+            each for each in events if not _is_about_other_pools(each, forecast.other, target_pools)
+        ]
     stored = (cluster.snapshot.as_read or cluster.snapshot).get(Pod, pod.key)
     is_changed = stored is not None and stored.spec != pod.spec  # the events are about the old one
     if not events or cluster.snapshot.has_what_if_changes or is_changed:
@@ -100,7 +104,7 @@ def with_events(forecast: ScaleUp | None, home: Home, waited: int | None) -> Sca
             return None
         report = _with_clock(forecast, cluster, waited or 0)
         return replace(report, failure=_failure(report, (), cluster))
-    report = _corrected(forecast, events, home, waited or 0)
+    report = _corrected(forecast, events, target_pools, waited or 0)
     read = (event.source for event in events if _author(event) == report.autoscaler == KARPENTER)
     failure = _failure(report, events, cluster)
     return replace(report, failure=failure, events_read=tuple(read) if forecast else ())
@@ -140,9 +144,9 @@ def _exceeded_quotas(forecast: ScaleUp, cluster: ClusterView) -> Iterator[Report
 
 
 def _corrected(
-    forecast: ScaleUp | None, events: Sequence[Reported], home: Home, waited: int
+    forecast: ScaleUp | None, events: Sequence[Reported], target_pools: TargetPools, waited: int
 ) -> ScaleUpReport:
-    cluster = home.cluster
+    cluster = target_pools.cluster
     # With two autoscalers, one keeps declining the pods that the other one serves.
     newest = {_author(event): event for event in reversed(events)}
     latest = next(
@@ -157,7 +161,7 @@ def _corrected(
         event = _if_repeated(
             event, [each for each in events if each.reason == event.reason], cluster
         )
-    if author == CLUSTER_AUTOSCALER and _may_mean_other_pools(event, forecast, home):
+    if author == CLUSTER_AUTOSCALER and _may_mean_other_pools(event, forecast, target_pools):
         if forecast is not None and forecast.reported and forecast.autoscaler == author:
             note = (
                 f"{author} {event.message}, which is true of a node group that the pod cannot use"
@@ -221,14 +225,18 @@ def _if_repeated(
     )
 
 
-def _is_about_other_pools(event: Reported, forecast: ScaleUp, home: Home) -> bool:
+def _is_about_other_pools(event: Reported, forecast: ScaleUp, target_pools: TargetPools) -> bool:
     """Return whether the autoscaler's status shows that the event's groups do not suit the pod."""
     if _author(event) != forecast.autoscaler or not forecast.reported:
         return False
-    return _may_mean_other_pools(_read(event, forecast, home.cluster), forecast, home)
+    return _may_mean_other_pools(
+        _read(event, forecast, target_pools.cluster), forecast, target_pools
+    )
 
 
-def _may_mean_other_pools(event: ScaleUpEvent, forecast: ScaleUp | None, home: Home) -> bool:
+def _may_mean_other_pools(
+    event: ScaleUpEvent, forecast: ScaleUp | None, target_pools: TargetPools
+) -> bool:
     """Return whether the event's obstacle may be that of a node group which the pod cannot use.
 
     Cluster Autoscaler counts the groups that it skips before it checks which of them suit the pod.
@@ -245,16 +253,16 @@ def _may_mean_other_pools(event: ScaleUpEvent, forecast: ScaleUp | None, home: H
         )
         return is_explained and bool(others)
     lists_only_maxima = event.obstacle is Obstacle.LIMIT and not event.unsuitable_groups
-    if lists_only_maxima and _has_grown_for_workload(home):
+    if lists_only_maxima and _has_grown_for_workload(target_pools):
         return False  # the event lists every group, so also the one that has grown
-    labelled = [pool for pool in home.all_pools.items if pool.is_labelled]
-    is_open = [not home.open_nodes.isdisjoint(pool.nodes) for pool in labelled]
+    labelled = [pool for pool in target_pools.all_pools.items if pool.is_labelled]
+    is_open = [not target_pools.open_nodes.isdisjoint(pool.nodes) for pool in labelled]
     return any(is_open) and is_open.count(False) > event.unsuitable_groups
 
 
-def _has_grown_for_workload(home: Home) -> bool:
+def _has_grown_for_workload(target_pools: TargetPools) -> bool:
     """Return whether Cluster Autoscaler has added a node for a pod of the pod's controller."""
-    pod, snapshot = home.pod, home.cluster.snapshot
+    pod, snapshot = target_pools.pod, target_pools.cluster.snapshot
     controller = pod.metadata.controller
     replicas = [pod]
     if controller is not None:

@@ -92,8 +92,8 @@ def is_at_maximum_size(scale_up: ScaleUpReport) -> bool:
 def _maximum_clause(scale_up: ScaleUpReport, evidence: Evidence) -> str:
     """Return a clause such as "pool general is at its maximum size"."""
     if scale_up.event is not None:
-        home = evidence.home
-        pools = home.all_pools.containing(home.open_nodes)
+        target_pools = evidence.target_pools
+        pools = target_pools.all_pools.containing(target_pools.open_nodes)
         if len(pools) == 1 and pools[0].is_labelled:
             return f"pool {pools[0].name} is at its maximum size"
         return f"{scale_up.autoscaler} reports a pool at its maximum size"

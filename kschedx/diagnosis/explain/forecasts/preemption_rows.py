@@ -48,8 +48,8 @@ def victim_rows(evidence: Evidence) -> tuple[Row, ...]:
     outcome = evidence.waiting_outcome
     if outcome is None or outcome.not_checked or not outcome.harm.most:
         return ()
-    words = Naming(evidence.cluster, evidence.pod.namespace)
-    return *eviction_rows(outcome, words, Label.PREEMPTION), *priority_rows(outcome, words)
+    naming = Naming(evidence.cluster, evidence.pod.namespace)
+    return *eviction_rows(outcome, naming, Label.PREEMPTION), *priority_rows(outcome, naming)
 
 
 def preemption_rows(evidence: Evidence) -> Iterator[Row]:

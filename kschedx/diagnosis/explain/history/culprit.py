@@ -234,7 +234,7 @@ def _is_up_to_autoscaler(evidence: Evidence) -> bool:
     scale_up = evidence.scale_up
     if scale_up is None or evidence.shortage is None:
         return False
-    is_scaled = any(pool.autoscaler for pool in evidence.home.pools)
+    is_scaled = any(pool.autoscaler for pool in evidence.target_pools.pools)
     return is_scaled or scale_up.obstacle is not None or bool(scale_up.retries)
 
 

@@ -19,8 +19,8 @@ from kschedx.model.cluster.clock import (
     seconds_between,
 )
 from kschedx.model.cluster.history.growth import ScalingHistory
-from kschedx.model.cluster.names import BARE_POD, top_workload, workload_kind_and_name
 from kschedx.model.cluster.ownership import rollable_owner, workload_kind
+from kschedx.model.cluster.pod_workload import BARE_POD, top_workload, workload_kind_and_name
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.revisions import is_of_revision
 from kschedx.model.snapshot.snapshot import Snapshot

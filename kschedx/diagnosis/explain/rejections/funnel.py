@@ -14,8 +14,8 @@ from kschedx.base.deferred import ByClass, inherited_entry
 from kschedx.base.record import Record, cached_property
 from kschedx.diagnosis.explain.rejections.blockers import is_cordon, is_cordon_taint
 from kschedx.model.cluster.accounting import is_extended
-from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.node_kinds import closed_control_plane
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.taints import CONTROL_PLANE, STARTING, TEMPORARY
 from kschedx.replay.engine.attempt import Attempt
@@ -185,8 +185,8 @@ class Funnel(Record, dict=True):
         if changing := [group for group in self.groups if not group.stage.permanent]:
             return tuple(without_nodes(changing, self.unavailable))
         last = [group for group in self.groups if group.stage is self.groups[-1].stage]
-        at_home = without_nodes(last, self.foreign)
-        return tuple(at_home if at_home and last[0].stage is Stage.TAINTS else last)
+        in_target_pools = without_nodes(last, self.foreign)
+        return tuple(in_target_pools if in_target_pools and last[0].stage is Stage.TAINTS else last)
 
     @cached_property
     def excluded(self) -> tuple[NodeGroup, ...]:
@@ -224,7 +224,10 @@ For example, nodes with the taints team=a, team=b, team=c and team=d are reporte
 
 
 def funnel_of(
-    attempt: Attempt, home: Home, recoverable: Collection[str] = (), resource: str = ""
+    attempt: Attempt,
+    target_pools: TargetPools,
+    recoverable: Collection[str] = (),
+    resource: str = "",
 ) -> Funnel:
     """Group the nodes that reject the pod by their main cause; empty if no node was evaluated.
 
@@ -233,7 +236,7 @@ def funnel_of(
     """
     if attempt.held is not None or attempt.prefilter is not None or attempt.error:
         return Funnel()
-    cluster, unavailable = home.cluster, set[str]()
+    cluster, unavailable = target_pools.cluster, set[str]()
     parts: dict[tuple[Stage, str, str], list[tuple[AlikeNodes, Mapping[str, Cause]]]] = {}
     for nodes, stage, main in _main_causes(attempt, cluster, recoverable, resource):
         causes = nodes.cause_at(nodes.example.causes.index(main))
@@ -254,10 +257,10 @@ def funnel_of(
     usable = sum(len(group.causes) for group in merged if not group.stage.permanent)
     # If the pod is too large for them all, these nodes are all that the answer can name.
     ignored = frozenset(unavailable if len(unavailable) < usable else ())
-    return Funnel(tuple(merged), ignored | _minor_nodes(merged, home), home.foreign)
+    return Funnel(tuple(merged), ignored | _minor_nodes(merged, target_pools), target_pools.foreign)
 
 
-def _minor_nodes(groups: Sequence[NodeGroup], home: Home) -> frozenset[str]:
+def _minor_nodes(groups: Sequence[NodeGroup], target_pools: TargetPools) -> frozenset[str]:
     """Return the few unavailable nodes of a full pool. They would help, but are not the cause.
 
     Cordoned nodes are the cause if they have room for all pods that wait.
@@ -268,7 +271,7 @@ def _minor_nodes(groups: Sequence[NodeGroup], home: Home) -> frozenset[str]:
     if not names or full < MIN_FULL_PER_UNAVAILABLE * len(names):
         return frozenset()
     cordoned = tuple(n for group in down if is_cordon(group.cause) for n in group.nodes)
-    is_enough = home.cluster.cached_for_pods(has_room_for_all, cordoned)
+    is_enough = target_pools.cluster.cached_for_pods(has_room_for_all, cordoned)
     return names.difference(cordoned) if is_enough else names
 
 

@@ -16,10 +16,10 @@ from kschedx.diagnosis.explain.resources.requests import resource_request
 from kschedx.diagnosis.explain.resources.room import is_resized, reserving_pods
 from kschedx.model.api.node import Taint
 from kschedx.model.api.quantity import show, show_shortfall
-from kschedx.model.cluster.target_pools import MIN_NODES_FOR_POOLS, Home
 from kschedx.model.cluster.names import domain_word
 from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.target_pools import MIN_NODES_FOR_POOLS, TargetPools
 from kschedx.model.cluster.units import Unit
 from kschedx.model.ecosystem.taints import CONTROL_PLANE, LEAVING, TROUBLES, is_startup_taint
 from kschedx.replay.engine.causes import claims, legacy, neighbours, placement, room
@@ -167,11 +167,11 @@ def funnel_rows(evidence: Evidence) -> tuple[FunnelRow, ...]:
     ]
     if foreign:
         rows.append(_foreign_row(foreign, evidence))
-    return tuple(_with_pools(row, evidence.home) for row in rows)
+    return tuple(_with_pools(row, evidence.target_pools) for row in rows)
 
 
 def _foreign_row(foreign: Set[str], evidence: Evidence) -> FunnelRow:
-    access = evidence.home.access
+    access = evidence.target_pools.access
     nodes = tuple(name for name in evidence.cluster.nodes if name in foreign)
     code, words = placement.NodeAffinityMismatch.code, _have("labels or taints that rule it out")
     if foreign.isdisjoint(access.selected):
@@ -181,18 +181,18 @@ def _foreign_row(foreign: Set[str], evidence: Evidence) -> FunnelRow:
     return FunnelRow(code, words.about(nodes), permanent=True, nodes=nodes, is_foreign=True)
 
 
-def _with_pools(row: FunnelRow, home: Home) -> FunnelRow:
-    pools = home.all_pools.containing(row.nodes)
+def _with_pools(row: FunnelRow, target_pools: TargetPools) -> FunnelRow:
+    pools = target_pools.all_pools.containing(row.nodes)
     row = replace(row, pools=tuple(pool.name for pool in pools))
-    if len(home.cluster.nodes) < MIN_NODES_FOR_POOLS:
+    if len(target_pools.cluster.nodes) < MIN_NODES_FOR_POOLS:
         return row
     if row.is_foreign and pools[1:]:
         return replace(
             row, where=f"{len(pools)} other pools" if len(pools) < len(row.nodes) else "other nodes"
         )
-    if len(row.nodes) > len(pools) and (home.speaks_of_pools or row.is_foreign):
+    if len(row.nodes) > len(pools) and (target_pools.speaks_of_pools or row.is_foreign):
         where = f"pool {pools[0].name}" if len(pools) == 1 else f"{len(pools)} pools"
-        return replace(row, where=home.name(row.nodes) or where)
+        return replace(row, where=target_pools.name(row.nodes) or where)
     return replace(row, where=few_names(row.nodes))
 
 

@@ -77,7 +77,7 @@ def excluded_rows(evidence: Evidence) -> Iterator[Row]:
 
 def named_or_counted(nodes: Sequence[str], evidence: Evidence) -> str:
     """Return "n1", "n1 and n2", "5 nodes", or "5 nodes of pool data" in a large cluster."""
-    if pools := evidence.home.name(nodes):
+    if pools := evidence.target_pools.name(nodes):
         return f"{len(nodes)} nodes of {pools}"
     return few_names(nodes) if len(nodes) <= _MAX_NAMES else f"{len(nodes)} nodes"
 

@@ -11,9 +11,10 @@ from kschedx.model.api.pod import FAILED, Pod
 from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.attachments import AttachedElsewhere
 from kschedx.model.cluster.events import Reported
-from kschedx.model.cluster.names import top_workload, workload_name
+from kschedx.model.cluster.names import workload_name
 from kschedx.model.cluster.ownership import Owner, owner_of, pods_by_owner, template_owner
 from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.cluster.references import ObjectName, TerminatingPod
 from kschedx.model.cluster.start_progress import StartProgress
 from kschedx.model.cluster.views import ClusterView

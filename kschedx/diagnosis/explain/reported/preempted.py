@@ -13,7 +13,7 @@ from kschedx.model.api.event import Event
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.clock import format_roughly, grace_period, seconds_between
 from kschedx.model.cluster.events import Reported, events_of
-from kschedx.model.cluster.names import top_workload
+from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.snapshot.events import PREEMPTED
 from kschedx.model.snapshot.unknown_fields import OWNERS

@@ -7,8 +7,9 @@ from kschedx.base.record import Record
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.ownership import Owner, is_one_per_node, owner_of, template_owner
+from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.pod_workload import template_owner_or_controller
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.causes.room import InsufficientResource
 
@@ -95,18 +96,15 @@ def reserving_pods(node: str, pod: PodView, cluster: ClusterView) -> list[PodVie
 
 
 def _same_workload(pod: Pod, other: Pod, cluster: ClusterView) -> bool:
-    workload = _workload(pod, cluster)
-    return workload is not None and workload == _workload(other, cluster)
+    workload = template_owner_or_controller(pod, cluster.snapshot)
+    return workload is not None and workload == template_owner_or_controller(
+        other, cluster.snapshot
+    )
 
 
 def daemon_requests(node: NodeView, resource: str) -> int:
     """Return what the node's DaemonSet and static pods request, which no other pod can use."""
     return sum(pod.requests.get(resource, 0) for pod in node.daemon_pods)
-
-
-def _workload(pod: Pod, cluster: ClusterView) -> Owner | None:
-    item = template_owner(pod, cluster.snapshot)
-    return Owner.of(item) if item is not None else owner_of(pod.metadata)
 
 
 def is_resized(pod: Pod) -> bool:

@@ -223,7 +223,7 @@ def _place(nodes: Sequence[str], evidence: Evidence, where: str) -> str:
     funnel = evidence.funnel
     if {*funnel.left_nodes, *funnel.unavailable} == set(nodes):
         return f"on any node{evidence.scope}"
-    if pools := evidence.home.name(nodes):
+    if pools := evidence.target_pools.name(nodes):
         return f"on any of {len(nodes)} nodes of {pools}"
     if len(nodes) > _FEW_NODES:
         return f"on any of {len(nodes)} nodes"

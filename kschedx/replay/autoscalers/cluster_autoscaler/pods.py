@@ -7,6 +7,7 @@ Differences: a pod with a delay counts at once, and only its node comes later.
 
 from collections.abc import Iterable
 
+from kschedx.base.durations import parse_nanoseconds
 from kschedx.base.record import Record
 from kschedx.model.api.cluster_autoscaler import SCALE_UP_DELAY
 from kschedx.model.api.pod import Pod
@@ -42,9 +43,7 @@ def delay_of(pod: Pod) -> int:
     """Return the age in seconds that the pod must have before it gets a node, by its annotation."""
     if not (text := pod.metadata.annotations.get(SCALE_UP_DELAY)):
         return 0
-    from kschedx.model.cel.times import parse_duration
-
-    return max((parse_duration(text) or 0) // 10**9, 0)
+    return max((parse_nanoseconds(text) or 0) // 10**9, 0)
 
 
 def without_expendable_pods(cluster: ClusterView) -> ClusterView:

@@ -41,7 +41,7 @@ def usual_steps(evidence: Evidence) -> Iterator[ManualStep]:
         return
     steps: dict[str, ManualStep] = {}
     spec = evidence.pod.spec
-    selected = spec.node_selector and evidence.home.access.selected
+    selected = spec.node_selector and evidence.target_pools.access.selected
     # Taints are checked before the selector, so the nodes of other pools count as tainted.
     has_own_pool = (spec.node_selector or spec.required_nodes) and any(
         recorded.rank(reason) == OWN_NODES for reason in recorded.reasons

@@ -46,7 +46,6 @@ from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import Scalable, Workload
 from kschedx.model.cluster import workload_progress as progress
 from kschedx.model.cluster.claims import writable_claims
-from kschedx.model.cluster.target_pools import Home
 from kschedx.model.cluster.names import object_name
 from kschedx.model.cluster.printed_commands import (
     delete_command,
@@ -56,6 +55,7 @@ from kschedx.model.cluster.printed_commands import (
     log_command,
 )
 from kschedx.model.cluster.references import ObjectIdentity
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.snapshot.snapshot import key_of
 
 
@@ -200,7 +200,9 @@ def no_pending_pod_steps(found: NoPendingPod, evidence: Evidence) -> Iterator[Ma
     item, pods = subject_of(evidence).item, progress.living(subject_of(evidence).pods)
     node = item.name if isinstance(item, Node) else next((p.spec.node_name for p in pods), "")
     waiting = sorted(evidence.cluster.waiting.items()) if isinstance(item, Node) else ()
-    may_use = (key for key, pod in waiting if node in Home(pod.pod, evidence.cluster).open_nodes)
+    may_use = (
+        key for key, pod in waiting if node in TargetPools(pod.pod, evidence.cluster).open_nodes
+    )
     if key := next(may_use, ""):
         command = kschedx("why", key, options=[f"--node={node}"])
         yield reading_step(f"See why {key} does not get this node", command)

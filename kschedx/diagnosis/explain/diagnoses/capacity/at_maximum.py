@@ -199,7 +199,7 @@ class AutoscalerHeldBack(LacksRoom):
         return held_back_clause(scale_up_of(evidence), evidence)
 
     def shared_reason(self, evidence: Evidence) -> str:
-        pools = evidence.home.name(shortage_of(evidence).nodes)
+        pools = evidence.target_pools.name(shortage_of(evidence).nodes)
         nodes = f"no node of {pools}" if pools else "no usable node"
         fault = pool_fault(scale_up_of(evidence))
         return f"{nodes} has room, and {self.why_no_new_node(evidence)}{fault and f' ({fault})'}"

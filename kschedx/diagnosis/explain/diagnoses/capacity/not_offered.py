@@ -147,7 +147,9 @@ class ResourceMissing(LacksRoom):
 
     def actor(self, evidence: Evidence) -> Actor:
         nodes = self.hardware or tuple(shortage_of(evidence).nodes)
-        is_selected = evidence.pod.spec.node_selector and nodes[0] in evidence.home.access.selected
+        is_selected = (
+            evidence.pod.spec.node_selector and nodes[0] in evidence.target_pools.access.selected
+        )
         is_meant = self.hardware or len(evidence.cluster.nodes) == 1 or is_selected
         return evidence.actor(Need(NeedKind.RESOURCE, self.resource, nodes, certain=bool(is_meant)))
 

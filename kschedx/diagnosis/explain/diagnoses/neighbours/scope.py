@@ -12,10 +12,11 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import DOES_NOT_EXIST, EXISTS, IN, NOTHING, Selector
 from kschedx.model.cluster.affinity import AffinityTerm
-from kschedx.model.cluster.names import BARE_POD, domain_word, workload_kind_and_name
+from kschedx.model.cluster.names import domain_word
 from kschedx.model.cluster.ownership import top_controller_of
 from kschedx.model.cluster.placement import HOSTNAME
 from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.pod_workload import BARE_POD, workload_kind_and_name
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.service_pods import service_of
 from kschedx.replay.engine.causes.cause import Cause

@@ -32,10 +32,10 @@ from kschedx.model.api.selectors import (
     parse,
 )
 from kschedx.model.api.storage import PersistentVolume
-from kschedx.model.cluster.names import workload_kind_and_name
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.placement import HOSTNAME, ZONE
+from kschedx.model.cluster.pod_workload import workload_kind_and_name
 from kschedx.model.cluster.statements import Statement
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.node_selectors import RENAMED_LABELS

@@ -245,7 +245,7 @@ class SelectedNodesTainted(Diagnosis):
         count = len(evidence.funnel.left_nodes)
         nodes = agree(count, "the only node", "the nodes")
         which = "that it selects" if self.by_label else f"with {self.wanted}"
-        if self.by_label and (pools := evidence.home.name(evidence.funnel.left_nodes)):
+        if self.by_label and (pools := evidence.target_pools.name(evidence.funnel.left_nodes)):
             which = f"of {pools}"
         return f"{nodes} {which} {agree(count, 'has', 'have')} {_untolerated(evidence)}"
 

@@ -118,7 +118,7 @@ def unready_nodes(evidence: Evidence) -> Iterator[ShownState]:
 def selected_nodes(evidence: Evidence) -> Iterator[ShownState]:
     """Yield the taint of the nodes that meet the nodeSelector, if each of them has one."""
     pod, recorded = evidence.pod, evidence.recorded
-    wanted, selected = pod.spec.node_selector.items(), evidence.home.access.selected
+    wanted, selected = pod.spec.node_selector.items(), evidence.target_pools.access.selected
     nodes = [n.node for n in evidence.cluster.nodes.values() if wanted and n.name in selected]
     taints = [untolerated_taints(node.spec.taints, pod.spec.tolerations) for node in nodes]
     if pod.spec.node_name or recorded is None or not (nodes and all(taints)):

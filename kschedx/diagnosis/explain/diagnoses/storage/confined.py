@@ -153,7 +153,7 @@ class VolumeInZone(Diagnosis):
         """Return one clause about all nodes that count at the volume's place."""
         count, which = sum(len(group.nodes) for group in groups), "there"
         if count < self.node_count:
-            pools = evidence.home.name(evidence.funnel.left_nodes)
+            pools = evidence.target_pools.name(evidence.funnel.left_nodes)
             which = f"of {pools} there" if pools else "there that it may use"
         why, cause = obstacle(groups, evidence), groups[0].cause
         if why and isinstance(cause, NodeAffinityMismatch) and len(groups) == 1:
@@ -235,11 +235,11 @@ class VolumeInZone(Diagnosis):
 
 def _pools_elsewhere(evidence: Evidence) -> str:
     """Name the pools that the pod selects, if none of their nodes reaches its volume; else ""."""
-    selected = evidence.home.access.selected
-    pools = evidence.home.all_pools.containing(selected)
+    selected = evidence.target_pools.access.selected
+    pools = evidence.target_pools.all_pools.containing(selected)
     excluded = out_of_reach(evidence)
     if all(node in excluded for pool in pools for node in pool.nodes):
-        return evidence.home.name(selected)
+        return evidence.target_pools.name(selected)
     return ""
 
 
@@ -252,8 +252,12 @@ def _groups_there(evidence: Evidence) -> list[NodeGroup]:
 
 def _pools_without_node_there(evidence: Evidence) -> list[str]:
     """Return the pools that the pod selects, if none of their nodes reaches its volume."""
-    home = evidence.home
-    pools = home.all_pools.containing(home.access.selected) if home.selectors else []
+    target_pools = evidence.target_pools
+    pools = (
+        target_pools.all_pools.containing(target_pools.access.selected)
+        if target_pools.selectors
+        else []
+    )
     unreachable = out_of_reach(evidence)
     are_elsewhere = all(node in unreachable for pool in pools for node in pool.nodes)
     if not are_elsewhere or not all(pool.is_labelled for pool in pools):

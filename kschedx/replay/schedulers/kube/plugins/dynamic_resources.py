@@ -10,9 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, ClassVar, Final, Self
 
+from kschedx.base.durations import seconds_in_duration
 from kschedx.base.record import cached_property
 from kschedx.model.api.optional import DEVICE_CLASS
-from kschedx.model.api.plugin_args import DynamicResourcesArgs, read_args, seconds, unusable_args
+from kschedx.model.api.plugin_args import DynamicResourcesArgs, read_args, unusable_args
 from kschedx.model.api.release import Release
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
@@ -61,9 +62,13 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
 
             if not features_of(release).binding_conditions:
                 raise unusable_args(cls.name, "bindingTimeout needs DRADeviceBindingConditions")
-        if seconds(read.binding_timeout) < 1:
+        if seconds_in_duration(read.binding_timeout) < 1:
             raise unusable_args(cls.name, "bindingTimeout is less than a second")
-        return cls(release, seconds(read.filter_timeout), seconds(read.binding_timeout))
+        return cls(
+            release,
+            seconds_in_duration(read.filter_timeout),
+            seconds_in_duration(read.binding_timeout),
+        )
 
     def reads(self, pod: PodView) -> Reads:
         return Reads.NAME if pod.pod.spec.resource_claims else Reads.SPEC

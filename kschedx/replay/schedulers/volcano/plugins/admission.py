@@ -7,8 +7,7 @@ Differences: none.
 from datetime import datetime
 from typing import ClassVar, Final
 
-from kschedx.base.lazy_regex import lazy_compile
-from kschedx.model.api.plugin_args import seconds
+from kschedx.base.durations import parse_seconds
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.queues import ClusterOvercommitted
 from kschedx.replay.schedulers.volcano.configuration import Arguments
@@ -61,8 +60,6 @@ WAITING_TIME: Final = "sla-waiting-time"
 It is used both as a plugin argument and as a PodGroup annotation.
 """
 
-_DURATION: Final = lazy_compile(r"(([0-9]+(\.[0-9]*)?|\.[0-9]+)(ns|us|µs|ms|s|m|h))+")
-
 
 class Sla(VolcanoPlugin):
     """The plugin that orders jobs by deadline and admits those that have waited too long."""
@@ -71,12 +68,12 @@ class Sla(VolcanoPlugin):
 
     def __init__(self, arguments: Arguments, world: SessionState) -> None:
         super().__init__(arguments, world)
-        self._common = _go_duration(arguments.text(WAITING_TIME))
+        self._common = _waiting_seconds(arguments.text(WAITING_TIME))
         self._now = _seconds_of(world.cluster.snapshot.taken_at)
 
     def _due(self, job: JobInfo) -> float | None:
         """Return the time at which the job's waiting time runs out, or None if it has no limit."""
-        of_job = _go_duration(job.group.metadata.annotations.get(WAITING_TIME, ""))
+        of_job = _waiting_seconds(job.group.metadata.annotations.get(WAITING_TIME, ""))
         limit = of_job if of_job is not None else self._common
         return None if limit is None else (_seconds_of(job.created) or 0.0) + limit
 
@@ -97,9 +94,9 @@ class Sla(VolcanoPlugin):
         return self._waited(job) or None
 
 
-def _go_duration(text: str) -> float | None:
+def _waiting_seconds(text: str) -> float | None:
     """Convert a Go duration such as "1h30m" to seconds. Returns None if it is invalid or 0."""
-    return (seconds(text) or None) if _DURATION.fullmatch(text) else None
+    return parse_seconds(text) or None
 
 
 def _seconds_of(moment: str | None) -> float | None:
