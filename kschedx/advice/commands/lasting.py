@@ -203,7 +203,7 @@ def _in_autoscaler(
     grows = isinstance(item, Workload) and replicas > item.replicas
     name, rows, command = scaler_edit(scaler, replicas, snapshot, grows=grows)
     if not grows and 0 < replicas < scaler.maximum:
-        workload = f"{target.kind} {words.name(f'{target.namespace}/{target.name}')}"
+        workload = f"{target.kind} {wording.name(f'{target.namespace}/{target.name}')}"
         rows = (*lower_maximum_rows(scaler, replicas, workload, item, snapshot), *rows)
     return Lasting(replace(step, scaled_by=name, command=command, patch=()), rows)
 

@@ -314,7 +314,7 @@ class _Hold(Record):
         if pod.metadata.controller is None:
             return f"remove pod {wording.name(pod.key)}"
         if self._job:
-            return f"suspend Job {words.name(f'{pod.namespace}/{self._job}')}"
+            return f"suspend Job {wording.name(f'{pod.namespace}/{self._job}')}"
         name = workload_name(pod, self.cluster.snapshot, wording.namespace)
         if not isinstance(item, Scalable):
             return f"scale {name} down by {format_count(self._count, 'pod')}"

@@ -144,7 +144,7 @@ class WorkloadEdit(Edit):
         if scaler is None or not replicas or replicas >= scaler.maximum:
             return ""
         known, own_name = scaler_behind(scaler)
-        name = f"{known.kind} {words.name(f'{scaler.namespace}/{own_name}')}"
+        name = f"{known.kind} {wording.name(f'{scaler.namespace}/{own_name}')}"
         count = format_count(replicas, "replica")
         if replicas < scaler.minimum:
             return f"lower the minimum and the maximum of {name} to {count}"

@@ -96,7 +96,7 @@ def _job_harm(step: Step, target: ObjectIdentity, name: str) -> str:
 
 
 def _name(target: ObjectIdentity, wording: Wording) -> str:
-    return f"{target.kind} {words.name(f'{target.namespace}/{target.name}'.removeprefix('/'))}"
+    return f"{target.kind} {wording.name(f'{target.namespace}/{target.name}'.removeprefix('/'))}"
 
 
 def diffs_by_owner(

@@ -221,7 +221,7 @@ def _pods_lost(lost: Loss, naming: Naming) -> str:
 def workload_in_words(name: ObjectName, naming: Naming) -> str:
     """Return words such as "Deployment web", or "pod low" for a pod without a controller."""
     kind = "pod" if name.kind == BARE_POD else name.kind
-    return f"{kind} {words.name(f'{name.namespace}/{name.name}')}"
+    return f"{kind} {naming.name(f'{name.namespace}/{name.name}')}"
 
 
 def workloads_in_words(names: Sequence[ObjectName], naming: Naming) -> str:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.model.cluster.target_pools import Home
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.pools import pools_of
 from tests.builders import cluster, node, pod
 
@@ -74,7 +74,7 @@ COMPANY = (
 def test_home_is_the_pools_that_the_author_meant(spec, pools):
     waiting = pod(spec=spec)
 
-    assert [pool.name for pool in Home(waiting, cluster(*COMPANY, waiting)).pools] == pools
+    assert [pool.name for pool in TargetPools(waiting, cluster(*COMPANY, waiting)).pools] == pools
 
 
 def test_pool_of_its_siblings_is_a_pods_home():
@@ -82,7 +82,7 @@ def test_pool_of_its_siblings_is_a_pods_home():
     metadata = {"ownerReferences": [{"apiVersion": "apps/v1", **owner}]}
     waiting, sibling = pod("db-1", metadata=metadata), pod("db-0", node="s0", metadata=metadata)
 
-    home = Home(waiting, cluster(*COMPANY, waiting, sibling))
+    home = TargetPools(waiting, cluster(*COMPANY, waiting, sibling))
 
     assert [pool.name for pool in home.pools] == ["spare"]
     assert {name[0] for name in home.foreign} == {"c", "d"}
@@ -91,5 +91,5 @@ def test_pool_of_its_siblings_is_a_pods_home():
 def test_small_cluster_keeps_the_names_of_its_nodes():
     waiting = pod()
 
-    assert Home(waiting, cluster(*COMPANY[:6], waiting)).name(["g0", "g1"]) == ""
-    assert Home(waiting, cluster(*COMPANY, waiting)).name(["g0", "g1"]) == "pool general"
+    assert TargetPools(waiting, cluster(*COMPANY[:6], waiting)).name(["g0", "g1"]) == ""
+    assert TargetPools(waiting, cluster(*COMPANY, waiting)).name(["g0", "g1"]) == "pool general"

@@ -54,7 +54,7 @@ class Movable(Record, dict=True):
 
     def workload(self, key: str) -> object:
         """Return a value that is the same for the pods of one workload."""
-        return top_controller_key(self.cluster.snapshot.all(Pod)[key], self.cluster)
+        return top_controller_key(self.cluster.snapshot.all(Pod)[key], self.cluster.snapshot)
 
     @cached_property
     def _prices(self) -> dict[str, Price | None]:
@@ -130,7 +130,7 @@ def _has_used_up_its_budget(view: PodView, movable: Movable) -> bool:
 
 def _is_of_the_waiting_workload(view: PodView, movable: Movable) -> bool:
     return top_controller_key(view.pod, movable.cluster.snapshot) == top_controller_key(
-        movable.waiting.pod, movable.cluster
+        movable.waiting.pod, movable.cluster.snapshot
     )
 
 
