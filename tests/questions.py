@@ -144,7 +144,7 @@ def in_terminal(*arguments: str) -> tuple[Answer, int]:
     out, err, before = Terminal(), io.StringIO(), work_done()
     with (
         mock.patch.dict(os.environ, COLUMNS="100", TERM="xterm", NO_COLOR=""),
-        mock.patch("kschedx.cli.processes.spread", map_sequentially),
+        mock.patch("kschedx.cli.processes.map_in_processes", map_sequentially),
         contextlib.redirect_stdout(out),
         contextlib.redirect_stderr(err),
     ):

@@ -16,7 +16,7 @@ from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
-from kschedx.model.cluster.new_nodes import lasting_taints
+from kschedx.model.cluster.new_nodes import permanent_taints
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.files.load import apply_server_defaults
 from tests.builders import RELEASE, node, pod, replay
@@ -66,7 +66,7 @@ def mentioned(names, headline):
 
 
 def healthy(broken):
-    spec = replace(broken.spec, unschedulable=False, taints=lasting_taints(broken))
+    spec = replace(broken.spec, unschedulable=False, taints=permanent_taints(broken))
     return replace(broken, spec=spec, status=replace(broken.status, conditions=()))
 
 

@@ -7,7 +7,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 
 from benchmarks.clusters.objects import Raw
-from kschedx.model.api.quantity import amount
+from kschedx.model.api.quantity import scheduler_amount
 
 DATE = "Thu, 01 Jan 2026 00:00:00 +0000"
 SYSTEM = ("Machine ID", "System UUID", "Boot ID", "Kernel Version", "OS Image", "Architecture")
@@ -87,9 +87,9 @@ def reasons(pod: Raw, node: Raw, pods: list[Raw]) -> Iterator[str]:
         yield "node(s) had untolerated taint(s)"
         return
     for name, room in node["status"]["allocatable"].items():
-        if sum(amount(name, requests(counted).get(name, "0")) for counted in (pod, *pods)) > amount(
-            name, room
-        ):
+        if sum(
+            scheduler_amount(name, requests(counted).get(name, "0")) for counted in (pod, *pods)
+        ) > scheduler_amount(name, room):
             yield f"Insufficient {name}"
 
 

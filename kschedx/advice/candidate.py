@@ -45,7 +45,7 @@ class Candidate(FixFacts):
         )
 
 
-def steps(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> tuple[Step, ...]:
+def steps_for_edits(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> tuple[Step, ...]:
     """Return the steps that make the edits, in order.
 
     The patch of each step assumes that the earlier steps have been made.

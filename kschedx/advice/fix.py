@@ -16,7 +16,7 @@ from kschedx.advice.repetition import lasts_rows
 from kschedx.base.errors import KschedxError
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
-from kschedx.base.words import agree, capitalized, end_sentence, join_names
+from kschedx.base.words import capitalized, end_sentence, inflect, join_names
 from kschedx.diagnosis.rows.row import Label, Row, in_label_order
 from kschedx.model.snapshot.unknown_fields import has_placeholder
 
@@ -46,7 +46,7 @@ class Fix(FixFacts):
         facts = {name: getattr(candidate, name) for name in FixFacts.__struct_fields__}
         return cls(**facts, diffs=(step.diff,) if step and step.diff else ())
 
-    def described(self, action: str, rows: Iterable[Row] = ()) -> Self:
+    def with_description(self, action: str, rows: Iterable[Row] = ()) -> Self:
         """Return the fix with its line of action. `rows` come before those that it has."""
         return replace(self, title=action, notes=(*rows, *self.notes))
 
@@ -252,6 +252,6 @@ class Fixes(Record):
 def fix_by_number(fixes: Sequence[Fix], number: int) -> Fix:
     """Return the fix with this number, counted from 1. Raise KschedxError if there is none."""
     if number > len(fixes):
-        found = f"{len(fixes)} {agree(len(fixes), 'fix', 'fixes')}"
+        found = f"{len(fixes)} {inflect(len(fixes), 'fix', 'fixes')}"
         raise KschedxError("no-such-fix", f"there is no fix {number}, only {found}")
     return fixes[number - 1]

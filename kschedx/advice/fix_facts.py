@@ -18,7 +18,7 @@ from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.statements import StatementKind
 from kschedx.model.cluster.views import ClusterView
-from kschedx.replay.simulate.effect import Effect, harmed_in
+from kschedx.replay.simulate.effect import Effect, harmed_effects
 from kschedx.replay.simulate.outcome import Outcome, StopCode
 
 
@@ -137,8 +137,8 @@ class FixFacts(Record):
 
     def beside_harm(self, without_fix: Sequence[Effect]) -> Self:
         """Return it with the number of workloads that are as short without it."""
-        anyway = {each.workload: each.after.min for each in harmed_in(without_fix)}
-        still = [e for e in harmed_in(self.effects) if anyway.get(e.workload) == e.after.min]
+        anyway = {each.workload: each.after.min for each in harmed_effects(without_fix)}
+        still = [e for e in harmed_effects(self.effects) if anyway.get(e.workload) == e.after.min]
         return replace(self, short_anyway=len(still))
 
     def with_rows(self, *rows: Row) -> Self:

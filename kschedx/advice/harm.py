@@ -35,9 +35,9 @@ from kschedx.advice.edits.resources import (
     LowerRequest,
 )
 from kschedx.advice.edits.workloads import ReduceReplicas, ScaleDown
-from kschedx.base.deferred import ByClass, entry_for
+from kschedx.base.deferred import ByClass, entry_for_class
 from kschedx.base.record import replace
-from kschedx.base.words import agree, few_names, join_names
+from kschedx.base.words import inflect, join_few_names, join_names
 from kschedx.diagnosis.rows.evictions import group_clause
 from kschedx.model.api.node import Taint
 from kschedx.model.api.pod import Pod, PodSpec
@@ -48,7 +48,7 @@ from kschedx.model.cluster.claims import bound_volumes, is_own_claim
 from kschedx.model.cluster.device_claims import device_claim_name
 from kschedx.model.cluster.node_kinds import INCIDENTAL_LABELS
 from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.operated.places import Place
+from kschedx.model.cluster.operated.places import ResourcePart
 from kschedx.model.cluster.operated.pod_requests import memory_refusal
 from kschedx.model.cluster.operators import operator_of_pod
 from kschedx.model.cluster.ownership import pods_of, template_owner
@@ -88,7 +88,7 @@ _ADMIN_LABEL_DOMAINS: Final = ("node-role.kubernetes.io", "node-restriction.kube
 """Domains of the labels that only an administrator may set."""
 
 
-def harm(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> str:
+def forbidden_reason(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> str:
     """Return the reason why the edits are forbidden; empty if they are not."""
     cuts = {edit.resource: edit.after for edit in edits if isinstance(edit, LowerRequest)}
     refusal = refusal_of_memory(cuts, pod, cluster) if cuts else ""
@@ -108,7 +108,7 @@ def may_stop_serving(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> b
 
 def _judged(rules: _Rules, edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> Iterator[str]:
     for edit in edits:
-        if rule := entry_for(type(edit), rules):
+        if rule := entry_for_class(type(edit), rules):
             yield from rule(edit, pod, cluster)
 
 
@@ -116,7 +116,7 @@ def refusal_of_memory(cuts: Mapping[str, int], pod: Pod, cluster: ClusterView) -
     """Return why the pod's operator would refuse these lower requests; empty if it would not."""
     top = operator_of_pod(pod, cluster.snapshot)
     item = top and cluster.snapshot.custom_resource(top.group, top.kind, pod.namespace, top.name)
-    return memory_refusal(Place(item), cuts) if item else ""
+    return memory_refusal(ResourcePart(item), cuts) if item else ""
 
 
 class Losers(NamedTuple):
@@ -149,9 +149,11 @@ def group_prices(edit: Edit, losers: Losers) -> Iterator[str]:
     if isinstance(edit, LowerMinMember) and edit.after * 2 < edit.before:
         yield "it starts with less than half of its pods"
     if losers.waiting:
-        yield f"{join_names(losers.waiting)} {agree(len(losers.waiting), 'waits', 'wait')} instead"
+        yield (
+            f"{join_names(losers.waiting)} {inflect(len(losers.waiting), 'waits', 'wait')} instead"
+        )
     if losers.evicted:
-        yield f"evicts {few_names(losers.evicted)}"
+        yield f"evicts {join_few_names(losers.evicted)}"
 
 
 def _join(reasons: Iterable[str]) -> str:
@@ -248,7 +250,7 @@ def _overhead_harm(edit: LowerOverhead, pod: Pod, cluster: ClusterView) -> Itera
 def _pod_affinity_harm(edit: DropPodAffinity, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     waiting = () if edit.anti else cluster.waiting_partners(cluster.view(pod))
     if waiting:
-        waits = agree(len(waiting), "waits", "wait")
+        waits = inflect(len(waiting), "waits", "wait")
         yield f"{join_names(waiting)} should run beside it, and only {waits} for a node"
 
 

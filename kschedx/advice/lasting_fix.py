@@ -51,7 +51,7 @@ def _repetition(
 
 def _is_like_stuck_rollout(problem: ProblemFacts) -> bool:
     """Return False for a displaced or oversized pod. To those, a stuck rollout is a new problem."""
-    is_oversized = problem.evidence is not None and bool(problem.evidence.never_met)
+    is_oversized = problem.evidence is not None and bool(problem.evidence.oversized_resources)
     return problem.can_be_repeated or not (is_oversized or pods_in_its_place(problem))
 
 

@@ -16,7 +16,7 @@ from kschedx.advice.trials.review import Review
 from kschedx.base.record import Record, cached_property, replace
 
 
-class Problem(Record, dict=True):
+class AdviceProblem(Record, dict=True):
     """A cause or a risk, with the ways to propose, simulate and word the edits against it."""
 
     @cached_property
@@ -52,7 +52,7 @@ class Problem(Record, dict=True):
         return fixes
 
 
-def advise(problem: Problem) -> Fixes:
+def advise(problem: AdviceProblem) -> Fixes:
     """Return the fixes of a problem: those for the card in their order, and then the details."""
     review = Review(FIX_RULES, problem.facts)
     proposed = list(problem.propose(review))
@@ -79,7 +79,7 @@ def advise(problem: Problem) -> Fixes:
     return problem.with_remarks(fixes)
 
 
-class ManualProblem(Problem):
+class ManualProblem(AdviceProblem):
     """A problem for which nothing is searched, as its few candidates are known."""
 
     candidates: Sequence[Candidate | ManualStep]

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from kschedx.advice.candidate import Candidate, steps
+from kschedx.advice.candidate import Candidate, steps_for_edits
 from kschedx.advice.commands.node_commands import kind_of_growth
 from kschedx.advice.edits.cloud_pools import kind_in
 from kschedx.advice.edits.edit import Edit, Wording, apply_to_workload
@@ -10,33 +10,33 @@ from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.harm import may_stop_serving, prices_of
 from kschedx.base.record import Record, replace
 from kschedx.diagnosis.rows.outcomes import Dip
-from kschedx.model.cluster.ownership import ordinal, pods_of, rollable_owner
+from kschedx.model.cluster.ownership import ordinal_of, pods_of, rollable_owner
 
 
-class Restart(Record):
+class RestartPrice(Record):
     """What a fix does to the running pods of the pending pod's own workload."""
 
     starts_rollout: bool = False
     dip: Dip | None = None
 
 
-def restart_of(edits: Sequence[Edit], wording: Wording) -> Restart:
+def restart_of(edits: Sequence[Edit], wording: Wording) -> RestartPrice:
     """Return whether the edits restart running pods of the workload, and how many at a time."""
     snapshot = wording.cluster.snapshot
     before = rollable_owner(wording.pod, snapshot)
     if before is None or not before.replaces_pods:
-        return Restart()
+        return RestartPrice()
     workload = apply_to_workload(edits, before)
     by_hand = any(isinstance(edit, ManualStep) and edit.in_template for edit in edits)
     starts = by_hand or workload.template != before.template
     if not starts and not any(edit.changes_strategy for edit in edits):
-        return Restart()
+        return RestartPrice()
     placed = [p for p in pods_of(snapshot, before) if p.spec.node_name and not p.terminal]
     ready = sum(pod.ready and not pod.terminating for pod in placed)
-    lowest = max(0, min(ready, workload.ready_pods_kept(ready, ordinal(wording.pod))))
+    lowest = max(0, min(ready, workload.ready_pods_kept(ready, ordinal_of(wording.pod))))
     name = wording.name(f"{before.namespace}/{before.name}")
     dip = Dip(name, ready, lowest, has_more=before.desired_pods > ready, in_rollout=True)
-    return Restart(starts and bool(placed), dip if lowest < ready else None)
+    return RestartPrice(starts and bool(placed), dip if lowest < ready else None)
 
 
 def with_price(candidate: Candidate, wording: Wording) -> Candidate:
@@ -58,7 +58,7 @@ def with_price(candidate: Candidate, wording: Wording) -> Candidate:
     given_up = (text for edit in edits for text in edit.drawbacks(pod))
     return replace(
         candidate,
-        steps=candidate.steps or steps(edits, pod, cluster),
+        steps=candidate.steps or steps_for_edits(edits, pod, cluster),
         stated_kind=kind_of_growth(
             candidate.stated_kind or kind_in(edits, cluster), edits, wording
         ),
@@ -69,6 +69,6 @@ def with_price(candidate: Candidate, wording: Wording) -> Candidate:
     )
 
 
-def in_context(candidate: Candidate, wording: Wording) -> Candidate:
+def price_for_own_pod(candidate: Candidate, wording: Wording) -> Candidate:
     """Price a candidate that is made for a pod of its own, and keep that pod for its words."""
     return replace(candidate if candidate.harm else with_price(candidate, wording), context=wording)

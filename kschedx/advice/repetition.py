@@ -5,8 +5,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.record import Record
-from kschedx.base.words import agree, noun_and_names
-from kschedx.diagnosis.rows.outcomes import stop_in_words
+from kschedx.base.words import inflect, noun_and_names
+from kschedx.diagnosis.rows.outcomes import describe_stop
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
 
@@ -49,7 +49,7 @@ def lasts_rows(repetition: Repetition | None, outcome: Outcome | None) -> Iterat
     if repetition and not repetition.lasts:
         yield Row(Label.LASTS, f"no: {_relapse(repetition)}", is_replayed=True)
     elif outcome and (stop := outcome.next_rollout):
-        obstacle = stop_in_words(stop, "its first pod")
+        obstacle = describe_stop(stop, "its first pod")
         yield Row(Label.NOTE, f"a later rollout would stop: {obstacle}", is_detail=True)
 
 
@@ -61,9 +61,9 @@ def _relapse(found: Repetition) -> str:
         return f"the next rollout {gets} stuck, because a new pod {_FATES[found.stop.code]}"
     if not found.budgets:
         return "the drain of its next node takes it down"
-    budgets = agree(len(found.budgets), "the budget", "the budgets")
+    budgets = inflect(len(found.budgets), "the budget", "the budgets")
     if found.is_of_several:
         budgets = noun_and_names("PodDisruptionBudget", found.budgets)
-    blocks = agree(len(found.budgets), "blocks", "block") if found.is_certain else "may block"
+    blocks = inflect(len(found.budgets), "blocks", "block") if found.is_certain else "may block"
     start = "without the extra replica, " if found.is_scaled_back else ""
     return f"{start}{budgets} {blocks} the next node's drain again"

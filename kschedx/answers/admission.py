@@ -11,7 +11,7 @@ from kschedx.answers.resource_pods import ResourcePods
 from kschedx.answers.targets import find_named, kind_meant
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import cached_property, replace
-from kschedx.base.words import agree, join_names
+from kschedx.base.words import inflect, join_names
 from kschedx.diagnosis.explain.kueue import clauses
 from kschedx.diagnosis.explain.kueue.clauses import workloads_read
 from kschedx.diagnosis.explain.kueue.diagnoses import (
@@ -183,7 +183,7 @@ class Admissions:
         if pod is not None or len(queued) > 1:
             first = replace(first, subject=pod.key if pod else f"a pod of {owner}")
         if alike:
-            more = agree(len(alike), "1 more pod waits", f"{len(alike)} more pods wait")
+            more = inflect(len(alike), "1 more pod waits", f"{len(alike)} more pods wait")
             longer = first.diagnosis.with_rows(Row(Label.WHY, f"{more} for the same reason"))
             first = replace(first, diagnosis=longer)
         if with_fixes and not evidence.pending and not isinstance(diagnosis, Admitted):

@@ -17,11 +17,11 @@ from kschedx.changes.deploy.manifests.removals import find_unknown_removals
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.operated.pod_sets import resources_in
 from kschedx.changes.deploy.target import CHANGED, NEW, Target
-from kschedx.changes.verdicts.risk import RiskTopic, Verdict
 from kschedx.changes.detection.assumptions import assumptions_of
 from kschedx.changes.detection.dry_runs import dry_run_notes, unasked_policies
 from kschedx.changes.detection.new_pods.additions import assumed_additions, notes_on_additions
 from kschedx.changes.detection.result import AssessmentOptions
+from kschedx.changes.verdicts.risk import RiskTopic, Verdict
 from kschedx.findings.assumed_cluster import (
     assumption,
     lacks_assumed_node,

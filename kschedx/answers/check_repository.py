@@ -12,12 +12,12 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import OnProgress, join_all, join_names, no_progress
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.detection.new_pods.additions import notes_on_additions
-from kschedx.findings.findings import CheckOutcome, Finding
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.findings.findings import CheckOutcome, Finding
 from kschedx.model.api.release import Release
 from kschedx.model.repository.accounts import parts_of
 from kschedx.model.repository.changed_files import unaccounted_files
-from kschedx.model.repository.clusters import Cluster, clusters_of, variants_of_named
+from kschedx.model.repository.clusters import ClusterBuilds, clusters_of, variants_of_named
 from kschedx.model.repository.deployment import DeployedParts
 from kschedx.model.repository.manifest_reader import ManifestReader
 from kschedx.model.repository.origins import Origins
@@ -25,7 +25,7 @@ from kschedx.model.repository.patches import Patcher
 from kschedx.model.repository.rendering import Renderer
 from kschedx.model.repository.repository import Repository
 from kschedx.model.repository.roots import FILE
-from kschedx.model.repository.surroundings import Surroundings
+from kschedx.model.repository.surroundings import UnchangedBuilds
 from kschedx.model.repository.tree import Tree
 from kschedx.model.snapshot.files.manifests import Manifests
 from kschedx.model.snapshot.files.unrendered import Unrendered
@@ -87,7 +87,7 @@ class RenderedRepository:
         changes = [self._change(n, cluster) for n, cluster in enumerate(self.clusters)]
         self.changes = list(_without_notes_on_broken_files(changes))
 
-    def _change(self, number: int, cluster: Cluster) -> ManifestChange:
+    def _change(self, number: int, cluster: ClusterBuilds) -> ManifestChange:
         question, repository = self.question, self.question.repository
         is_last = number == len(self.clusters) - 1
         read = partial(self._reader.read, cluster, repository.others if is_last else ())
@@ -100,7 +100,7 @@ class RenderedRepository:
             return change if change.base else replace(change, release=repository.release)
         prune = cluster.prunes if change.prune is None else change.prune
         manifests, base = self._reader.read_change(cluster, manifests)
-        surroundings = Surroundings(cluster, self.renderer, manifests, base)
+        surroundings = UnchangedBuilds(cluster, self.renderer, manifests, base)
         if not question.as_one and (around := surroundings.items()):
             manifests, base = self._reader.read_change(cluster, read(around), around)
         if is_last:
@@ -109,7 +109,7 @@ class RenderedRepository:
             manifests = _with_errors(manifests, broken)
         return replace(change, manifests=manifests, base=base, prune=prune, is_since_commit=True)
 
-    def is_undeployed(self, cluster: Cluster, finding: Finding) -> bool:
+    def is_undeployed(self, cluster: ClusterBuilds, finding: Finding) -> bool:
         """Return whether a finding is about a part that nothing in the repository deploys."""
         place = finding.place
         return place is not None and place.file in self._deployed.undeployed_files(cluster)
@@ -155,7 +155,7 @@ def _without_notes_on_broken_files(changes: Sequence[ManifestChange]) -> Iterato
         yield replace(change, manifests=replace(change.manifests, unread=tuple(unread)))
 
 
-def _merged(reports: Sequence[CheckReport], clusters: Sequence[Cluster]) -> CheckReport:
+def _merged(reports: Sequence[CheckReport], clusters: Sequence[ClusterBuilds]) -> CheckReport:
     if not reports[1:]:
         return reports[0]
 
@@ -195,7 +195,7 @@ def _merged(reports: Sequence[CheckReport], clusters: Sequence[Cluster]) -> Chec
 
 
 def _with_clusters(
-    reports: Sequence[CheckReport], clusters: Sequence[Cluster]
+    reports: Sequence[CheckReport], clusters: Sequence[ClusterBuilds]
 ) -> Iterator[Finding]:
     """Yield each finding once, with the clusters that have it."""
     groups: dict[object, tuple[Finding, list[str]]] = {}

@@ -27,7 +27,7 @@ from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, DrainOptions
 from kschedx.changes.scenarios.drain.maintenance import (
     NODE_DOWNTIME_SECONDS,
     Maintenance,
-    Replacement,
+    NodeReplacement,
     SimulatedMaintenance,
 )
 from kschedx.changes.scenarios.drain.webhooks import eviction_webhooks
@@ -47,7 +47,7 @@ class DrainPlan(Record):
     """The options for simulating a drain or a node upgrade."""
 
     options: DrainOptions = field(default_factory=DrainOptions)
-    replacement: Replacement | None = None
+    replacement: NodeReplacement | None = None
     """The strategy for replacing the nodes; None if they are only drained."""
     timing: Timing = field(default_factory=Timing)
     fixes: bool = True
@@ -181,7 +181,7 @@ def _plain_words(selector: Selector) -> list[str]:
     return [rule.key for rule in rules] if is_plain else []
 
 
-def _describe_replacement(replacement: Replacement) -> str:
+def _describe_replacement(replacement: NodeReplacement) -> str:
     """Describe a node replacement strategy, such as "1 new node first, 1 at a time"."""
     words = [f"{format_count(replacement.surge, 'new node')} first"] if replacement.surge else []
     words.append(f"{replacement.at_once} at a time")

@@ -24,10 +24,10 @@ from kschedx.base.parallel import ParallelMap, map_sequentially
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.base.words import OnProgress, no_progress
-from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.scenarios.drain.maintenance import Maintenance
+from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.model.api.node import Node
-from kschedx.model.cluster.names import domain_word
+from kschedx.model.cluster.names import topology_word
 from kschedx.model.cluster.placement import ZONE, is_zone_label
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
@@ -84,7 +84,7 @@ class EachCase(Record, dict=True):
         if label is not None:
             plan = replace(plan, by_zone=is_zone_label(label))
             for value, nodes in sorted(self._by_value(label).items()):
-                cases.append(Case(value, tuple(nodes), fail(nodes, plan), domain_word(label)))
+                cases.append(Case(value, tuple(nodes), fail(nodes, plan), topology_word(label)))
         results = self._results(cases, "failures")
         report = self._list(results, "loss")
         report = replace(

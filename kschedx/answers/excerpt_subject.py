@@ -6,7 +6,7 @@ from typing import Final
 from kschedx.advice.edits.manual import reading_step
 from kschedx.advice.pipeline import ManualProblem, advise
 from kschedx.base.record import replace
-from kschedx.base.words import agree, few_names, format_count, noun_and_names
+from kschedx.base.words import format_count, inflect, join_few_names, noun_and_names
 from kschedx.diagnosis.explain.reported.recorded import quoted_reason
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import Object
@@ -17,7 +17,7 @@ from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.cluster.events import events_of
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.owners import owners_of
-from kschedx.model.cluster.ownership import controllers
+from kschedx.model.cluster.ownership import controller_chain
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.units import Unit
 from kschedx.model.cluster.views import ClusterView
@@ -45,7 +45,7 @@ def only_subject(pods: Sequence[Pod], snapshot: Snapshot, namespace: str | None)
         has_others = any(all(item is not owner for owner in owners) for item in refused)
         return None if has_others else _only(found)
     workloads = (item for kind in APPLIED for item in snapshot.all(kind).values())
-    top = [workload for workload in workloads if not controllers(workload, snapshot)]
+    top = [workload for workload in workloads if not controller_chain(workload, snapshot)]
     for items in (refused, top, _unbound_claims(snapshot, namespace)[:1]):
         if found_here := [item for item in items if namespace in (None, item.namespace)]:
             return _only(found_here)
@@ -86,7 +86,10 @@ def _with_nodes(report: WhyReport, cluster: ClusterView) -> WhyReport:
         states = obstacles[name], _lack_of_room(cluster.nodes[name])
         groups.setdefault(", and ".join(filter(None, states)), []).append(name)
     by_state = [
-        (f"node {first} {state}", *([f"the same is true of {few_names(more)}"] if more else ()))
+        (
+            f"node {first} {state}",
+            *([f"the same is true of {join_few_names(more)}"] if more else ()),
+        )
         for state, (first, *more) in groups.items()
         if state
     ]
@@ -113,14 +116,16 @@ def _others(target: str, namespace: str | None, snapshot: Snapshot) -> Iterator[
     """Yield a clause on the other Pending pods or claims, if the target is one of that kind."""
     pods = (pod for pod in snapshot.all(Pod).values() if namespace in (None, pod.namespace))
     waiting: dict[str, Sequence[Object]] = {
-        "pod": [p for p in pods if p.pending and unknown.PHASE not in snapshot.unknown_of(p)],
+        "pod": [
+            p for p in pods if p.pending and unknown.PHASE not in snapshot.unknown_fields_of(p)
+        ],
         "claim": _unbound_claims(snapshot, namespace),
     }
     for noun, items in waiting.items():
         names = [item.name for item in items if _only([item]) != target]
         # A pod without a name may be any of the others.
         if 0 < len(names) < len(items) and not target.endswith(f"/{unknown.UNNAMED}"):
-            yield f"{noun_and_names(noun, names)} {agree(len(names), 'is', 'are')} Pending too"
+            yield f"{noun_and_names(noun, names)} {inflect(len(names), 'is', 'are')} Pending too"
 
 
 def _most_shown(pods: list[Pod], snapshot: Snapshot) -> list[Pod]:
@@ -129,7 +134,7 @@ def _most_shown(pods: list[Pod], snapshot: Snapshot) -> list[Pod]:
     A pod without a name may be any of the others, so its Warnings are never shown beside them.
     """
     refused = [pod for pod in pods if quoted_reason(pod)]
-    described = [pod for pod in pods if unknown.OWNERS not in snapshot.unknown_of(pod)]
+    described = [pod for pod in pods if unknown.OWNERS not in snapshot.unknown_fields_of(pod)]
     warned = [pod for pod in pods if any(event.warning for event in events_of(snapshot, pod))]
     shown = {pod.key: pod for pod in (*refused, *warned, *described)}
     nameless = [pod for pod in warned if pod.name == unknown.UNNAMED]

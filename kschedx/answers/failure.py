@@ -10,15 +10,15 @@ from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.targets import find_node
 from kschedx.answers.upgrade import describe_timing
 from kschedx.base.record import Record, replace
-from kschedx.base.words import agree, format_count, noun_and_names
-from kschedx.changes.verdicts.outcomes import failure_outcome
-from kschedx.changes.verdicts.risk import ChangeOutcome
+from kschedx.base.words import format_count, inflect, noun_and_names
 from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.card import answer_rows
 from kschedx.changes.detection.if_harmless import answer_outlook
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.failure import Failure, SimulatedFailure
 from kschedx.changes.scenarios.pods import name_pods
+from kschedx.changes.verdicts.outcomes import failure_outcome
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Node
 from kschedx.model.api.selectors import parse_selector_text
@@ -123,7 +123,7 @@ def _subject(snapshot: Snapshot, step: FailNodes) -> str:
     nodes = snapshot.all(Node)
     if all(nodes[name].labels.get(ZONE) in step.zones for name in step.names):
         return f"the loss of {noun_and_names('zone', sorted(step.zones))}"
-    return f"the loss of {agree(len(step.names), step.names[0], f'{len(step.names)} nodes')}"
+    return f"the loss of {inflect(len(step.names), step.names[0], f'{len(step.names)} nodes')}"
 
 
 def _rows(run: SimulatedFailure, *, has_doubt: bool) -> Iterator[Row]:
@@ -135,7 +135,7 @@ def _rows(run: SimulatedFailure, *, has_doubt: bool) -> Iterator[Row]:
             is_detail=has_doubt,
         )
     if held := run.held_pods:
-        pods = agree(len(held), f"{name_pods(held, run.world)} stays", f"{len(held)} pods stay")
+        pods = inflect(len(held), f"{name_pods(held, run.world)} stays", f"{len(held)} pods stay")
         yield Row(
             Label.NOTE, f"{pods} while the machine exists: --out-of-service simulates a repair"
         )
@@ -144,8 +144,8 @@ def _rows(run: SimulatedFailure, *, has_doubt: bool) -> Iterator[Row]:
 def _outlook(run: SimulatedFailure, step: FailNodes) -> Iterator[str]:
     events = run.result.own_events
     lost = sum(e.code == "node-failed" and e.pod.active for e in events)
-    nodes = agree(len(step.names), "that node", f"those {len(step.names)} nodes")
-    yield f"{format_count(lost, 'pod')} {agree(lost, 'is', 'are')} on {nodes}."
+    nodes = inflect(len(step.names), "that node", f"those {len(step.names)} nodes")
+    yield f"{format_count(lost, 'pod')} {inflect(lost, 'is', 'are')} on {nodes}."
     if seconds := max((event.at for event in events if event.code == "ready"), default=0):
         assumed = run.world.timing.assumed_start
         yield f"The last new pod is Ready after about {format_roughly(seconds)} {assumed}."

@@ -10,14 +10,14 @@ from kschedx.advice.edits.edit import Step
 from kschedx.advice.fix import Fix
 from kschedx.base.record import replace
 from kschedx.base.words import join_all
-from kschedx.findings.findings import Finding
 from kschedx.diagnosis.rows.row import Label, Row
+from kschedx.findings.findings import Finding
 from kschedx.model.api.json_patch import Operation, escape_key
 from kschedx.model.repository.builds import Name, PlainFiles
-from kschedx.model.repository.clusters import Cluster
-from kschedx.model.repository.origins import Edits, Origins, Place, Subject, find_subject
+from kschedx.model.repository.clusters import ClusterBuilds
+from kschedx.model.repository.origins import Edits, FilePlace, Origins, RenderedObject, find_subject
 from kschedx.model.repository.patches import Patcher, Wish
-from kschedx.model.repository.plain_values import ABSENT, scalars, value_in, written
+from kschedx.model.repository.plain_values import ABSENT, format_scalar, scalar_addresses, value_in
 from kschedx.model.snapshot.files.field_path import Address, ManifestField
 from kschedx.model.snapshot.snapshot import Source
 
@@ -39,7 +39,7 @@ class FindingPlaces:
         self._origins, self._patcher, self._findings = origins, patcher, findings
         self._searches = 0
 
-    def placed(self, finding: Finding, cluster: Cluster) -> Finding:
+    def placed(self, finding: Finding, cluster: ClusterBuilds) -> Finding:
         field = finding.field
         if field and (subject := find_subject(cluster, Name(*field.object))):
             field = self._field(field, subject)
@@ -47,7 +47,7 @@ class FindingPlaces:
         fixes = tuple(self._fix(fix, cluster, users) for fix in finding.fixes)
         return replace(finding, field=field, fixes=fixes)
 
-    def _place(self, subject: Subject, address: Address) -> Place | None:
+    def _place(self, subject: RenderedObject, address: Address) -> FilePlace | None:
         self._searches += 1
         return (
             self._origins.place_of(subject, address, {})
@@ -55,7 +55,7 @@ class FindingPlaces:
             else None
         )
 
-    def _field(self, field: ManifestField, subject: Subject) -> ManifestField:
+    def _field(self, field: ManifestField, subject: RenderedObject) -> ManifestField:
         build, whole, address = subject.chain[0], subject.item.value, _culprit(field, subject)
         if address != field.address:
             path = "".join(f"[{s}]" if isinstance(s, int) else f".{s}" for s in address)
@@ -63,9 +63,9 @@ class FindingPlaces:
         elif _is_as_written(subject):
             return field
         value, template = value_in(whole, address), subject.item.template
-        inner = list(scalars(value, address))
+        inner = list(scalar_addresses(value, address))
         is_scalar = address in inner
-        shown = f" {written(value)}"[:_MAX_SHOWN] if is_scalar else ""
+        shown = f" {format_scalar(value)}"[:_MAX_SHOWN] if is_scalar else ""
         if inner and (place := self._place(subject, address if is_scalar else inner[0])):
             return self._excerpt(field, place if is_scalar else self._key(place, address), shown)
         source = subject.item.source or build.source
@@ -75,16 +75,16 @@ class FindingPlaces:
             field, place=source, template=template, before="", text=text, after="", line=0
         )
 
-    def _key(self, place: Place, address: Address) -> Place:
+    def _key(self, place: FilePlace, address: Address) -> FilePlace:
         """Return the line with the key of the mapping or list that holds a place."""
         above = self._origins.text(place.file, {})[: place.start]
         keys = list(re.finditer(rf"(?m)^[ -]*{re.escape(str(address[-1]))}:", above))
         if not keys or above.count("\n", keys[-1].end()) > _MAX_SHOWN:
             return place
         line = above.count("\n", 0, keys[-1].end()) + 1
-        return Place(place.file, keys[-1].end(), keys[-1].end(), line, f"{keys[-1][0]} ")
+        return FilePlace(place.file, keys[-1].end(), keys[-1].end(), line, f"{keys[-1][0]} ")
 
-    def _excerpt(self, field: ManifestField, place: Place, value: str) -> ManifestField:
+    def _excerpt(self, field: ManifestField, place: FilePlace, value: str) -> ManifestField:
         """Return the field at a place. Of its line, only the key and the value are shown."""
         start = place.before.rfind(place.key) if place.key else len(place.before)
         before, key = place.before[:start], place.before[start:]
@@ -97,7 +97,7 @@ class FindingPlaces:
             field, place=source, template="", before=before, text=text, after="", line=place.line
         )
 
-    def _fix(self, fix: Fix, cluster: Cluster, users: int) -> Fix:
+    def _fix(self, fix: Fix, cluster: ClusterBuilds, users: int) -> Fix:
         """Replace the row that names a fix's deploy tool by the lines that its patch changes."""
         rows = fix.notes
         if not any(row.label is Label.IN_GIT and row.lines for row in rows):
@@ -124,14 +124,14 @@ class FindingPlaces:
         return next((number for number, (a, b) in pairs if a != b), max(1, min(len(old), len(new))))
 
 
-def _culprit(field: ManifestField, subject: Subject) -> Address:
+def _culprit(field: ManifestField, subject: RenderedObject) -> Address:
     """Return the value in or beside a field that the change has set; else the field's address."""
     whole, base, own = subject.item.value, subject.in_base, field.address
     if base is None:
         return own
     group = next((own[:n] for n, step in enumerate(own, start=1) if step in _GROUPS), own)
     for start in (own, group):
-        inner = scalars(value_in(whole, start), start)
+        inner = scalar_addresses(value_in(whole, start), start)
         if changed := [a for a in inner if value_in(base.value, a) != value_in(whole, a)]:
             is_added = start == own and value_in(base.value, own) is ABSENT
             may_show = start != own or not _WITHOUT_SECRETS.isdisjoint(own)
@@ -139,13 +139,13 @@ def _culprit(field: ManifestField, subject: Subject) -> Address:
     return own
 
 
-def _is_as_written(subject: Subject) -> bool:
+def _is_as_written(subject: RenderedObject) -> bool:
     return isinstance(build := subject.chain[0], PlainFiles) and build.is_as_written
 
 
-def wish_of(fix: Fix, cluster: Cluster, findings: Sequence[Finding]) -> Wish:
+def wish_of(fix: Fix, cluster: ClusterBuilds, findings: Sequence[Finding]) -> Wish:
     """Return what a fix changes in the repository. Other `findings` may need the same."""
-    patches: dict[Name, tuple[Subject, Sequence[Operation]]] = {}
+    patches: dict[Name, tuple[RenderedObject, Sequence[Operation]]] = {}
     for step in fix.steps:
         if subject := subject_of(step, cluster):
             _, earlier = patches.get(subject.item.name, (subject, ()))
@@ -157,7 +157,9 @@ def wish_of(fix: Fix, cluster: Cluster, findings: Sequence[Finding]) -> Wish:
     return Wish(list(patches.values()), companions=companions)
 
 
-def first_wish(finding: Finding, cluster: Cluster, findings: Sequence[Finding]) -> Wish | None:
+def first_wish(
+    finding: Finding, cluster: ClusterBuilds, findings: Sequence[Finding]
+) -> Wish | None:
     """Return what fix 1 changes in the repository; None if it does more than that."""
     fix, field = finding.fixes[0], finding.field
     if finding.correction and field and (subject := find_subject(cluster, Name(*field.object))):
@@ -174,7 +176,7 @@ def first_wish(finding: Finding, cluster: Cluster, findings: Sequence[Finding]) 
     return wish_of(fix, cluster, findings) if is_whole else None
 
 
-def subject_of(step: Step, cluster: Cluster) -> Subject | None:
+def subject_of(step: Step, cluster: ClusterBuilds) -> RenderedObject | None:
     """Return the object of the repository that a step patches; None if it does something else."""
     if not ((target := step.target) and _operations(step)):
         return None

@@ -8,7 +8,7 @@ from typing import Final
 
 from kschedx.answers.node_cases import SimulatedCase, identity_of
 from kschedx.base.record import replace
-from kschedx.base.words import agree, few_names, format_count, join_all
+from kschedx.base.words import format_count, inflect, join_all, join_few_names
 from kschedx.changes.verdicts.assessment import Assessment, counted_verdicts, if_doubts_are_harmless
 from kschedx.changes.verdicts.fragility import Fragility
 from kschedx.changes.verdicts.risk import RiskCode, Verdict
@@ -73,7 +73,7 @@ def about_drains(
     if flags and _blocks_or_harms(workloads):
         return f"{text}. The command also needs {join_all(flags)}"
     if flags:
-        them = agree(len(flags), "it", "them")
+        them = inflect(len(flags), "it", "them")
         return f"the command needs {join_all(flags)}. With {them}, {text}"
     return text
 
@@ -117,7 +117,7 @@ def doubt_rows(results: Sequence[SimulatedCase]) -> Iterator[Row]:
         for doubt in each.assessment.doubts[:1]:
             names.setdefault(doubt.message, []).append(each.report.name)
     for place, (message, cases) in enumerate(names.items()):
-        text = message if len(cases) == len(results) else f"{few_names(cases)}: {message}"
+        text = message if len(cases) == len(results) else f"{join_few_names(cases)}: {message}"
         yield Row(Label.UNSURE, text, is_detail=place >= _MAX_DOUBTS)
     for place, row in enumerate(dict.fromkeys(row for each in results for row in each.rows)):
         yield replace(row, is_detail=place >= _MAX_DOUBTS)
@@ -132,5 +132,5 @@ def outlook_on(results: Sequence[SimulatedCase], noun: str) -> str:
     harmless = if_doubts_are_harmless(sum(each.ends_well for each in results), cases)
     if not safe or len(safe) == len(results):
         return f"{method} {harmless}".rstrip()
-    count = f"{len(safe)} of {len(results)} {agree(len(safe), 'has', 'have')}"
-    return f"{method} {count} no risk: {few_names(safe)}. {harmless}".rstrip()
+    count = f"{len(safe)} of {len(results)} {inflect(len(safe), 'has', 'have')}"
+    return f"{method} {count} no risk: {join_few_names(safe)}. {harmless}".rstrip()

@@ -7,7 +7,7 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.pipeline import only_fix
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.base.words import agree, all_nodes, few_names, format_count
+from kschedx.base.words import format_all_nodes, format_count, inflect, join_few_names
 from kschedx.model.api.event import Event
 from kschedx.model.api.node import Node
 from kschedx.model.cluster.clock import age_of, format_roughly
@@ -105,23 +105,25 @@ class _Outage(Record):
 
     @property
     def reason(self) -> str:
-        count, names = len(self.nodes), few_names(self.nodes)
+        count, names = len(self.nodes), join_few_names(self.nodes)
         if self.zone:
-            names = f"{all_nodes(count)} of zone {self.zone}"
+            names = f"{format_all_nodes(count)} of zone {self.zone}"
         elif self.pool:
             names = f"{count} nodes of pool {self.pool}"
-        return f"{names} {agree(count, 'is', 'are')} {TROUBLES[self.taint].words}"
+        return f"{names} {inflect(count, 'is', 'are')} {TROUBLES[self.taint].words}"
 
     @property
     def incident(self) -> Incident:
         if not self.zone:
-            return Incident(IncidentKind.NODES, self.pool or few_names(self.nodes), self.reason)
+            return Incident(
+                IncidentKind.NODES, self.pool or join_few_names(self.nodes), self.reason
+            )
         message = f"zone {self.zone} is {TROUBLES[self.taint].words}"
         return Incident(IncidentKind.ZONE, self.zone, message)
 
     @property
     def repair(self) -> Fix:
-        nodes = agree(len(self.nodes), "that node", "these nodes")
+        nodes = inflect(len(self.nodes), "that node", "these nodes")
         action = TROUBLES[self.taint].remedy.format(nodes=nodes)
         return only_fix(
             action, "the pods go on once the nodes have recovered", RemedyKind.OPEN_NODE

@@ -13,9 +13,9 @@ from itertools import islice
 from kschedx.answers.node_cases import Case, SimulatedCase
 from kschedx.base.record import replace
 from kschedx.base.work import free_of_charge
+from kschedx.changes.detection.next_runs import next_run_in
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.risk import RiskCode
-from kschedx.changes.detection.next_runs import next_run_in
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.cluster.claims import named_claims
@@ -30,8 +30,8 @@ from kschedx.output.reports.what_if import FragileWorkload
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.effect import worst_first
 from kschedx.replay.simulate.live_pod import LivePod
-from kschedx.replay.simulate.other_pods import may_get
-from kschedx.replay.simulate.placing import ample_node, may_use
+from kschedx.replay.simulate.other_pods import may_run_on
+from kschedx.replay.simulate.placing import find_ample_node, may_use
 from kschedx.replay.simulate.stopped_actors import runs_etcd
 from kschedx.replay.simulate.world import World
 
@@ -124,7 +124,7 @@ class KnownCases:
         rivals = [*moving, *self._cluster.waiting.values()]
         for fitting in self._nodes_of_scarce_runs:
             others = [other for other in fitting if other.name != node.name]
-            takers = [pod for pod in rivals if any(may_get(pod, other) for other in others)]
+            takers = [pod for pod in rivals if any(may_run_on(pod, other) for other in others)]
             if len(others) <= len(takers):
                 return True
         return False
@@ -162,7 +162,7 @@ class KnownCases:
             new, cluster = self._cluster.with_replacement(pod)
             scheduler = self._plane.scheduler_for(pod)
             is_local = not scheduler.reads_beyond_node(new, cluster)
-            return is_local and bool(ample_node(new, cluster, scheduler, self._rivals + 1))
+            return is_local and bool(find_ample_node(new, cluster, scheduler, self._rivals + 1))
 
 
 def _shape_of_node(view: NodeView) -> Hashable:

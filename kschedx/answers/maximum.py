@@ -14,14 +14,14 @@ from kschedx.answers.upgrade_target import RequestedChange, apply_requested_chan
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import OnProgress, format_count, no_progress
+from kschedx.changes.scenarios.rollout.change import container_of, with_container, with_replicas
+from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.outcomes import change_outcome
 from kschedx.changes.verdicts.risk import ChangeOutcome, RiskCode
-from kschedx.changes.scenarios.rollout.change import container_of, with_container, with_replicas
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
-from kschedx.diagnosis.rows.row import Label, Row, within_card
+from kschedx.diagnosis.rows.row import Label, Row, fit_rows_to_card
 from kschedx.model.api.pod import Container
-from kschedx.model.api.quantity import Quantity, amount, exact
+from kschedx.model.api.quantity import Quantity, format_exact, scheduler_amount
 from kschedx.model.api.workloads.workload import Rollable, Scalable
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.quotas import QuotaRefusal, counted_resource, quota_use
@@ -155,12 +155,14 @@ class _Search(Record, dict=True):
             return self.question.item.replicas
         resource, stated = self.question.resource, self._container.resources
         request = {**stated.limits, **stated.requests}.get(resource, "0")
-        return amount(resource, request) // smallest_amount(resource)
+        return scheduler_amount(resource, request) // smallest_amount(resource)
 
     def _text(self, steps: int) -> str:
         resource = self.question.resource
         return (
-            str(steps) if self._is_scaling else exact(resource, steps * smallest_amount(resource))
+            str(steps)
+            if self._is_scaling
+            else format_exact(resource, steps * smallest_amount(resource))
         )
 
     def _changed(self, steps: int) -> Rollable:
@@ -174,7 +176,7 @@ class _Search(Record, dict=True):
         def resized(container: Container) -> Container:
             stated, new = container.resources, dict[str, Quantity]({resource: self._text(steps)})
             limit = stated.limits.get(resource)
-            is_above = limit is not None and amount(resource, limit) < amount(
+            is_above = limit is not None and scheduler_amount(resource, limit) < scheduler_amount(
                 resource, new[resource]
             )
             limits = stated.limits | new if is_above else stated.limits
@@ -220,7 +222,7 @@ class _Search(Record, dict=True):
         pod = next_pod_of(self.question.item, Admission(self.snapshot, self.setup.server))
         own = (each for each in pod.spec.containers if each.name == self._container.name)
         return sum(
-            amount(resource, c.resources.requests.get(resource, 0)) for c in own
+            scheduler_amount(resource, c.resources.requests.get(resource, 0)) for c in own
         ) // smallest_amount(resource)
 
     @cached_property
@@ -231,8 +233,12 @@ class _Search(Record, dict=True):
         if resource not in stated:
             return None
         others = (each for each in spec.containers if each.name != self._container.name)
-        taken = sum(amount(resource, each.resources.requests.get(resource, 0)) for each in others)
-        return max(amount(resource, stated[resource]) - taken, 0) // smallest_amount(resource)
+        taken = sum(
+            scheduler_amount(resource, each.resources.requests.get(resource, 0)) for each in others
+        )
+        return max(scheduler_amount(resource, stated[resource]) - taken, 0) // smallest_amount(
+            resource
+        )
 
     def _end(self) -> int:
         """Return a figure that does not complete, or the first that is too high to simulate."""
@@ -315,7 +321,7 @@ class _Search(Record, dict=True):
             prediction=self._figures(
                 calm, at_most, is_open=(is_open and completing != self._server_limit) or is_unknown
             ),
-            rows=within_card(rows),
+            rows=fit_rows_to_card(rows),
             effects=best.effects if best else (),
             outlook=f"The table is for {self._amount(at_most)}."
             if best and not assessment.table(best.effects).is_detail
@@ -383,9 +389,9 @@ class _Search(Record, dict=True):
             yield Row(Label.HARM, f"with {self._amount(most)}, {risk.clause}")
         if not self._is_scaling:
             limit_now = self._container.resources.limits.get(resource)
-            if limit_now is not None and amount(resource, limit_now) < steps * smallest_amount(
-                resource
-            ):
+            if limit_now is not None and scheduler_amount(
+                resource, limit_now
+            ) < steps * smallest_amount(resource):
                 yield Row(
                     Label.NOTE, f"its limit of {limit_now} {resource} must rise with the request"
                 )

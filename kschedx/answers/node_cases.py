@@ -10,10 +10,6 @@ from kschedx.advice.problems.risk import first_fix
 from kschedx.answers.failure import outcome_of_failure
 from kschedx.answers.limited import work_limit_for
 from kschedx.base.record import Record, replace
-from kschedx.changes.verdicts.assessment import Assessment
-from kschedx.changes.verdicts.fragility import Fragility
-from kschedx.changes.verdicts.outcomes import change_outcome, failure_outcome
-from kschedx.changes.verdicts.risk import DRAIN, ChangeOutcome, Risk, RiskCode
 from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.detectors.availability import explained
 from kschedx.changes.detection.fragility import fragility_of
@@ -23,6 +19,10 @@ from kschedx.changes.scenarios.drain.blocked_pods import refusal_without_option
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason, UnevictedPod
 from kschedx.changes.scenarios.drain.maintenance import Maintenance
 from kschedx.changes.scenarios.drain.variants import without_budgets
+from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.fragility import Fragility
+from kschedx.changes.verdicts.outcomes import change_outcome, failure_outcome
+from kschedx.changes.verdicts.risk import DRAIN, ChangeOutcome, Risk, RiskCode
 from kschedx.diagnosis.rows.row import Row
 from kschedx.model.cluster.references import ObjectName
 from kschedx.output.reports.what_if import FragileWorkload, NodeCase

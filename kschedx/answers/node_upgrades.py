@@ -12,7 +12,7 @@ from kschedx.answers.drain import DrainPlan
 from kschedx.base.errors import UsageError
 from kschedx.base.record import Record, replace
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
-from kschedx.changes.scenarios.drain.maintenance import NodeReturn, Replacement
+from kschedx.changes.scenarios.drain.maintenance import NodeReplacement, NodeReturn
 from kschedx.model.api.node import Node
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.ecosystem.node_groups import SERVICES
@@ -75,7 +75,7 @@ def upgrade_plan(
         )
     any_zone = service is not None and service.any_zone
     balanced = new >= len(zones)
-    replacement = Replacement(
+    replacement = NodeReplacement(
         surge=min(new, len(nodes)),
         at_once=at_once,
         cordon_first=service is not None and service.cordon_first,

@@ -49,7 +49,7 @@ class _Urgency(NamedTuple):
 def with_overview(report: WhyReport, replays: AllReplays) -> WhyReport:
     """Return the report with its overview. That of a workload keeps the order of its answers."""
     rows = tuple(with_placed_count(row, replays) for row in report.unranked_rows)
-    if not rows or report.featured is not None or report.admission is not None:
+    if not rows or report.featured_explanation is not None or report.admission is not None:
         return replace(report, overview=rows)
     ranking = _Ranking(replays.any_cluster)
     by_urgency = [row for _, row in sorted(map(ranking.rank, rows), key=lambda pair: pair[0])]

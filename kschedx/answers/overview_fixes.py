@@ -9,7 +9,7 @@ from kschedx.answers.overview_remedies import pods_of_row
 from kschedx.answers.replay import AllReplays
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.base.work import SearchKind, all_or_nothing
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
@@ -99,11 +99,11 @@ def _merged(report: WhyReport, full: WhyReport, target: str, other_pods: int) ->
         # A pod without a controller is named as its own workload.
         is_counted = other_pods and any(owner.kind != BARE_POD for owner in others)
         who = f"{format_count(other_pods, 'more pod')} of " if is_counted else ""
-        count, names = other_pods or len(others), few_names(row.workloads[1:])
+        count, names = other_pods or len(others), join_few_names(row.workloads[1:])
         if report.explanations and all(each.lacks_status for each in report.explanations):
-            text = f"{who}{names} {agree(count, 'has', 'have')} no status either"
+            text = f"{who}{names} {inflect(count, 'has', 'have')} no status either"
         else:
-            text = f"{who}{names} {agree(count, 'waits', 'wait')} for the same reason"
+            text = f"{who}{names} {inflect(count, 'waits', 'wait')} for the same reason"
         notes = Row(Label.NOTE, text), *notes
     fixes = {each.pod.key: each.fixes for each in full.explanations}
     return replace(

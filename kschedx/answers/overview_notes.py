@@ -8,7 +8,7 @@ from itertools import islice
 from typing import Final
 
 from kschedx.answers.replay import AllReplays
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.health import Fault, fault_of
@@ -32,8 +32,8 @@ def crash_rows(crashes: Mapping[str, Fault], *, has_others: bool) -> Iterator[Ro
     listed = islice(crashes.items(), _MAX_ROWS)
     rows = [Row.of(Label.FOUND, fault.clause(f"pod {key}")) for key, fault in listed]
     if others := list(crashes)[_MAX_ROWS:]:
-        more = f"{format_count(len(others), 'more pod')} {agree(len(others), 'crashes', 'crash')}"
-        rows.append(Row(Label.FOUND, f"{more}: {few_names(others)}"))
+        more = f"{format_count(len(others), 'more pod')} {inflect(len(others), 'crashes', 'crash')}"
+        rows.append(Row(Label.FOUND, f"{more}: {join_few_names(others)}"))
     for row in rows:
         yield row.as_detail() if has_others else row
 

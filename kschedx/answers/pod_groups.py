@@ -14,7 +14,7 @@ from kschedx.answers.targets import GROUP_KINDS, find_named, find_target, kind_m
 from kschedx.answers.why import WhyQuestion
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
-from kschedx.base.words import OnProgress, few_names, join_names, no_progress
+from kschedx.base.words import OnProgress, join_few_names, join_names, no_progress
 from kschedx.diagnosis.explain.gangs import GroupExplanation, explain_group
 from kschedx.diagnosis.explain.leads.lead import Lead
 from kschedx.diagnosis.rows.row import Label, Row
@@ -209,8 +209,8 @@ def _gaps(batch: Batch) -> Iterator[Row]:
     if batch.assumed:
         yield Row(Label.UNSURE, "Volcano's default configuration is assumed")
     if batch.not_modelled:
-        names = few_names(batch.not_modelled)
+        names = join_few_names(batch.not_modelled)
         yield Row(Label.UNSURE, f"not simulated, but in Volcano's configuration: {names}")
     if batch.may_evict:
-        names = few_names(batch.may_evict)
+        names = join_few_names(batch.may_evict)
         yield Row(Label.UNSURE, f"{names} may evict pods, so a gang may start anyway")

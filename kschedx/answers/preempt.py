@@ -151,15 +151,15 @@ def _at_priority(
         else nomination_of(attempt.pod, replay.cluster, replay.scheduler),
         outcome=outcomes.simulate(edits, pod) if outcomes else None,
         undecided_by=(*report.undecided_by, *resize),
-        usable=evidence.funnel.left_nodes,
+        usable=evidence.funnel.remaining_nodes,
         too_small=_too_small(evidence, report.nothing_to_evict),
-        place=evidence.target_pools.name(evidence.funnel.left_nodes),
+        place=evidence.target_pools.describe_nodes(evidence.funnel.remaining_nodes),
     )
 
 
 def _too_small(evidence: Evidence, nothing_to_evict: Sequence[str]) -> tuple[str, ...]:
     """Return what the nodes with possible victims lack when empty, if other nodes are larger."""
-    usable, priority = set(evidence.funnel.left_nodes), evidence.pod.priority
+    usable, priority = set(evidence.funnel.remaining_nodes), evidence.pod.priority
     lacks: dict[str, set[str]] = {name: set() for name in usable}
     for name, cause in evidence.causes.on_nodes(InsufficientResource):
         if name in usable and cause.requested > cause.allocatable:
@@ -223,7 +223,7 @@ def _preempt_in_kueue(
     asked = WhyQuestion(question.target, question.namespace, with_fixes=question.with_fixes)
     report = why(snapshot, asked, setup)
     admission = report.admission
-    if admission is None or (admission.has_quota and report.featured is not None):
+    if admission is None or (admission.has_quota and report.featured_explanation is not None):
         return None
     _, place, name = admission.target.split("/")
     return PreemptReport(

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from kschedx.advice.edits.edit import Wording
 from kschedx.base.record import replace
-from kschedx.base.words import agree, few_names, join_names
+from kschedx.base.words import inflect, join_few_names, join_names
 from kschedx.diagnosis.explain.diagnoses.scheduler.undecided import quoted_error
 from kschedx.diagnosis.explain.remark import ignored_fields_sentence
 from kschedx.diagnosis.rows.evictions import eviction_rows, priority_rows
@@ -71,7 +71,7 @@ def _spared(outcome: Outcome, report: PreemptReport) -> Iterator[Row]:
         return
     must_wait = harm.most_pending or harm.bare_pods or outcome.awaited_autoscalers
     if all(each.is_known for each in harm.losses) and not must_wait:
-        pods = agree(harm.most, "pod gets another node", "pods get other nodes")
+        pods = inflect(harm.most, "pod gets another node", "pods get other nodes")
         yield Row(Label.PREEMPTION, f"the evicted {pods}", is_replayed=True)
     if report.budgets_read and not harm.may_break_budget:
         yield Row(Label.PREEMPTION, "breaks no PodDisruptionBudget", is_replayed=True)
@@ -104,7 +104,7 @@ def _doubts(report: PreemptReport) -> Iterator[Row]:
         yield Row(Label.UNSURE, "what other waiting pods of its workload would evict")
     possible = report.shortlist.may_nominate if report.shortlist is not None else ()
     if others := [name for name in possible if name not in report.nominated]:
-        instead = few_names(others, "or")
+        instead = join_few_names(others, "or")
         yield Row(Label.UNSURE, f"the scheduler compares only some nodes, and may choose {instead}")
 
 

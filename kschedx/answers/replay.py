@@ -18,7 +18,7 @@ from kschedx.base.parallel import ParallelMap, split_into_parts
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import OnProgress, no_progress
 from kschedx.diagnosis.explain.evidence import Evidence, Subject, workload_evidence
-from kschedx.diagnosis.explain.forecasts.waiting import Waiting
+from kschedx.diagnosis.explain.forecasts.waiting import WaitingSimulations
 from kschedx.diagnosis.explain.investigation import Investigation, investigate, leads_for
 from kschedx.diagnosis.explain.leads.lead import Lead
 from kschedx.diagnosis.explain.leads.warnings import reported_faults
@@ -176,12 +176,12 @@ class Replay:
         return shared_outcomes(self._waiting) if self._waiting else None
 
     @cached_property
-    def _waiting(self) -> Waiting | None:
+    def _waiting(self) -> WaitingSimulations | None:
         if Ability.SIMULATE not in self.scheduler.abilities:
             return None
         plane = control_plane(self.scheduler, self.server, self.snapshot, self._autoscaling)
         plane.known_cluster = self.cluster
-        return Waiting(plane, self.cluster)
+        return WaitingSimulations(plane, self.cluster)
 
 
 class AllReplays:
@@ -280,7 +280,7 @@ def map_pending(
             continue
         replay = replays.of(pod)
         # Its own status and events decide if it has a node, or if some of its fields are unknown.
-        if pod.spec.node_name or replay.snapshot.unknown_of(pod):
+        if pod.spec.node_name or replay.snapshot.unknown_fields_of(pod):
             shape = pod.key, ""
         else:
             shape = "", replay.scheduler.equivalence_key(replay.cluster.view(pod))

@@ -11,7 +11,7 @@ from kschedx.base.record import Record, replace
 from kschedx.base.words import has_hidden_characters, join_names
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.findings.findings import Finding, Severity
-from kschedx.model.repository.clusters import Cluster
+from kschedx.model.repository.clusters import ClusterBuilds
 from kschedx.model.repository.origins import Edits
 from kschedx.model.repository.patches import unified_diff
 from kschedx.output.reports.check import CheckReport
@@ -30,7 +30,7 @@ class RepositoryPatch(Record):
 class _Wanted(Record):
     """A finding of one cluster, and the number of clusters that have it at the same place."""
 
-    cluster: Cluster
+    cluster: ClusterBuilds
     finding: Finding
     users: int
 

@@ -16,9 +16,9 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
 from kschedx.model.cluster.operators import Operated, operator_of, operators_of_pod, pause_of
 from kschedx.model.cluster.owners import owners_of
-from kschedx.model.cluster.ownership import Owner, controllers
+from kschedx.model.cluster.ownership import Owner, controller_chain
 from kschedx.model.cluster.pod_creation import NotCreated
-from kschedx.model.cluster.workload import state_of, state_of_pods
+from kschedx.model.cluster.workload import state_of_pods, workload_state
 from kschedx.model.snapshot.kinds import OPERATED, WORKLOADS, find_kind, kind_of
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -42,8 +42,12 @@ class ResourcePods(Record):
             for item in snapshot.all(kind).values()
             if item.namespace == namespace and operator_of(item) == owner
         }
-        owned |= {(w.kind, w.name): w for pod in living for w in controllers(pod, snapshot)[-1:]}
-        parts = [state_of(snapshot, w, server) for w in owned.values() if not w.runs_to_completion]
+        owned |= {
+            (w.kind, w.name): w for pod in living for w in controller_chain(pod, snapshot)[-1:]
+        }
+        parts = [
+            workload_state(snapshot, w, server) for w in owned.values() if not w.runs_to_completion
+        ]
         lacking = self._lacking(snapshot, living)
         state = state_of_pods(Owner(owner.kind, namespace, owner.name), living, parts, lacking)
         pause = pause_of(owner, namespace, snapshot)

@@ -17,22 +17,22 @@ from kschedx.answers.upgrade import (
     rollout_with_fixes,
 )
 from kschedx.base.record import replace
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.commands import Command, DrainNodes, UnreadLine, WaitFor
 from kschedx.changes.deploy.errors import in_line
 from kschedx.changes.deploy.kubectl.reader import Script
 from kschedx.changes.deploy.simulated import ScriptRun, SimulatedScript
 from kschedx.changes.deploy.steps import CommandEnd
-from kschedx.changes.verdicts.outcomes import change_outcome
-from kschedx.changes.verdicts.risk import ChangeOutcome, RiskCode, Verdict
 from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.card import answer_rows, main_summary
 from kschedx.changes.detection.if_harmless import answer_outlook
 from kschedx.changes.detection.raised_maximum import at_raised_maximum
 from kschedx.changes.detection.result import ChangeResult
-from kschedx.changes.detection.runs import script_in
+from kschedx.changes.detection.runs import as_script_run
 from kschedx.changes.scenarios.rollout.analysis import ready_clause
 from kschedx.changes.scenarios.summary import Summary
+from kschedx.changes.verdicts.outcomes import change_outcome
+from kschedx.changes.verdicts.risk import ChangeOutcome, RiskCode, Verdict
 from kschedx.model.cluster.clock import format_rounded
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -53,7 +53,7 @@ def try_script(
 ) -> ScriptReport:
     """Simulate the commands. Raises KschedxError if one fails, and none sends a request."""
     result = assess_with_use(partial(_assess, script, setup, options), snapshot, setup)
-    run, assessment = script_in(result.worst), result.assessment
+    run, assessment = as_script_run(result.worst), result.assessment
     assert run is not None
     commands = run.commands
     for command in commands:
@@ -133,7 +133,7 @@ def _prediction(result: ChangeResult, run: SimulatedScript) -> str:
     if result.without_room_anyway and not result.effects:
         return f"{subject} would stop or start no pod, and make no later run worse"
     if run.deferred and not result.effects:
-        return f"the pods of {few_names(list(map(str, run.deferred)))} would run"
+        return f"the pods of {join_few_names(list(map(str, run.deferred)))} would run"
     if ready := [
         event.at for event in run.world.events if event.code == "ready" and result.effects
     ]:
@@ -171,7 +171,9 @@ def _gains(result: ChangeResult) -> str:
         if each.owner in scaled or (each.after.min > each.before and each.owner not in said)
     ]
     sentences = {"rolls out": lows, "leaves": ends}
-    return " ".join(f"It {verb} {few_names(names)}." for verb, names in sentences.items() if names)
+    return " ".join(
+        f"It {verb} {join_few_names(names)}." for verb, names in sentences.items() if names
+    )
 
 
 def _tried(command: Command, ends: Sequence[CommandEnd]) -> TriedCommand:

@@ -39,10 +39,10 @@ from kschedx.model.cluster.pod_creation import namespace_deletion
 from kschedx.model.cluster.workload import (
     WorkloadState,
     cron_job_of,
-    state_of,
     state_of_cron_job,
     state_of_pods,
     troubled_workloads,
+    workload_state,
 )
 from kschedx.model.cluster.workload_progress import waits_for_first_pod
 from kschedx.model.snapshot.admission.admit import Admission
@@ -84,7 +84,7 @@ def subject_for(item: Object | ResourcePods, snapshot: Snapshot, server: Release
     if isinstance(item, ResourcePods):
         return item.subject(snapshot, server)
     if isinstance(item, Workload):
-        return Subject(item, pods_of(snapshot, item), state_of(snapshot, item, server))
+        return Subject(item, pods_of(snapshot, item), workload_state(snapshot, item, server))
     if isinstance(item, CronJob):
         return Subject(item, *state_of_cron_job(item, snapshot, server, pods_by_owner(snapshot)))
     if isinstance(item, Namespace):
@@ -139,7 +139,7 @@ def investigate_subject(
     is_fault = diagnosis.is_finding(found.evidence)
     if not (is_fault and isinstance(diagnosis, PodsNotReady)):
         found = replace(found, leads=tuple(map(_without_blaming_the_change, found.leads)))
-    explained = _explained(subject, found, is_fault=is_fault or found.decisive is not None)
+    explained = _explained(subject, found, is_fault=is_fault or found.decisive_lead is not None)
     return explained, found if Ability.SIMULATE in replays.setup.scheduler.abilities else None
 
 
@@ -192,7 +192,7 @@ def _explain_unused_claim(subject: Subject, replays: AllReplays) -> ExplainedWor
     found = investigate(replays.of(pod).evidence(pod))
     if not (isinstance(found.diagnosis, ClaimDiagnosis) or shown_state(found.evidence)):
         return None
-    is_young = getattr(found.diagnosis, "overdue", None) is False and found.decisive is None
+    is_young = getattr(found.diagnosis, "overdue", None) is False and found.decisive_lead is None
     explained = _explained(subject, found, is_fault=not is_young)
     diagnosis = replace(explained.diagnosis, state="would keep a pod Pending")
     if not replays.snapshot.lacks_pods:

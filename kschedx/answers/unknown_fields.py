@@ -4,7 +4,7 @@ import re
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.scheduler.undecided import KindsNotRead
 from kschedx.diagnosis.explain.diagnoses.storage.claims import claims_of
@@ -63,11 +63,14 @@ def within_known(evidence: Evidence) -> Evidence:
 
 def _gap(evidence: Evidence) -> Gap | None:
     pod, diagnosis = evidence.pod, diagnose(evidence)
-    lacks, unknown_of_pod = lacking(pod, evidence.snapshot), evidence.snapshot.unknown_of(pod)
+    lacks, unknown_of_pod = (
+        lacking(pod, evidence.snapshot),
+        evidence.snapshot.unknown_fields_of(pod),
+    )
     if isinstance(diagnosis, KindsNotRead) and unknown_of_pod and quoted_reason(pod):
         recorded, kinds = quoted_reason(pod), diagnosis.kinds
         if PersistentVolumeClaim.kind_name not in kinds or any(claims_of(pod, evidence.snapshot)):
-            return Gap.of((f"the list of all {few_names(kinds)} objects",))
+            return Gap.of((f"the list of all {join_few_names(kinds)} objects",))
         rules = (AFFINITY,) if "affinity rules" in recorded else ()
         return Gap.of((*rules, "the pod's claims"), recorded=recorded)
     if diagnosis.code in _UNDECIDED or pod.terminal or pod.terminating or not lacks:
@@ -87,7 +90,9 @@ def _gap(evidence: Evidence) -> Gap | None:
     if unknown.PHASE in unknown_of_pod:
         return Gap.of(("the pod's state",))
     nominated = pod.status.nominated_node_name
-    is_listed = unknown.PHASE in evidence.snapshot.unknown_in(Pod) or evidence.snapshot.lacks_pods
+    is_listed = (
+        unknown.PHASE in evidence.snapshot.unknown_fields_in(Pod) or evidence.snapshot.lacks_pods
+    )
     if nominated and is_listed and not terminating_victims(evidence.attempt.pod, evidence.cluster):
         return Gap.of((f"the states of the pods on {nominated}",))
     return _gap_in_replay(diagnosis, evidence)
@@ -99,7 +104,7 @@ def _gap_in_replay(diagnosis: Diagnosis, evidence: Evidence) -> Gap | None:
     gap, recorded = gap_in(attempt, snapshot), evidence.agreement.recorded
     needed = _CONFIRMED_BY.get(code, "").format(getattr(diagnosis, "resource", ""))
     lacks_nodes = gap is not None and gap.lacking == OTHER_NODES
-    is_whole = unknown.CONTAINERS not in snapshot.unknown_of(pod) and not lacks_nodes
+    is_whole = unknown.CONTAINERS not in snapshot.unknown_fields_of(pod) and not lacks_nodes
     only_binding_failed = code == "scheduler-disagrees" and needed in recorded
     if only_binding_failed and is_whole and has_whole_nodes(snapshot):
         return _gap_in_related(code, evidence)
@@ -127,14 +132,14 @@ def _gap_in_related(code: str, evidence: Evidence) -> Gap | None:
 
     pod, snapshot = evidence.pod, evidence.snapshot
     claims = [claim for _, claim in claims_of(pod, snapshot) if claim.status.phase != "Bound"]
-    if any(unknown.CLAIM_CLASS in snapshot.unknown_of(claim) for claim in claims):
+    if any(unknown.CLAIM_CLASS in snapshot.unknown_fields_of(claim) for claim in claims):
         return Gap.of(("the class of its claim",))
     if code == "no-matching-volume" and any(
-        unknown.CLAIM_REQUEST in snapshot.unknown_of(claim) and free_volume(claim, snapshot)
+        unknown.CLAIM_REQUEST in snapshot.unknown_fields_of(claim) and free_volume(claim, snapshot)
         for claim in claims
     ):
         return Gap.of(("what the claim requests",), "pvc,pv,sc")
-    if code.startswith("storage-") and snapshot.unknown_in(CSIStorageCapacity):
+    if code.startswith("storage-") and snapshot.unknown_fields_in(CSIStorageCapacity):
         return Gap.of(("the nodes of the storage capacities",), "csistoragecapacities")
     if code == "outdated-node-rule" or _may_be_outdated(pod, snapshot):
         return Gap.of(("the revisions of the pod's workload",), "rc,sts,ds,pods")
@@ -144,7 +149,7 @@ def _gap_in_related(code: str, evidence: Evidence) -> Gap | None:
 def _may_be_outdated(pod: Pod, snapshot: Snapshot) -> bool:
     """Return whether the pod's template has other requests, and no revision says which is newer."""
     owner = template_owner(pod, snapshot)
-    if owner is None or unknown.REVISIONS not in snapshot.unknown_of(owner):
+    if owner is None or unknown.REVISIONS not in snapshot.unknown_fields_of(owner):
         return False
     by_container = {each.name: each.resources.requests.items() for each in pod.spec.containers}
     written = ((c.name, c.resources.requests.items()) for c in owner.template.spec.containers)

@@ -18,9 +18,7 @@ from kschedx.answers.upgrade import (
 from kschedx.base.errors import KschedxError
 from kschedx.base.parallel import map_sequentially, split_into_parts
 from kschedx.base.record import replace
-from kschedx.base.words import OnProgress, few_names, format_count, no_progress
-from kschedx.changes.verdicts.assessment import Assessment
-from kschedx.changes.verdicts.risk import RiskCode
+from kschedx.base.words import OnProgress, format_count, join_few_names, no_progress
 from kschedx.changes.scenarios.rollout.assumptions import NEVER_READY
 from kschedx.changes.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.changes.scenarios.rollout.change import (
@@ -34,6 +32,8 @@ from kschedx.changes.scenarios.rollout.new_pods import (
 )
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.scenarios.summary import assumption_row
+from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.rows.row import Label, in_label_order
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Rollable
@@ -50,7 +50,7 @@ from kschedx.model.cluster.ownership import (
 )
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.cluster.workload_progress import living
+from kschedx.model.cluster.workload_progress import active_pods
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -63,7 +63,7 @@ from kschedx.output.reports.upgrade import (
 )
 from kschedx.replay.simulate.controllers.facts import Basis
 from kschedx.replay.simulate.controllers.kinds import CONTROLLERS
-from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.named_pods import has_bad_health
 
@@ -208,11 +208,11 @@ def _unlisted_owners(
 ) -> dict[ObjectName, str]:
     """Return the owners of lasting pods that no listed rollout has, each with the reason."""
     snapshot, found = state.snapshot, dict[ObjectName, str]()
-    listed = {live.key for item in items for live in pods_under(Owner.of(item), state.store)}
+    listed = {live.key for item in items for live in active_pods_of(Owner.of(item), state.store)}
     for owner, keys in keys_by_controller(snapshot.all(Pod)).items():
         if owner is None or namespace not in (None, owner.namespace) or listed.intersection(keys):
             continue
-        for pod in living(snapshot.all(Pod)[key] for key in keys)[:1]:
+        for pod in active_pods(snapshot.all(Pod)[key] for key in keys)[:1]:
             if pod.spec.restart_policy not in ("", "Always") or rollable_owner(pod, snapshot):
                 continue
             if custom := operator_of_pod(pod, snapshot):
@@ -246,12 +246,12 @@ def _gaps_for_all(
     unhealthy = {ObjectName.of(item) for item in operated if has_bad_health(item, snapshot)}
     held = {each.workload for each in rollouts if each.outcome is RolloutOutcome.HELD}
     if recovering := sorted(map(str, unhealthy - held)):
-        yield f"the health of {few_names(recovering)} recovers"
+        yield f"the health of {join_few_names(recovering)} recovers"
     if len(unhealthy) < len(operated):
         yield f"the {'other ' if unhealthy else ''}applications that operators run stay healthy"
     assumed = {each.workload.kind for each in rollouts if each.controller_basis is Basis.ASSUMED}
     if assumed:
-        yield f"the pods of {few_names(sorted(assumed))} are replaced one at a time"
+        yield f"the pods of {join_few_names(sorted(assumed))} are replaced one at a time"
 
 
 def simulate_together(

@@ -22,14 +22,14 @@ from kschedx.changes.deploy.manifests.plan import (
 from kschedx.changes.deploy.manifests.removals import find_unknown_removals
 from kschedx.changes.deploy.manifests.simulated import apply_non_workloads
 from kschedx.changes.deploy.target import NEW, Target
-from kschedx.changes.verdicts.assessment import Assessment
-from kschedx.changes.verdicts.risk import Doubt, Verdict
 from kschedx.changes.detection.refusals.fields import (
     conflict_of,
     invalid_fields,
 )
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.scenarios.summary import Summary
+from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.risk import Doubt, Verdict
 from kschedx.diagnosis.rows.row import Label, Row, in_label_order
 from kschedx.model.api.workloads.workload import Rollable, runs_to_completion
 from kschedx.model.cluster.ownership import Owner
@@ -48,7 +48,7 @@ Answer = RolloutReport | RolloutList
 _ONE_OFF = "Jobs, hooks and bare pods are not simulated; kschedx check does that"
 
 
-class Selection(Record):
+class SelectedWorkload(Record):
     """The workload that the user asks about, and an optional further change to it."""
 
     stored: Rollable | None = None
@@ -64,7 +64,7 @@ def simulate_manifests(
     snapshot: Snapshot,
     setup: Setup,
     change: ManifestChange,
-    selection: Selection,
+    selection: SelectedWorkload,
     options: UpgradeOptions,
 ) -> Answer:
     """Simulate the rollouts that applying the manifests would start.
@@ -155,7 +155,7 @@ def _changed_workloads(plan: ApplyPlan) -> list[Target]:
 
 
 def _choose_workloads(
-    variants: Sequence[ApplyPlan], change: ManifestChange, selection: Selection
+    variants: Sequence[ApplyPlan], change: ManifestChange, selection: SelectedWorkload
 ) -> list[Owner]:
     rollable = [target for target in variants[0].targets if target.rollable is not None]
     if selection.stored is not None:
@@ -196,7 +196,7 @@ def _choose_workloads(
     return chosen
 
 
-def _refusals(plan: ApplyPlan, selection: Selection, setup: Setup) -> Iterator[str]:
+def _refusals(plan: ApplyPlan, selection: SelectedWorkload, setup: Setup) -> Iterator[str]:
     named = None if selection.stored is None else ObjectName.of(selection.stored)
     is_refused = any(target.refused for target in plan.targets)
     control_plane = control_plane_of(setup, plan.before) if is_refused else None
@@ -209,7 +209,7 @@ def _refusals(plan: ApplyPlan, selection: Selection, setup: Setup) -> Iterator[s
 def _simulate_plan(
     plan: ApplyPlan,
     chosen: Sequence[Owner],
-    selection: Selection,
+    selection: SelectedWorkload,
     setup: Setup,
     options: UpgradeOptions,
 ) -> Answer:

@@ -9,7 +9,7 @@ from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_of_kind
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.answers.upgrade_list import not_simulated
-from kschedx.answers.upgrade_manifests import Selection, simulate_manifests
+from kschedx.answers.upgrade_manifests import SelectedWorkload, simulate_manifests
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import closest_names, did_you_mean
@@ -27,7 +27,7 @@ from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.workloads.named_pods import NamedPods
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import Rollable
-from kschedx.model.cluster.operated.places import Place
+from kschedx.model.cluster.operated.places import ResourcePart
 from kschedx.model.cluster.operated.pod_requests import raised_limits, refused_request
 from kschedx.model.cluster.operated.pod_sets import with_value
 from kschedx.model.cluster.operators import Operated, operator_of_pod
@@ -138,7 +138,7 @@ def apply_requested_change(item: Rollable, change: RequestedChange, snapshot: Sn
     return item
 
 
-def _place_of(item: NamedPods, snapshot: Snapshot) -> Place | None:
+def _place_of(item: NamedPods, snapshot: Snapshot) -> ResourcePart | None:
     """Return the operator's resource with the amounts of the main container, if it has one set."""
     key = item.group, item.resource_kind
     main = next(
@@ -154,7 +154,7 @@ def _place_of(item: NamedPods, snapshot: Snapshot) -> Place | None:
     stored = snapshot.custom_resource(*key, item.namespace, item.name)
     path = OWNER_KINDS[key].read_paths[RESOURCES]
     spec = with_value(stored.spec if stored else {}, path, as_document(main.resources))
-    return Place(TYPES[key](metadata=item.metadata, spec=spec))
+    return ResourcePart(TYPES[key](metadata=item.metadata, spec=spec))
 
 
 def _raise_limits(template: PodTemplate) -> PodTemplate:
@@ -392,7 +392,9 @@ def simulate_change(
     edit = partial(_changed, change=change, snapshot=snapshot) if change.has_edits else None
     is_operated = name and find_kind(name.partition("/")[0]) in OPERATED
     if name and is_operated and change.to and (found := _find_operated(snapshot, name, namespace)):
-        return simulate_manifests(snapshot, setup, change.to, Selection(found.item, edit), options)
+        return simulate_manifests(
+            snapshot, setup, change.to, SelectedWorkload(found.item, edit), options
+        )
     if name and (custom := _custom_resource(name, namespace) or _owner(snapshot, name, namespace)):
         why = CANNOT_SIMULATE
         if change.to is None and any(custom.kind == kind for _, kind in (*REPLACEMENTS, *PARTS)):
@@ -414,7 +416,7 @@ def simulate_change(
             options = replace(options, writes=[write])
         also = tuple(user.with_template(new.template) for user in users)
         return simulate_upgrade(snapshot, [new], setup, replace(options, also=options.also + also))
-    return simulate_manifests(snapshot, setup, change.to, Selection(old, edit), options)
+    return simulate_manifests(snapshot, setup, change.to, SelectedWorkload(old, edit), options)
 
 
 def writes_of_change(

@@ -21,7 +21,7 @@ from kschedx.diagnosis.explain.forecasts.if_pods_leave import PreemptionSummary,
 from kschedx.diagnosis.explain.investigation import investigate
 from kschedx.diagnosis.explain.obstacles import Obstacles, obstacles_of
 from kschedx.diagnosis.explain.rejections.blockers import Blocker
-from kschedx.diagnosis.explain.rejections.funnel import Stage
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
 from kschedx.diagnosis.explain.situation import CAPACITY_CODES, FITS_NO_NODE, Situation
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU
@@ -43,11 +43,17 @@ _UNKNOWN: Final = (
     Situation.SCHEDULER_NOT_SERVED,
 )
 """The situations in which it is unknown what would help a pod."""
-_STAGES: Final[Mapping[str, tuple[Stage, ...]]] = {
-    "capacity": (Stage.HARDWARE, Stage.CAPACITY),
-    "devices": (Stage.HARDWARE, Stage.CAPACITY),
-    "neighbours": (Stage.STATE, Stage.NEIGHBOURS, Stage.CAPACITY),
-    "nodes": (Stage.PINNED, Stage.RESERVED, Stage.LABELS, Stage.TAINTS, Stage.STATE),
+_STAGES: Final[Mapping[str, tuple[FunnelStage, ...]]] = {
+    "capacity": (FunnelStage.HARDWARE, FunnelStage.CAPACITY),
+    "devices": (FunnelStage.HARDWARE, FunnelStage.CAPACITY),
+    "neighbours": (FunnelStage.STATE, FunnelStage.NEIGHBOURS, FunnelStage.CAPACITY),
+    "nodes": (
+        FunnelStage.PINNED,
+        FunnelStage.RESERVED,
+        FunnelStage.LABELS,
+        FunnelStage.TAINTS,
+        FunnelStage.STATE,
+    ),
 }
 """The kinds of causes that the diagnoses of each folder are about."""
 _AddNode = Callable[[AddNode, ClusterView], ClusterView]

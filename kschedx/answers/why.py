@@ -31,7 +31,7 @@ from kschedx.base.parallel import ParallelMap, map_sequentially
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import (
     OnProgress,
-    agree,
+    inflect,
     no_progress,
     noun_and_names,
 )
@@ -201,14 +201,14 @@ def _completed(report: WhyReport, replays: AllReplays) -> WhyReport:
 def _unknown_rules(report: WhyReport, snapshot: Snapshot) -> Iterator[Row]:
     """Yield a note if pods were replayed without all their fields."""
     replayed = [e for e in report.explanations if e.was_replayed and e.placement is None]
-    if replayed and snapshot.unknown_in(Pod):
+    if replayed and snapshot.unknown_fields_in(Pod):
         is_confirmed = all(set(each.agreements) == {AgreementStatus.AGREES} for each in replayed)
         yield Row(Label.UNSURE, _UNKNOWN_RULES_NOTE, is_detail=is_confirmed)
 
 
 def _unread_claims(report: WhyReport, snapshot: Snapshot) -> Iterator[Row]:
     """Yield a note if the answer is about all nodes, although a volume may allow only some."""
-    featured = report.featured
+    featured = report.featured_explanation
     if (
         featured is None
         or featured.situation not in FITS_NO_NODE
@@ -219,7 +219,7 @@ def _unread_claims(report: WhyReport, snapshot: Snapshot) -> Iterator[Row]:
     names = filter(None, (claim_name(pod, volume) for volume in pod.spec.volumes))
     lost = [n for n in names if not snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{n}")]
     if lost and not snapshot.read(PersistentVolumeClaim, pod.namespace):
-        claims = f"{noun_and_names('claim', lost)} {agree(len(lost), 'was', 'were')}"
+        claims = f"{noun_and_names('claim', lost)} {inflect(len(lost), 'was', 'were')}"
         yield Row(Label.UNSURE, f"its {claims} not read, and a volume may allow only some nodes")
 
 
@@ -284,7 +284,7 @@ def _with_surroundings(
 ) -> WhyReport:
     """Add what the objects near the pod or workload report, and the answer has not quoted."""
     snapshot = replays.snapshot
-    featured = report.featured
+    featured = report.featured_explanation
     items = [target.item(snapshot) if isinstance(target, ResourcePods) else target]
     nodes: set[str] = set()
     if featured:
@@ -310,7 +310,9 @@ def _with_surroundings(
 
 def _is_solved(report: WhyReport) -> bool:
     """Return whether a simulation has shown that the first fix helps all pods."""
-    fixes = report.featured.fixes if report.featured else report.creation_fixes
+    fixes = (
+        report.featured_explanation.fixes if report.featured_explanation else report.creation_fixes
+    )
     if not fixes or not fixes.items:
         return False
     return fixes.items[0].replayed and fixes.items[0].complete
@@ -357,9 +359,9 @@ def _why_named(
     node = find_node(snapshot, question.node)
     if not isinstance(target, Pod):
         report = _why_workload(target, question.without_previews(), replays)
-        if report.featured is None:
+        if report.featured_explanation is None:
             return report
-        target = snapshot.all(Pod)[report.featured.pod.key]
+        target = snapshot.all(Pod)[report.featured_explanation.pod.key]
     replay = replays.of(target)
     report = grouped_report(
         replays, [(target, replay.explain(target, with_nodes=question.with_nodes))]
@@ -545,7 +547,7 @@ class _Explainer(Record):
         only_shown = self.question.for_short_screen and not has_more
 
         def search(explanation: Explanation) -> Explanation:
-            if only_shown and explanation is not report.featured:
+            if only_shown and explanation is not report.featured_explanation:
                 return explanation
             pod = self.replays.snapshot.all(Pod)[explanation.pod.key]
             replay = self.replays.of(pod)

@@ -54,11 +54,13 @@ ByClass = Mapping[Hashable, T]
 """A table that may name classes which are not imported."""
 
 
-def entry_for(kind: type, table: ByClass[T]) -> T | None:
+def entry_for_class(kind: type, table: ByClass[T]) -> T | None:
     """Return what a table has for exactly this class."""
     return table.get(kind if kind in table else DeferredClass(f"{kind.__module__}.{kind.__name__}"))
 
 
 def inherited_entry(kind: type, table: ByClass[T]) -> T:
     """Return what a table has for a class, or else for its nearest base class."""
-    return next(found for base in kind.__mro__ if (found := entry_for(base, table)) is not None)
+    return next(
+        found for base in kind.__mro__ if (found := entry_for_class(base, table)) is not None
+    )

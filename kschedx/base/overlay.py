@@ -107,7 +107,7 @@ def _as_overlay(items: Mapping[str, V]) -> Overlay[V]:
     return items if type(items) is Overlay else Overlay(items, {}, frozenset(), len(items))
 
 
-def updated(
+def updated_mapping(
     items: Mapping[str, V], changed: Mapping[str, V], removed: Collection[str] = ()
 ) -> Mapping[str, V]:
     """Return the mapping without the `removed` keys, and then with the `changed` entries."""

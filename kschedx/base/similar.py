@@ -57,7 +57,7 @@ def near_names(name: str, names: Iterable[str]) -> list[str]:
     return nearest_first(name, {n for n in names if _nearness(name, n)[0] < _Nearness.OTHER})
 
 
-def meant_name(name: str, names: Iterable[str]) -> str:
+def likely_intended_name(name: str, names: Iterable[str]) -> str:
     """Return the name of which this one is probably a misspelling; empty if there is none.
 
     Case and separators are ignored, and one letter may be wrong, missing, extra or swapped. A key

@@ -97,7 +97,7 @@ _FIRST_WORDS: Final = frozenset(
 )
 
 
-def few_names(names: Sequence[str], last: str = "and") -> str:
+def join_few_names(names: Sequence[str], last: str = "and") -> str:
     """Join names into a short list, such as "a, b and c" or "a, b and 2 more".
 
     Long names, such as those of cloud nodes, are cut sooner: three of them give "a and 2 more".
@@ -114,11 +114,11 @@ def best_names(best: Sequence[str], others: Sequence[str] | None = None) -> str:
 
     If the list is cut, its count includes the worse choices. It is a minimum if those are unknown.
     """
-    is_cut = few_names(best) != join_names(best)
+    is_cut = join_few_names(best) != join_names(best)
     if others is None:
-        names = few_names(best, "or at least" if is_cut else "or")
+        names = join_few_names(best, "or at least" if is_cut else "or")
         return f"{names.removesuffix(' more')} other nodes" if is_cut else names
-    return few_names([*best, *others] if is_cut else best, "or")
+    return join_few_names([*best, *others] if is_cut else best, "or")
 
 
 def format_range(fewest: int, most: int, word: str = "") -> str:
@@ -129,17 +129,17 @@ def format_range(fewest: int, most: int, word: str = "") -> str:
     return f"{fewest} {'or' if most == fewest + 1 else 'to'} {top}" if fewest else f"up to {top}"
 
 
-def agree(count: int, singular: str, plural: str) -> str:
+def inflect(count: int, singular: str, plural: str) -> str:
     """Return the word that agrees with the count, such as "is" for 1 and "are" for 2."""
     return singular if count == 1 else plural
 
 
 def noun_and_names(noun: str, names: Sequence[str]) -> str:
     """Put a noun before a short list, such as "claim a" or "claims a and b"."""
-    return f"{agree(len(names), noun, f'{noun}s')} {few_names(names)}"
+    return f"{inflect(len(names), noun, f'{noun}s')} {join_few_names(names)}"
 
 
-def all_nodes(count: int) -> str:
+def format_all_nodes(count: int) -> str:
     """Return "the only node", "both nodes", or words such as "all 3 nodes"."""
     return {1: "the only node", 2: "both nodes"}.get(count, f"all {count} nodes")
 
@@ -173,7 +173,7 @@ def begin_sentence(clause: str) -> str:
     return as_sentence(clause) if is_prose else f"{clause}."
 
 
-def spellings(kind: str) -> tuple[str, ...]:
+def kind_spellings(kind: str) -> tuple[str, ...]:
     """Return the singular and the possible plurals of a kind, in lower case."""
     name = kind.lower()
     return name, f"{name}s", f"{name}es", f"{name[:-1]}ies"

@@ -1,7 +1,7 @@
 """The work limit of a command, and the count of its work. Both are the same on every machine.
 
-Code that does much work calls `charge`. The answer itself is never cut short. Searches for fixes
-run in an `Allowance`, which they take from what the command's `WorkLimit` has left.
+Code that does much work calls `charge_work`. The answer itself is never cut short. Searches for
+fixes run in an `Allowance`, which they take from what the command's `WorkLimit` has left.
 """
 
 from __future__ import annotations
@@ -122,7 +122,7 @@ class _Meter(threading.local):
 _meter: Final = _Meter()
 
 
-def charge(units: int) -> None:
+def charge_work(units: int) -> None:
     """Count work where it is done, below any cache that could save it."""
     _meter.done += units
 
@@ -202,7 +202,7 @@ def stop_if_out_of_work(needed: int = 0) -> None:
 def charge_ahead(units: int) -> None:
     """Count work that is about to be done, or leave the `Allowance` if it cannot be finished."""
     stop_if_out_of_work(units)
-    charge(units)
+    charge_work(units)
 
 
 class Allowance:

@@ -15,8 +15,8 @@ from kschedx.model.api.reply import Reply
 from kschedx.model.api.schema import Value
 from kschedx.model.repository.masking import masked, without_base_64, without_dumps
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.live.access import Access
-from kschedx.model.snapshot.live.client import Cluster
+from kschedx.model.snapshot.live.access import ClusterAccess
+from kschedx.model.snapshot.live.client import ClusterConnection
 from kschedx.model.snapshot.live.single_objects import (
     AT_A_TIME,
     ServedKind,
@@ -55,7 +55,7 @@ def with_answers(
     snapshot: Snapshot,
     find_writes: Callable[[Snapshot], Sequence[Write]],
     options: AskingOptions,
-    access: Access,
+    access: ClusterAccess,
     on_progress: OnProgress,
 ) -> Snapshot:
     """Return the snapshot with the server's answers about the writes. Raises KschedxError."""
@@ -79,7 +79,7 @@ def with_answers(
 
 
 def _with_dry_runs(
-    snapshot: Snapshot, writes: Sequence[Write], cluster: Cluster, on_progress: OnProgress
+    snapshot: Snapshot, writes: Sequence[Write], cluster: ClusterConnection, on_progress: OnProgress
 ) -> Snapshot:
     of_writes = [question for write in writes if (question := write.dry_run.question)]
     of_pods = {w.name.parts: question_for_next_pod(w, snapshot) for w in with_more_pods(writes)}
@@ -92,7 +92,7 @@ def _with_dry_runs(
 
 
 def _answers(
-    cluster: Cluster, questions: Mapping[bytes, DryRunQuestion], on_progress: OnProgress
+    cluster: ClusterConnection, questions: Mapping[bytes, DryRunQuestion], on_progress: OnProgress
 ) -> dict[bytes, DryRunAnswer]:
     asked, done = list(questions.values())[:_MAX_OBJECTS], itertools.count(1)
     versions = list({str(each.document.get("apiVersion")): None for each in asked})
@@ -113,7 +113,7 @@ def _answers(
 class _Asking(Record):
     """The requests for one question."""
 
-    cluster: Cluster
+    cluster: ClusterConnection
     question: DryRunQuestion
 
     def answer(self, kinds: Mapping[str, ServedKind] | None) -> DryRunAnswer:

@@ -16,14 +16,14 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import OnProgress, join_names, printable
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.verdicts.risk import RiskTopic
-from kschedx.findings.assumed_cluster import assumed_cluster
-from kschedx.findings.findings import Finding
-from kschedx.findings.rules import RULE_OF_TOPIC
-from kschedx.findings.settings import CheckSettings
 from kschedx.cli.live_cluster import LiveCluster
 from kschedx.cli.options import AskingOptions, AutoscalerOptions, Display, RenderingOptions, Sources
 from kschedx.cli.progress import progress_bar
 from kschedx.cli.reading import max_bytes, read, reading_bar, stated_release
+from kschedx.findings.assumed_cluster import assumed_cluster
+from kschedx.findings.findings import Finding
+from kschedx.findings.rules import RULE_OF_TOPIC
+from kschedx.findings.settings import CheckSettings
 from kschedx.model.api.release import Release
 from kschedx.model.cluster.printed_commands import check_output_of
 from kschedx.model.ecosystem.repository_tools import DEPENDENCY_FOLDERS

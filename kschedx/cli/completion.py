@@ -157,7 +157,7 @@ def _names(context: typer.Context, kind: "type[Object]", *, pending: bool = Fals
     from kschedx.model.api.pod import Pod
     from kschedx.model.snapshot.files.load import read_files
     from kschedx.model.snapshot.kinds import BY_TYPE
-    from kschedx.model.snapshot.live.access import Access, ClusterOptions
+    from kschedx.model.snapshot.live.access import ClusterAccess, ClusterOptions
     from kschedx.model.snapshot.live.lister import read_names
 
     options = context.params
@@ -172,7 +172,7 @@ def _names(context: typer.Context, kind: "type[Object]", *, pending: bool = Fals
     def names_in_cluster() -> "Names":
         given = KubectlOptions(*(options[name] for name in KubectlOptions._fields))
         named = options.get("context"), options.get("kubeconfig")
-        access = Access(ClusterOptions(*named, overrides=overrides_of(given)))
+        access = ClusterAccess(ClusterOptions(*named, overrides=overrides_of(given)))
         read = partial(
             read_names, access.connect(), BY_TYPE[kind], TIMEOUT_SECONDS, pending=pending
         )

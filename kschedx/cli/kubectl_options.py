@@ -48,7 +48,7 @@ class KubectlOptions(NamedTuple):
 
 def overrides_of(options: KubectlOptions) -> "Overrides":
     """Convert kubectl's options into overrides of the kubeconfig. Raises UsageError."""
-    from kschedx.model.snapshot.live.kubeconfig import Overrides, Server, User
+    from kschedx.model.snapshot.live.kubeconfig import ClusterEntry, Overrides, User
 
     extra: dict[str, tuple[str, ...]] = {}
     for text in options.as_user_extra or ():
@@ -65,7 +65,7 @@ def overrides_of(options: KubectlOptions) -> "Overrides":
         cluster=options.cluster or "",
         user_name=options.user or "",
         kuberc=options.kuberc or "",
-        server=Server(
+        server=ClusterEntry(
             server=options.server or "",
             certificate_authority=options.certificate_authority or "",
             insecure_skip_tls_verify=options.insecure_skip_tls_verify,

@@ -16,14 +16,14 @@ from typing import TYPE_CHECKING, TypeVar
 
 from kschedx.base.errors import KschedxError
 from kschedx.cli.kubectl_options import overrides_of
-from kschedx.cli.options import AskingOptions, Display, Sources, parse_duration
+from kschedx.cli.options import AskingOptions, Display, Sources, parse_duration_option
 from kschedx.cli.progress import progress_bar
 
 if TYPE_CHECKING:
     from kschedx.model.api.meta import Object
     from kschedx.model.api.pod import Pod
     from kschedx.model.cluster.views import ClusterView, ViewBuilder
-    from kschedx.model.snapshot.live.access import Access
+    from kschedx.model.snapshot.live.access import ClusterAccess
     from kschedx.model.snapshot.live.lister import PodListener
     from kschedx.model.snapshot.live.metrics import MetricsReader
     from kschedx.model.snapshot.snapshot import Snapshot
@@ -43,14 +43,16 @@ class LiveCluster:
         self._sources = sources
 
     @cached_property
-    def access(self) -> "Access":
+    def access(self) -> "ClusterAccess":
         """The connection settings of the cluster. Raises UsageError for an invalid option."""
-        from kschedx.model.snapshot.live.access import Access, ClusterOptions
+        from kschedx.model.snapshot.live.access import ClusterAccess, ClusterOptions
 
         sources, timeout = self._sources, self._sources.request_timeout
-        seconds = None if timeout is None else parse_duration(timeout) or math.inf
+        seconds = None if timeout is None else parse_duration_option(timeout) or math.inf
         overrides = overrides_of(sources.kubectl)
-        return Access(ClusterOptions(sources.context, sources.kubeconfig, seconds, overrides))
+        return ClusterAccess(
+            ClusterOptions(sources.context, sources.kubeconfig, seconds, overrides)
+        )
 
     @property
     def namespace(self) -> str | None:

@@ -35,7 +35,7 @@ from kschedx.changes.deploy.shell.reading import read_script
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.cli.live_cluster import add_cluster_options
 from kschedx.cli.mcp_server import StrictServer
-from kschedx.cli.processes import spread
+from kschedx.cli.processes import map_in_processes
 from kschedx.cli.reading import Input, read_with_without, require_nodes
 from kschedx.cli.rereading import Rereader
 from kschedx.cli.script_programs import ScriptPrograms
@@ -136,7 +136,9 @@ class Tools:
 
         def ask(snapshot: Snapshot, setup: Setup) -> BriefReport:
             labels = parse_selector_text(selector)
-            question = WhyQuestion(None, namespace, labels, with_fixes=True, spread=spread)
+            question = WhyQuestion(
+                None, namespace, labels, with_fixes=True, spread=map_in_processes
+            )
             return why(snapshot, question, setup)
 
         idea = _Idea(with_objects, without_objects, namespace)
@@ -376,7 +378,9 @@ class Tools:
             names = named_nodes(snapshot, nodes, selector)
             plan = FailurePlan(out_of_service, by_zone=selects_zone(selector))
             if each or not (nodes or selector.strip()):
-                return EachCase(snapshot, setup, names, spread).failures(each or None, plan)
+                return EachCase(snapshot, setup, names, map_in_processes).failures(
+                    each or None, plan
+                )
             return simulate_failure(snapshot, names, setup, plan)
 
         key = ("failure", tuple(nodes or ()), selector, each, out_of_service)

@@ -251,7 +251,7 @@ class Sources(NamedTuple):
     ] = None
 
 
-class DryRun(enum.StrEnum):
+class DryRunOption(enum.StrEnum):
     """The values of --dry-run."""
 
     NONE = "none"
@@ -262,13 +262,13 @@ class AskingOptions(NamedTuple):
     """Options that let kschedx ask a live cluster about a change. Only a command line has them."""
 
     dry_run: Annotated[
-        DryRun,
+        DryRunOption,
         cluster_option(
             "--dry-run",
             help="With server, send each changed object and one of its pods to the API server as "
             "a dry run, which tests policies, webhooks and your rights.",
         ),
-    ] = DryRun.NONE
+    ] = DryRunOption.NONE
     read_keys: Annotated[
         bool,
         cluster_option(
@@ -280,7 +280,7 @@ class AskingOptions(NamedTuple):
 
     @property
     def asks_server(self) -> bool:
-        return self.dry_run is DryRun.SERVER
+        return self.dry_run is DryRunOption.SERVER
 
     def refuse(self, others: Mapping[str, object]) -> None:
         """Raise UsageError if one of them is given, and one of these other options has a value."""
@@ -454,7 +454,7 @@ def _field_parameters(group: Any) -> Iterator[inspect.Parameter]:
 _TEN_WHOLE_DIGITS: Final = lazy_compile(r"(?<![0-9.])[0-9]{10}")
 
 
-def parse_duration(text: str) -> float | None:
+def parse_duration_option(text: str) -> float | None:
     """Parse "30s", "500ms", "1h30m" or "90" into seconds. Return None for 0, meaning no limit.
 
     Raises UsageError.

@@ -15,7 +15,7 @@ from kschedx.base.parallel import Part, Result, Work
 from kschedx.base.words import OnProgress
 
 
-def spread(
+def map_in_processes(
     work: Work[Part, Result], parts: Sequence[Part], on_progress: OnProgress
 ) -> list[Result]:
     """Run `work` on all parts in forked processes, and return the results in order.

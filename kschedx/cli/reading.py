@@ -303,13 +303,13 @@ def parse_seconds(option: str, value: float) -> Fraction | int:
 
 def max_bytes(sources: Sources) -> int:
     """Return the maximum size of unpacked input. Raises UsageError if --max-size is invalid."""
-    from kschedx.model.api.quantity import QuantityError, whole
+    from kschedx.model.api.quantity import QuantityError, to_whole_units
     from kschedx.model.snapshot.files.limits import DEFAULT_MAX_BYTES
 
     if sources.max_size is None:
         return DEFAULT_MAX_BYTES
     try:
-        size = whole(sources.max_size)
+        size = to_whole_units(sources.max_size)
     except QuantityError:
         size = 0
     if size <= 0:

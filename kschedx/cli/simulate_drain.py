@@ -20,7 +20,7 @@ from kschedx.cli.options import (
     PageOutput,
     Sources,
     UnusedNamespace,
-    parse_duration,
+    parse_duration_option,
     with_groups,
 )
 from kschedx.cli.reading import read
@@ -143,7 +143,7 @@ def simulate_drain(
     require_nodes_named(nodes, selector, "simulate-drain", each=each, fix=fix)
     writing = SimulationOutput(output, details, fix, strictness_of(fail_on, accept), display)
     writing.validate(no_fixes=no_fixes)
-    seconds = parse_duration(timeout) or 0
+    seconds = parse_duration_option(timeout) or 0
     timing = timing_of(stop_seconds, start_seconds)
     snapshot, setup = read(sources, display, autoscaler, namespace=namespace)
     from kschedx.answers.drain import DrainPlan
@@ -170,13 +170,15 @@ def simulate_drain(
     if not each:
         return run_drain(snapshot, names, setup, plan, sources, output=writing)
     from kschedx.answers.each_node import EachCase
-    from kschedx.cli.processes import spread
+    from kschedx.cli.processes import map_in_processes
     from kschedx.output.reports.cards.what_if import what_if_card
 
     writer = writing.writer(snapshot, sources, setup.source)
     with writer.progress("simulating") as on_progress:
         on_settled = writer.on_settled(what_if_card, fix)
-        report = EachCase(snapshot, setup, names, spread, on_progress, on_settled).drains(plan)
+        report = EachCase(snapshot, setup, names, map_in_processes, on_progress, on_settled).drains(
+            plan
+        )
     return writing.write(report, sources, writer)
 
 

@@ -96,7 +96,7 @@ def simulate_failure(
     snapshot, setup = read(sources, display, autoscaler, namespace=namespace)
     from kschedx.answers import failure
     from kschedx.answers.each_node import EachCase
-    from kschedx.cli.processes import spread
+    from kschedx.cli.processes import map_in_processes
     from kschedx.output.reports.cards.what_if import what_if_card
 
     names = named_nodes(snapshot, nodes, selector)
@@ -112,7 +112,9 @@ def simulate_failure(
     )
     with writer.progress("simulating") as on_progress:
         report = (
-            EachCase(snapshot, setup, names, spread, on_progress, on_settled).failures(each, plan)
+            EachCase(snapshot, setup, names, map_in_processes, on_progress, on_settled).failures(
+                each, plan
+            )
             if is_list
             else failure.simulate_failure(snapshot, names, setup, plan)
         )

@@ -51,7 +51,7 @@ _node_option = functools.partial(typer.Option, rich_help_panel="Node options")
 _simulation_option = functools.partial(typer.Option, rich_help_panel="Simulation options")
 
 
-class Cloud(enum.StrEnum):
+class CloudOption(enum.StrEnum):
     """Managed Kubernetes services whose procedure for node upgrades can be simulated."""
 
     GKE = "gke"
@@ -71,7 +71,7 @@ class NodeUpgrade(NamedTuple):
         ),
     ] = None
     like: Annotated[
-        Cloud | None,
+        CloudOption | None,
         _node_option(
             "--like",
             help="Replace nodes as this managed service does, with its defaults and time limits.",
@@ -279,7 +279,7 @@ def simulate_upgrade(
     from kschedx.answers.upgrade import UpgradeOptions
     from kschedx.answers.upgrade_list import simulate_all
     from kschedx.answers.upgrade_target import RequestedChange, simulate_change, writes_of_change
-    from kschedx.cli.processes import spread
+    from kschedx.cli.processes import map_in_processes
     from kschedx.output.reports.cards.upgrade import rollout_card
     from kschedx.output.reports.settled import ignore_unfinished
 
@@ -292,7 +292,7 @@ def simulate_upgrade(
         fixes=not no_fixes,
         all_fixes=writing.shows_all_fixes,
         new_pods=not no_new_pods,
-        spread=spread,
+        spread=map_in_processes,
         on_settled=writer.on_settled(rollout_card, fix) if is_one else ignore_unfinished,
     )
     if every:
@@ -413,14 +413,14 @@ def parse_image(text: str) -> tuple[str, str]:
 
 def parse_requests(text: str) -> tuple[str, dict[str, str]]:
     """Parse "main:cpu=2,memory=4Gi" into a container name and its requests. Raises UsageError."""
-    from kschedx.model.api.quantity import QuantityError, milli
+    from kschedx.model.api.quantity import QuantityError, to_milli
 
     container, colon, rest = text.rpartition(":")
     requests = {}
     for part in (rest if colon else text).split(","):
         name, equals, quantity = part.partition("=")
         try:
-            negative = milli(quantity) < 0
+            negative = to_milli(quantity) < 0
         except QuantityError:
             equals, negative = "", False
         if not name or not equals or negative:
@@ -476,13 +476,13 @@ def _parse_allocatable_changes(text: str) -> tuple[tuple[str, int], ...]:
 
     Raises UsageError.
     """
-    from kschedx.model.api.quantity import QuantityError, amount
+    from kschedx.model.api.quantity import QuantityError, scheduler_amount
 
     changes = []
     for part in filter(None, text.split(",")):
         name, _, quantity = part.partition("=")
         try:
-            changes.append((name, amount(name, quantity)))
+            changes.append((name, scheduler_amount(name, quantity)))
         except QuantityError:
             name = ""
         if not name:

@@ -15,7 +15,7 @@ from kschedx.cli.options import (
     Display,
     Namespace,
     Sources,
-    parse_duration,
+    parse_duration_option,
     with_groups,
 )
 from kschedx.cli.progress import progress_bar
@@ -62,7 +62,7 @@ def watch(
       kschedx watch
       kschedx watch --address 0.0.0.0 --interval 30s -n prod
     """
-    seconds = parse_duration(interval)
+    seconds = parse_duration_option(interval)
     if seconds is None:
         raise UsageError("no-interval", "--interval must be longer than 0")
     from kschedx.cli.metrics_server import MetricsServer
@@ -99,14 +99,14 @@ class _Watcher:
 
     def refresh(self, *, quiet: bool = True) -> None:
         from kschedx.answers.watch import watch as answer
-        from kschedx.cli.processes import spread
+        from kschedx.cli.processes import map_in_processes
         from kschedx.output.reports.watch import WatchReport
 
         if self._report is None or self._cluster.changed:
             now = datetime.now(UTC)  # noqa: TID251 - this layer may ask the clock
             snapshot, setup = self._cluster.read(events=Events.ASKED)
             with progress_bar(sys.stderr, "explaining", quiet=quiet):
-                report = answer(snapshot, setup, self._namespace, now, spread)
+                report = answer(snapshot, setup, self._namespace, now, map_in_processes)
             for line in report.changes_since(self._report or WatchReport()):
                 print(f"{now:%Y-%m-%dT%H:%M:%SZ} {printable(line)}", flush=True)  # noqa: T201
             self._report = report

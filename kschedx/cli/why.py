@@ -127,7 +127,7 @@ def why(
     from kschedx.answers.why import WhyQuestion
     from kschedx.answers.why import why as answer
     from kschedx.base.record import replace
-    from kschedx.cli.processes import spread
+    from kschedx.cli.processes import map_in_processes
     from kschedx.model.api.selectors import parse_selector_text
     from kschedx.output.reports.cards.why import why_card
 
@@ -141,7 +141,7 @@ def why(
         with_fixes=fix is not None or not (no_fixes or no_hints),
         all_fixes=all_fixes,
         for_short_screen=output is PageFormat.TEXT and not (details or all_fixes or fix),
-        spread=spread,
+        spread=map_in_processes,
         on_settled=writer.on_settled(why_card, fix),
     )
     with writer.progress("explaining") as on_progress:

@@ -6,7 +6,7 @@ from typing import Final, Self
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import closest_names, did_you_mean
-from kschedx.base.words import spellings
+from kschedx.base.words import kind_spellings
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, RiskCode, RiskTopic, Verdict
 from kschedx.model.cluster.references import ObjectName
@@ -49,7 +49,7 @@ class Acceptance(Record):
             return False
         word, kind = own.kind.lower().partition(".")[0], name.kind.partition(".")[0]
         known = find_kind(own.kind)
-        return word in spellings(kind) or (known is not None and known.kind == kind)
+        return word in kind_spellings(kind) or (known is not None and known.kind == kind)
 
 
 def is_accepted(issue: Issue, accepted: Sequence[Acceptance]) -> bool:

@@ -15,21 +15,21 @@ from kschedx.changes.deploy.manifests.plan import (
 from kschedx.changes.deploy.manifests.removals import UnknownRemovals
 from kschedx.changes.deploy.manifests.simulated import ManifestApply, SimulatedApply
 from kschedx.changes.deploy.target import CHANGED, Target, workloads_of
-from kschedx.changes.verdicts.assessment import Assessment
-from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
-from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskTopic, Verdict, located, origin_of
 from kschedx.changes.detection.facts import HarmByApply
 from kschedx.changes.detection.manifests import assess_manifests
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.changes.detection.rollout_result import AssessedRollout
 from kschedx.changes.detection.suspects import STRATEGY
+from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
+from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskTopic, Verdict, located, origin_of
+from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.findings.fields import places_of, with_fields
 from kschedx.findings.findings import Finding, FindingSearch, worse_than
 from kschedx.findings.finished_jobs import seconds_until_deleted
 from kschedx.findings.rules import NOT_CHECKED, by_origin, finding_of, is_error
 from kschedx.findings.unchecked_input import unchecked_input
-from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.clock import format_duration
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.files.field_path import ManifestField

@@ -30,7 +30,7 @@ VALUES: Final = (*FailOn, HARM, UNSAFE, RISK)
 _STRICTEST_FIRST: Final = (FailOn.NOT_CHECKED, FailOn.WARNING)
 
 
-class Finished(Protocol):
+class FinishedChange(Protocol):
     """The outcome of a rollout, a drain or any other change."""
 
     @property
@@ -102,7 +102,7 @@ class Strictness(Record):
             options = shlex.join(word for value in values for word in ("--accept", value))
             yield printable(f"hint: if that is intended, add {options}")
 
-    def exit_code(self, outcome: Finished, assessment: Assessment, *, harms: bool) -> int:
+    def exit_code(self, outcome: FinishedChange, assessment: Assessment, *, harms: bool) -> int:
         """Return the exit code of a simulation. A refused command counts as unusable input."""
         if outcome is ChangeOutcome.REFUSED:
             return EXIT_INPUT_UNUSABLE

@@ -15,7 +15,7 @@ from kschedx.findings.findings import CheckOutcome, Finding, Severity
 NOT_CHECKED: Final = "not-checked"
 
 
-class Rule(Record):
+class CheckRule(Record):
     """The name under which `check` reports the risks with one topic."""
 
     code: str
@@ -33,7 +33,7 @@ class Rule(Record):
 
 
 RULES: Final = (
-    Rule(
+    CheckRule(
         "unschedulable",
         RiskTopic.NO_NODE,
         Severity.ERROR,
@@ -41,7 +41,7 @@ RULES: Final = (
         "replicas that no node can run, together with everything else in the manifests",
         of_several="would have pods without a node",
     ),
-    Rule(
+    CheckRule(
         "not-created",
         RiskTopic.POD_REFUSED,
         Severity.ERROR,
@@ -51,7 +51,7 @@ RULES: Final = (
         "refusal",
         of_several="would have pods that cannot be created",
     ),
-    Rule(
+    CheckRule(
         "never-starts",
         RiskTopic.CANNOT_START,
         Severity.ERROR,
@@ -61,7 +61,7 @@ RULES: Final = (
         "name and a missing ConfigMap, Secret or key are warnings",
         of_several="would have containers that cannot start",
     ),
-    Rule(
+    CheckRule(
         "never-admitted",
         RiskTopic.NOT_ADMITTED,
         Severity.ERROR,
@@ -70,7 +70,7 @@ RULES: Final = (
         "or cannot admit it even when idle",
         of_several="would not be admitted by Kueue",
     ),
-    Rule(
+    CheckRule(
         "invalid-manifest",
         RiskTopic.INVALID_VALUE,
         Severity.ERROR,
@@ -79,7 +79,7 @@ RULES: Final = (
         "probe without a handler or a mount without a volume, or an unknown field that Flux drops",
         of_several="are invalid",
     ),
-    Rule(
+    CheckRule(
         "immutable-field",
         RiskTopic.IMMUTABLE_FIELD,
         Severity.ERROR,
@@ -87,7 +87,7 @@ RULES: Final = (
         "a [change that the API server would reject](reference/manifests.md#refused-changes), "
         "such as another selector, a smaller claim or a Service that becomes headless",
     ),
-    Rule(
+    CheckRule(
         "api-not-served",
         RiskTopic.NOT_SERVED,
         Severity.ERROR,
@@ -95,7 +95,7 @@ RULES: Final = (
         "an [API version](reference/manifests.md#api-versions) or kind that is not served",
         of_several="have an API version or a kind that is not served",
     ),
-    Rule(
+    CheckRule(
         "field-conflict",
         RiskTopic.CONFLICT,
         Severity.ERROR,
@@ -103,7 +103,7 @@ RULES: Final = (
         "a field that an autoscaler or a person has set, and that a server-side apply of Helm "
         "or kubectl would change. Disable it if you use `--force-conflicts`",
     ),
-    Rule(
+    CheckRule(
         "claim-unusable",
         RiskTopic.UNUSABLE_CLAIM,
         Severity.ERROR,
@@ -111,7 +111,7 @@ RULES: Final = (
         "pods whose volume claim has no usable volume, or one that another node uses",
         of_several="would have pods without a node",
     ),
-    Rule(
+    CheckRule(
         "not-rendered",
         RiskTopic.NOT_RENDERED,
         Severity.ERROR,
@@ -120,7 +120,7 @@ RULES: Final = (
         "or a file with variables of Flux",
         of_several="are not checked",
     ),
-    Rule(
+    CheckRule(
         "rollout-deadlock",
         RiskTopic.DEADLOCK,
         Severity.ERROR,
@@ -128,7 +128,7 @@ RULES: Final = (
         "a changed workload whose rollout gets stuck; for `OnDelete`, once its pods are deleted "
         "one by one",
     ),
-    Rule(
+    CheckRule(
         "can-never-roll",
         RiskTopic.NEVER_ROLLS,
         Severity.ERROR,
@@ -136,7 +136,7 @@ RULES: Final = (
         "a workload that can be created but never updated, such as one pod on each node with "
         "`maxSurge: 1`",
     ),
-    Rule(
+    CheckRule(
         "rollout-at-risk",
         RiskTopic.MAY_STOP,
         Severity.WARNING,
@@ -144,7 +144,7 @@ RULES: Final = (
         "a rollout that gets stuck in some orders of events, or a next one that has no room at "
         "the moment or whose pods would be refused",
     ),
-    Rule(
+    CheckRule(
         "already-failing",
         RiskTopic.ALREADY_FAILING,
         Severity.WARNING,
@@ -153,14 +153,14 @@ RULES: Final = (
         "not repair; also with `--base`",
         of_several="are already failing",
     ),
-    Rule(
+    CheckRule(
         "preempts",
         RiskTopic.PREEMPTS,
         Severity.WARNING,
         "Pods that would evict others",
         "pods that would evict others, and the disruption budgets that this would violate",
     ),
-    Rule(
+    CheckRule(
         "no-endpoints",
         RiskTopic.NO_ENDPOINTS,
         Severity.WARNING,
@@ -169,7 +169,7 @@ RULES: Final = (
         "another container",
         of_several="would leave a Service without endpoints",
     ),
-    Rule(
+    CheckRule(
         "blocks-drain",
         RiskTopic.BLOCKS_DRAIN,
         Severity.WARNING,
@@ -177,28 +177,28 @@ RULES: Final = (
         "a disruption budget that never allows an eviction or also selects the pods of a Job, or "
         "a node that can no longer be drained",
     ),
-    Rule(
+    CheckRule(
         "cannot-lose-a-node",
         RiskTopic.NODE_LOSS,
         Severity.WARNING,
         "Pods without a place if their node is lost",
         "with `--node-loss`: pods that do not fit elsewhere if their node fails",
     ),
-    Rule(
+    CheckRule(
         "steals-slot",
         RiskTopic.TAKES_ROOM,
         Severity.WARNING,
         "A waiting pod that takes the room of a rolling set",
         "a new pod that would take the resources that a rollout frees",
     ),
-    Rule(
+    CheckRule(
         "claim-recreated",
         RiskTopic.RECREATED_CLAIM,
         Severity.ERROR,
         "A sync that deletes a volume claim and creates it anew",
         "a volume claim that a force option of Flux or Argo CD recreates, without its data",
     ),
-    Rule(
+    CheckRule(
         "claim-deleted",
         RiskTopic.DELETED_CLAIM,
         Severity.NOTE,
@@ -206,7 +206,7 @@ RULES: Final = (
         "a volume claim that is pruned, or that goes with its StatefulSet or replica. To fail on "
         "it, use `--severity claim-deleted=error`",
     ),
-    Rule(
+    CheckRule(
         "replicas-reset",
         RiskTopic.RESET_REPLICAS,
         Severity.NOTE,
@@ -214,7 +214,7 @@ RULES: Final = (
         "an apply that lowers [an autoscaler's replicas](check.md#autoscaled-replicas)",
         of_several="would lose replicas",
     ),
-    Rule(
+    CheckRule(
         "unknown-field",
         RiskTopic.UNKNOWN_FIELD,
         Severity.NOTE,
@@ -224,7 +224,7 @@ RULES: Final = (
         "ignores",
         of_several="have fields without effect",
     ),
-    Rule(
+    CheckRule(
         "risk",
         RiskTopic.OTHER,
         Severity.NOTE,
@@ -232,7 +232,7 @@ RULES: Final = (
         "any other [risk](reference/verdicts.md), such as an outage, a deleted workload, or a pod "
         "that could not restart",
     ),
-    Rule(
+    CheckRule(
         NOT_CHECKED,
         None,
         Severity.NOTE,

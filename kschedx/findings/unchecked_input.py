@@ -6,9 +6,9 @@ from typing import Final
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized
 from kschedx.changes.deploy.manifests.plan import MUST_BE_RENDERED, UncheckedInput
+from kschedx.changes.detection.new_pods.unknowns import OF_RESOURCE, not_checked
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, RiskTopic
-from kschedx.changes.detection.new_pods.unknowns import OF_RESOURCE, not_checked
 from kschedx.findings.findings import Finding
 from kschedx.findings.rules import finding_of
 from kschedx.model.cluster.printed_commands import check_output_of

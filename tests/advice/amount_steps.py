@@ -16,7 +16,7 @@ from kschedx.advice.remedies.recreate_pods import LowerPartition
 from kschedx.advice.remedies.relax_limit_range import RaiseDefaultLimit, RaiseMaximum
 from kschedx.advice.remedies.shrink_claim_template import ShrinkClaimTemplate
 from kschedx.base.record import replace
-from kschedx.model.api.quantity import CPU, amount, exact, unit
+from kschedx.model.api.quantity import CPU, format_exact, scheduler_amount, unit
 from kschedx.model.api.release import Release
 from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.cluster.mutations.mutation import containers_of
@@ -50,8 +50,8 @@ def _nodes(edit: AddNode, wording: Wording) -> Iterator[Edit]:
 @one_step_less.register
 def _node_pool(edit: RaiseNodePoolLimit, wording: Wording) -> Iterator[Edit]:
     for name, limit in edit.limits:
-        for lower in below(name, amount(name, limit)):
-            limits = dict(edit.limits) | {name: exact(name, lower)}
+        for lower in below(name, scheduler_amount(name, limit)):
+            limits = dict(edit.limits) | {name: format_exact(name, lower)}
             yield replace(edit, limits=tuple(limits.items()))
 
 
@@ -77,23 +77,26 @@ def _resources(edit: SetResources, wording: Wording) -> Iterator[Edit]:
     for container in containers_of(pod.spec):
         present = getattr(container.resources, edit.side)
         if container.name in amounts and name in present:
-            before, after = amount(name, present[name]), amount(name, amounts[container.name])
+            before, after = (
+                scheduler_amount(name, present[name]),
+                scheduler_amount(name, amounts[container.name]),
+            )
             for step in below(name, after) if after > before else [round_up(name, after + 1)]:
-                changed = amounts | {container.name: exact(name, step)}
+                changed = amounts | {container.name: format_exact(name, step)}
                 yield replace(edit, amounts=tuple(changed.items()))
 
 
 @one_step_less.register
 def _default_limit(edit: RaiseDefaultLimit, wording: Wording) -> Iterator[Edit]:
-    for lower in below(edit.resource, amount(edit.resource, edit.limit)):
-        yield replace(edit, limit=exact(edit.resource, lower))
+    for lower in below(edit.resource, scheduler_amount(edit.resource, edit.limit)):
+        yield replace(edit, limit=format_exact(edit.resource, lower))
 
 
 @one_step_less.register
 def _claims(edit: ShrinkClaimTemplate, wording: Wording) -> Iterator[Edit]:
     """Disks have whole Gi."""
-    larger = round_up("storage", amount("storage", edit.amount) + GI)
-    yield replace(edit, amount=exact("storage", larger))
+    larger = round_up("storage", scheduler_amount("storage", edit.amount) + GI)
+    yield replace(edit, amount=format_exact("storage", larger))
 
 
 @one_step_less.register
@@ -135,5 +138,5 @@ def _budget(edit: CountBudgetInPods, wording: Wording) -> Iterator[Edit]:
 
 @one_step_less.register
 def _maximum(edit: RaiseMaximum, wording: Wording) -> Iterator[Edit]:
-    for lower in below(edit.resource, amount(edit.resource, edit.after)):
-        yield replace(edit, after=exact(edit.resource, lower))
+    for lower in below(edit.resource, scheduler_amount(edit.resource, edit.after)):
+        yield replace(edit, after=format_exact(edit.resource, lower))

@@ -32,11 +32,11 @@ from kschedx.advice.edits.placement import (
 from kschedx.advice.edits.resources import InitStepsFirst, LowerRequest
 from kschedx.advice.edits.workloads import ReduceReplicas
 from kschedx.advice.fix import Fix, Fixes
-from kschedx.advice.harm import harm, may_stop_serving, prices_of
+from kschedx.advice.harm import forbidden_reason, may_stop_serving, prices_of
 from kschedx.advice.remedies.label_node import missing_labels
 from kschedx.advice.remedies.node_search.usable_nodes import UsableNodes
 from kschedx.advice.remedies.relax_spread import RaiseMaxSkew, SpreadIfPossible
-from kschedx.model.api.quantity import amount
+from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.api.release import Release
 from kschedx.model.api.storage import StorageClass
 from kschedx.model.cluster.accounting import Accounting
@@ -218,7 +218,7 @@ def cheaper(asked: Asked) -> Iterator[str]:
     first = min(asked.fixes, key=lambda fix: fix.remedy_kind, default=None)
     for edit in single_edits(asked):
         edits = (edit,)
-        if harm(edits, pod, cluster) or any(prices_of(edits, pod, cluster)):
+        if forbidden_reason(edits, pod, cluster) or any(prices_of(edits, pod, cluster)):
             continue
         is_earlier = first is None or usable.kind_of(edits) < first.remedy_kind
         if is_earlier and not may_stop_serving(edits, pod, cluster) and asked.works(edit):
@@ -314,7 +314,7 @@ def _of_containers(view: PodView) -> Iterator[Edit]:
             if port.host_port:
                 yield DropHostPort(port.host_port, port.protocol or "TCP")
         for resource in container.resources.requests:
-            before = amount(resource, container.resources.requests[resource])
+            before = scheduler_amount(resource, container.resources.requests[resource])
             for after in {1, before // 2} - {0, before}:
                 yield LowerRequest(resource, before, after, container.name)
 

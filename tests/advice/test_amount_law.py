@@ -11,7 +11,7 @@ from unittest import mock
 import pytest
 
 from kschedx.advice.remedies.queues.kueue import AdmissionSolver
-from kschedx.base.work import charge
+from kschedx.base.work import charge_work
 from tests.advice.amount_cases import BUILT, JOB, KUEUE, Case, job, kinds_of_edit
 from tests.advice.amount_witness import Witness
 from tests.case_files import FIXTURES, UPGRADE_CASES
@@ -114,7 +114,7 @@ def test_kueue_keeps_an_amount_that_is_enough_if_the_work_runs_out(tmp_path):
 
     def only_once(search, change):
         if search.replays:
-            charge(10**12)
+            charge_work(10**12)
         return real(search, change)
 
     with mock.patch.object(AdmissionSolver, "_try", only_once):

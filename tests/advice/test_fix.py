@@ -15,7 +15,7 @@ from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.fix import Fix, Fixes
 from kschedx.advice.prices import with_price
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.advice.wording.fixes import worded, wording_for
+from kschedx.advice.wording.fixes import word_candidate, wording_for
 from kschedx.base.record import replace
 from kschedx.diagnosis.rows.row import Label
 from kschedx.model.api.node import Taint
@@ -56,8 +56,10 @@ class Unworded(KeyedEdit):
 
 def in_words(fixes: Fixes) -> Fixes:
     wording = wording_for(POD, CLUSTER)
-    items = tuple(worded(with_price(each, wording), wording) for each in fixes.items)
-    return replace(fixes, items=items, avoid=tuple(worded(each, wording) for each in fixes.avoid))
+    items = tuple(word_candidate(with_price(each, wording), wording) for each in fixes.items)
+    return replace(
+        fixes, items=items, avoid=tuple(word_candidate(each, wording) for each in fixes.avoid)
+    )
 
 
 def screen(fixes: Fixes, *, details: bool = False, is_needed: bool = True) -> str:

@@ -4,7 +4,14 @@ from random import Random
 
 import pytest
 
-from kschedx.base.overlay import MAX_COPIED, Grouping, KeyOrder, Overlay, changed_keys, updated
+from kschedx.base.overlay import (
+    MAX_COPIED,
+    Grouping,
+    KeyOrder,
+    Overlay,
+    changed_keys,
+    updated_mapping,
+)
 
 KEYS = [f"{'ab'[n % 2]}/{n}" for n in range(MAX_COPIED + 20)]
 
@@ -20,7 +27,7 @@ def versions(request):
         values = ([random.randrange(3)], base[KEYS[-11]])
         changed = {key: random.choice(values) for key in random.sample(KEYS[-20:], 2)}
         kept = {key: value for key, value in plain.items() if key not in removed}
-        found.append((updated(items, changed, removed), kept | changed))
+        found.append((updated_mapping(items, changed, removed), kept | changed))
     return found
 
 

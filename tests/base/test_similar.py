@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.base.similar import closest_names, meant_name, near_names, nearest_first
+from kschedx.base.similar import closest_names, likely_intended_name, near_names, nearest_first
 
 TYPOS = [
     ("web-tsl", "web-tls"),
@@ -36,16 +36,16 @@ DIFFERENT = [
 
 @pytest.mark.parametrize(("name", "meant"), TYPOS)
 def test_a_typo_finds_the_name_that_was_meant(name: str, meant: str) -> None:
-    assert meant_name(name, ["other", meant]) == meant
+    assert likely_intended_name(name, ["other", meant]) == meant
 
 
 @pytest.mark.parametrize(("one", "other"), DIFFERENT)
 def test_members_of_a_series_and_other_words_are_no_typos(one: str, other: str) -> None:
-    assert (meant_name(one, [other]), meant_name(other, [one])) == ("", "")
+    assert (likely_intended_name(one, [other]), likely_intended_name(other, [one])) == ("", "")
 
 
 def test_the_name_with_the_fewest_mistakes_wins() -> None:
-    assert meant_name("payments-databse", ["payment-database", "payments-database"]) == (
+    assert likely_intended_name("payments-databse", ["payment-database", "payments-database"]) == (
         "payments-database"
     )
 

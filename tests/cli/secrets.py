@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from kschedx.cli.main import run
 from kschedx.model.snapshot.allow_list import ANNOTATIONS
-from kschedx.model.snapshot.texts import Text
+from kschedx.model.snapshot.texts import TextCategory
 from tests.every_field import schema, with_readable_namespaces
 
 TEXTS: Final = "snapshot/texts.txt"
@@ -40,7 +40,7 @@ class Secrets:
 def _is_number(field: str) -> bool:
     kind, _, name = field.rpartition(".")
     annotation = ANNOTATIONS.get(field.removeprefix("annotation "))
-    is_amount = annotation in (Text.NUMBER, Text.QUANTITY)
+    is_amount = annotation in (TextCategory.NUMBER, TextCategory.QUANTITY)
     return is_amount or schema().get(kind, {}).get(name) == "int-or-string"
 
 

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from kschedx.model.snapshot.files.yaml_values import read_value
-from tests.findings.sets import COMPLETE, node, workload
 from tests.cli.action import ACTION, act
+from tests.findings.sets import COMPLETE, node, workload
 
 OFF = "check: {failOn: never}\n"
 

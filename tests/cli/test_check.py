@@ -11,8 +11,8 @@ import jsonschema
 import pytest
 import xmlschema
 
-from kschedx.findings.rules import RULES
 from kschedx.cli.main import run
+from kschedx.findings.rules import RULES
 from kschedx.output.render.github import render_github
 from kschedx.output.render.markdown import render_markdown
 from tests.findings.sets import (

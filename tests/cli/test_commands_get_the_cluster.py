@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kschedx.model.snapshot.live.access import Access
+from kschedx.model.snapshot.live.access import ClusterAccess
 from tests.cli.named_server import Server
 from tests.model.snapshot.live.tls_server import write_kubeconfig
 from tests.questions import ask
@@ -35,7 +35,7 @@ QUESTIONS = {
 @pytest.mark.parametrize(("items", "command", "labels"), QUESTIONS.values(), ids=QUESTIONS)
 def test_every_kubectl_gets_the_options_once(tmp_path, monkeypatch, items, command, labels):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(Access, "connect", lambda _: Server(items))
+    monkeypatch.setattr(ClusterAccess, "connect", lambda _: Server(items))
     write_kubeconfig(tmp_path / "config", {"server": "https://127.0.0.1"}, {})
     spec = json.loads(json.dumps(WEB[0]["spec"]))
     spec["selector"]["matchLabels"]["v"] = spec["template"]["metadata"]["labels"]["v"] = "2"

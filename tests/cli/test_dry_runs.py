@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 from kschedx.changes.deploy.helm.revisions import Content, ReleaseName
-from kschedx.model.snapshot.live.access import Access
+from kschedx.model.snapshot.live.access import ClusterAccess
 from tests.cli.judging_server import JudgingServer
 from tests.judges.live import admission
 from tests.judges.live.admission import apply
@@ -49,7 +49,7 @@ def answer(tmp_path, monkeypatch):
 
     def run(change, items=None, options=("--dry-run=server",), **refusals):
         server = JudgingServer(items or cluster(), refusals)
-        monkeypatch.setattr(Access, "connect", lambda _: server)
+        monkeypatch.setattr(ClusterAccess, "connect", lambda _: server)
         if not isinstance(change, str):
             (tmp_path / "new.yaml").write_text(yaml.safe_dump_all(change))
         command, last = ("try", change) if isinstance(change, str) else ("check", "new.yaml")

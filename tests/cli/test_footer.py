@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from kschedx.model.snapshot.live.access import Access
+from kschedx.model.snapshot.live.access import ClusterAccess
 from tests.cli.named_server import Server
 from tests.model.snapshot.live.tls_server import write_kubeconfig
 from tests.questions import ask
@@ -43,7 +43,7 @@ def source(request, tmp_path, monkeypatch):
             monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(text.encode())))
             return "-f", "-"
         if request.param == "context test":
-            monkeypatch.setattr(Access, "connect", lambda _: Server(items))
+            monkeypatch.setattr(ClusterAccess, "connect", lambda _: Server(items))
             return "--kubeconfig", str(
                 write_kubeconfig(tmp_path / "config", {"server": "https://127.0.0.1"}, {})
             )

@@ -12,7 +12,7 @@ from kschedx.cli.main import run
 from kschedx.model.cluster.views import ViewBuilder
 from kschedx.model.snapshot.files import parts
 from kschedx.model.snapshot.live import lister
-from kschedx.model.snapshot.live.access import Access
+from kschedx.model.snapshot.live.access import ClusterAccess
 from kschedx.model.snapshot.live.client import HttpResponse
 from tests.model.snapshot.live.scripted_server import lost
 
@@ -68,7 +68,7 @@ def test_answer_is_the_same_with_and_without_the_head_start(
     config = tmp_path / "kubeconfig"
     config.write_text(json.dumps(KUBECONFIG))
     monkeypatch.setenv("KUBECONFIG", str(config))
-    monkeypatch.setattr(Access, "connect", lambda _: Server(breaks_off=False))
+    monkeypatch.setattr(ClusterAccess, "connect", lambda _: Server(breaks_off=False))
     pods = [item for item in large.cluster(nodes=10, pods=100) if item["kind"] == "Pod"]
     other = "pod/{namespace}/{name}".format(**pods[0]["metadata"])
     arguments = ["why", "pending-1", "-o", "json", *(o.format(other=other) for o in options)]
@@ -78,7 +78,7 @@ def test_answer_is_the_same_with_and_without_the_head_start(
     add, build = ViewBuilder.add, ViewBuilder.build
     monkeypatch.setattr(ViewBuilder, "add", lambda b, p: parts_added.update([b]) or add(b, p))
     monkeypatch.setattr(ViewBuilder, "build", lambda b, s: built.append(b) or build(b, s))
-    monkeypatch.setattr(Access, "connect", lambda _: Server(breaks_off=breaks_off))
+    monkeypatch.setattr(ClusterAccess, "connect", lambda _: Server(breaks_off=breaks_off))
     monkeypatch.setattr(lister, "PART_BYTES", BLOCK)
     monkeypatch.setattr(parts, "PART_BYTES", BLOCK)
 

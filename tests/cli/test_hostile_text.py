@@ -22,7 +22,7 @@ from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.output.render.brief import render_brief
 from kschedx.output.render.text.card import render_card
 from kschedx.output.render.text.page import Style
-from kschedx.output.reports.cards.card import Card, Entry, Moment, NextQuestion, WhatToDo
+from kschedx.output.reports.cards.card import Card, CardEntry, Moment, NextQuestion, WhatToDo
 from kschedx.output.reports.printable import printable_report
 from tests.builders import RELEASE, setup
 from tests.cli.hostile_text import BAD, CI_COMMAND
@@ -154,11 +154,11 @@ def test_hostile_text_stays_text_in_every_part_of_a_card(colour: bool, details: 
         return f"{parts[-1]} {BAD} \x1b[8m"
 
     step = ManualStep(text(), command=text(), confirm=text(), look_for=text(), result=text())
-    harmful = Fix((ManualStep(both := text()),), harm=BAD).described(both)
+    harmful = Fix((ManualStep(both := text()),), harm=BAD).with_description(both)
     card = Card(
         verdict=text(),
         rows=(Row(Label.REPORTED, text()), Row(Label.IN_GIT, text(), (f"+ {text()}",))),
-        entries=(Entry("1 pod", text(), text(), (Row(Label.FIX, text()),)),),
+        entries=(CardEntry("1 pod", text(), text(), (Row(Label.FIX, text()),)),),
         more_entries=text(),
         timeline=(Moment("0s", text()),),
         outlook=text(),

@@ -13,7 +13,7 @@ import pytest
 from kschedx.base.parallel import map_sequentially
 from kschedx.base.words import OnProgress, no_progress
 from kschedx.cli import processes
-from kschedx.cli.processes import spread
+from kschedx.cli.processes import map_in_processes
 
 PARTS = [range(3), range(0), range(5, 7), range(1)]
 HERE = os.getpid()
@@ -29,11 +29,13 @@ def doubled(part: range, on_progress: OnProgress) -> list[int]:
 
 
 def test_results_have_the_order_of_the_parts() -> None:
-    assert spread(doubled, PARTS, no_progress) == map_sequentially(doubled, PARTS, no_progress)
+    assert map_in_processes(doubled, PARTS, no_progress) == map_sequentially(
+        doubled, PARTS, no_progress
+    )
 
 
 def test_parts_run_in_several_processes() -> None:
-    found = spread(lambda part, on_progress: os.getpid(), PARTS, no_progress)
+    found = map_in_processes(lambda part, on_progress: os.getpid(), PARTS, no_progress)
 
     assert len(set(found)) == 3
     assert found[0] == HERE
@@ -45,7 +47,7 @@ def test_parent_repeats_the_part_of_a_failed_worker() -> None:
             raise MemoryError
         return doubled(part, on_progress)
 
-    assert spread(fails_elsewhere, PARTS, no_progress) == [[0, 2, 4], [], [10, 12], [0]]
+    assert map_in_processes(fails_elsewhere, PARTS, no_progress) == [[0, 2, 4], [], [10, 12], [0]]
 
 
 def test_parent_repeats_the_part_of_a_killed_worker() -> None:
@@ -54,25 +56,27 @@ def test_parent_repeats_the_part_of_a_killed_worker() -> None:
             os.kill(os.getpid(), signal.SIGKILL)
         return doubled(part, on_progress)
 
-    assert spread(is_killed, PARTS, no_progress) == [[0, 2, 4], [], [10, 12], [0]]
+    assert map_in_processes(is_killed, PARTS, no_progress) == [[0, 2, 4], [], [10, 12], [0]]
 
 
 def test_results_of_any_length_arrive() -> None:
     parts = [range(100_000)] * 5
 
-    assert spread(doubled, parts, no_progress) == map_sequentially(doubled, parts, no_progress)
+    assert map_in_processes(doubled, parts, no_progress) == map_sequentially(
+        doubled, parts, no_progress
+    )
 
 
 def test_parent_does_all_work_if_no_process_can_be_started(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(os, "fork", Mock(side_effect=BlockingIOError))
 
-    assert spread(doubled, PARTS, no_progress) == [[0, 2, 4], [], [10, 12], [0]]
+    assert map_in_processes(doubled, PARTS, no_progress) == [[0, 2, 4], [], [10, 12], [0]]
 
 
 def test_parent_does_all_work_if_no_file_can_be_written(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(tempfile, "TemporaryFile", Mock(side_effect=FileNotFoundError))
 
-    assert spread(doubled, PARTS, no_progress) == [[0, 2, 4], [], [10, 12], [0]]
+    assert map_in_processes(doubled, PARTS, no_progress) == [[0, 2, 4], [], [10, 12], [0]]
 
 
 def test_progress_includes_the_work_of_workers() -> None:
@@ -81,7 +85,7 @@ def test_progress_includes_the_work_of_workers() -> None:
     def tells(part: range, on_progress: OnProgress) -> None:
         on_progress("parts", len(shown), len(PARTS))
 
-    spread(tells, PARTS, lambda what, done, total: shown.append((done, total)))
+    map_in_processes(tells, PARTS, lambda what, done, total: shown.append((done, total)))
 
     assert shown == [(0, 4), (3, 4)]
 
@@ -122,7 +126,7 @@ def test_interrupt_also_ends_the_workers(monkeypatch: pytest.MonkeyPatch) -> Non
 
     begun = time.monotonic()
     with pytest.raises(KeyboardInterrupt):
-        spread(waits_elsewhere, PARTS, no_progress)
+        map_in_processes(waits_elsewhere, PARTS, no_progress)
 
     assert time.monotonic() - begun < 30
     assert workers

@@ -10,7 +10,7 @@ import jsonschema
 import pytest
 
 from kschedx.cli.main import run
-from kschedx.cli.options import parse_duration
+from kschedx.cli.options import parse_duration_option
 
 SCHEMAS = Path(__file__).parents[2] / "docs" / "schema"
 FIXTURES = Path(__file__).parents[1] / "fixtures" / "snapshot"
@@ -170,7 +170,7 @@ DURATIONS = {
 
 @pytest.mark.parametrize(("text", "seconds"), DURATIONS.items())
 def test_durations_are_parsed_to_seconds(text: str, seconds: float | None) -> None:
-    assert parse_duration(text) == seconds
+    assert parse_duration_option(text) == seconds
 
 
 @pytest.mark.parametrize("text", ["", "soon", "-1s", "1d"])

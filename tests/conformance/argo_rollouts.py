@@ -21,7 +21,7 @@ from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.ownership import Owner
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from kschedx.replay.simulate.controllers.argo_rollouts.counts import canary_counts, step_reached
-from kschedx.replay.simulate.controllers.argo_rollouts.state import Moment, SetSize, UpdateState
+from kschedx.replay.simulate.controllers.argo_rollouts.state import SetSize, SyncState, UpdateState
 from kschedx.replay.simulate.controllers.kinds import controller_of
 from kschedx.replay.simulate.controllers.replicaset import replica_sets_by_age
 from kschedx.replay.simulate.simulation import Simulation, reconcile
@@ -53,7 +53,7 @@ def counts(case: Raw) -> Raw:
         status.abort,
         status.promote_full,
     )
-    moment = Moment(item, state, tuple(sets.values()), sets[state.current])
+    moment = SyncState(item, state, tuple(sets.values()), sets[state.current])
     new, stable = canary_counts(moment, status.canary.weights)
     return {
         "maxSurge": item.limits.max_surge,

@@ -19,11 +19,11 @@ from kschedx.base.record import replace
 from kschedx.changes.scenarios.drain.kubectl import BlockReason, DrainOptions, UnevictedPod
 from kschedx.changes.scenarios.drain.maintenance import (
     Maintenance,
+    NodeReplacement,
     NodeReturn,
-    Replacement,
     SimulatedMaintenance,
 )
-from kschedx.cli.options import parse_duration
+from kschedx.cli.options import parse_duration_option
 from kschedx.model.api.node import Node
 from kschedx.model.api.release import parse_release
 from kschedx.model.api.selectors import EVERYTHING, parse_selector_text
@@ -61,7 +61,7 @@ def maintenance_of(record: Mapping[str, Any], version: str) -> Maintenance:
             force="force" in flags,
             disable_eviction="disable-eviction" in flags,
             grace_period_seconds=grace if grace >= 0 else None,
-            timeout_seconds=math.ceil(parse_duration(flags.get("timeout", "0")) or 0),
+            timeout_seconds=math.ceil(parse_duration_option(flags.get("timeout", "0")) or 0),
             skip_wait_seconds=max(int(flags.get("skip-wait-for-delete-timeout", 0)), 0),
             pod_selector=parse_selector_text(flags["pod-selector"])
             if "pod-selector" in flags
@@ -69,7 +69,7 @@ def maintenance_of(record: Mapping[str, Any], version: str) -> Maintenance:
         ),
         None
         if action["kind"] == "drain"
-        else Replacement(
+        else NodeReplacement(
             surge=action["surge"],
             at_once=action["at_once"],
             cordon_first=action["cordon_first"],

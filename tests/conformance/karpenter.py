@@ -27,7 +27,7 @@ from kschedx.replay.autoscalers.karpenter.refusals import (
 )
 from kschedx.replay.autoscalers.karpenter.requirements import (
     KarpenterRequirement,
-    exactly,
+    exact_requirement,
     intersect_requirements,
 )
 from kschedx.replay.autoscalers.karpenter.upstream_messages import refusal_text
@@ -121,9 +121,9 @@ def _claim_requirements(node: PlannedNode) -> list[KarpenterRequirement]:
         if offering.launchable and offering.is_compatible(node.requirements)
         for value in offering.requirements[CAPACITY_TYPE].values
     }
-    more = [exactly(INSTANCE_TYPE, *(machine.name for machine in node.machines))]
+    more = [exact_requirement(INSTANCE_TYPE, *(machine.name for machine in node.machines))]
     if capacity_types:
-        more.append(exactly(CAPACITY_TYPE, *capacity_types))
+        more.append(exact_requirement(CAPACITY_TYPE, *capacity_types))
     return list(intersect_requirements(node.requirements, more).values())
 
 

@@ -30,7 +30,7 @@ _KINDS: Final = {
     refusals.NoDomain: "topology",
     refusals.TooManyVolumes: "volumeLimit",
     refusals.NoInstanceType: "instanceTypes",
-    refusals.Deferred: "reservedCapacity",
+    refusals.Postponed: "reservedCapacity",
     refusals.MinValuesNotMet: "minValues",
 }
 _GENERAL_KINDS: Final = {
@@ -83,7 +83,7 @@ def _text(reason: NodePoolRefusal, pod: Pod) -> str:
             return text + details if reason.driver else text
         case NoInstanceType():
             return _no_instance_type(reason, pod)
-        case refusals.Deferred():
+        case refusals.Postponed():
             return reason.reason
     return refusal_text(reason)
 

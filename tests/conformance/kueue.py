@@ -9,7 +9,7 @@ from typing import Any
 
 from kschedx.base.record import replace
 from kschedx.model.api.optional import KUEUE_MAP
-from kschedx.model.api.quantity import exact
+from kschedx.model.api.quantity import format_exact
 from kschedx.model.cluster.clock import Calendar
 from kschedx.model.snapshot.kueue_settings import KUEUE_FILE
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -88,7 +88,7 @@ def _workload(verdict: WorkloadVerdict, result: AdmissionRound, calendar: Calend
             "name": pod_set.name,
             "count": pod_set.count,
             "flavors": dict(pod_set.flavors),
-            "usage": {name: exact(name, pod_set.requests[name]) for name in pod_set.flavors},
+            "usage": {name: format_exact(name, pod_set.requests[name]) for name in pod_set.flavors},
         }
         for pod_set in verdict.pod_sets
     ]

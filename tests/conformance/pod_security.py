@@ -10,7 +10,7 @@ from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.job import Job
-from kschedx.model.cluster.pod_creation import SecurityRefusal, refusals
+from kschedx.model.cluster.pod_creation import SecurityRefusal, creation_refusals
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.files.decode import read_document
 from kschedx.model.snapshot.files.manifests import ManifestBuilder
@@ -26,7 +26,9 @@ def _refusal(case: dict[str, Any]) -> tuple[SecurityRefusal | None, Admission]:
     admission = Admission(builder.snapshot(), Release(int(case["version"].split(".")[1])))
     (pod,) = admission.snapshot.all(Pod).values()
     found = (
-        refusal for refusal in refusals(pod, admission, pod) if isinstance(refusal, SecurityRefusal)
+        refusal
+        for refusal in creation_refusals(pod, admission, pod)
+        if isinstance(refusal, SecurityRefusal)
     )
     return next(found, None), admission
 

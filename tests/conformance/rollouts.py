@@ -21,7 +21,7 @@ import msgspec
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.rollout.change import rollables
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import amount, exact
+from kschedx.model.api.quantity import format_exact, scheduler_amount
 from kschedx.model.api.release import parse_release
 from kschedx.model.api.workloads.workload import Rollable
 from kschedx.model.cluster.clock import Timing
@@ -60,7 +60,9 @@ def merged(value: Any, patch: Any) -> Any:
                 result[key] = merged(result.get(key), change)
                 if key == "requests":  # as the API server stores them: "4000m" is "4"
                     amounts = result[key].items()
-                    result[key] = {name: exact(name, amount(name, q)) for name, q in amounts}
+                    result[key] = {
+                        name: format_exact(name, scheduler_amount(name, q)) for name, q in amounts
+                    }
         return result
     if isinstance(patch, list) and isinstance(value, list) and _named(patch) and _named(value):
         by_name = {item["name"]: item for item in value}

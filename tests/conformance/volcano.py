@@ -13,7 +13,7 @@ import msgspec
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
-from kschedx.model.api.quantity import MEMORY, PODS, canonical
+from kschedx.model.api.quantity import MEMORY, PODS, canonical_quantity
 from kschedx.model.cluster.accounting import Accounting
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.causes.queues import ClusterOvercommitted, QueueFull
@@ -91,7 +91,7 @@ def gauges(session: Session, cycle: int) -> dict[str, dict[str, float]]:
 
 def quantity(name: str, value: float) -> str:
     whole = name in (MEMORY, PODS)
-    text = canonical(round(value) if whole else f"{round(value)}m")
+    text = canonical_quantity(round(value) if whole else f"{round(value)}m")
     if name == MEMORY:
         for suffix, shift in (("Gi", 30), ("Mi", 20), ("Ki", 10)):
             if value and round(value) % (1 << shift) == 0:

@@ -5,14 +5,14 @@ from __future__ import annotations
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot.kinds import BY_TYPE
-from kschedx.model.snapshot.live.access import Access, ClusterOptions
+from kschedx.model.snapshot.live.access import ClusterAccess, ClusterOptions
 from kschedx.model.snapshot.live.lister import read_names
 from tests.judges.live.control_plane import ControlPlane
 from tests.judges.live.generated import Loaded, cases
 
 
 def test_completion_offers_names_from_the_live_cluster(control_plane: ControlPlane) -> None:
-    cluster = Access(ClusterOptions(kubeconfig=str(control_plane.kubeconfig))).connect()
+    cluster = ClusterAccess(ClusterOptions(kubeconfig=str(control_plane.kubeconfig))).connect()
     case = next(cases("resources", "completing", 100))
     made = [item for item in case["objects"] if item["kind"] in ("Node", "Pod")]
     with Loaded(control_plane.api, case) as loaded:

@@ -12,7 +12,7 @@ import pytest
 from kschedx.base.record import replace
 from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot.files.save import encode_snapshot
-from kschedx.model.snapshot.live.access import Access, ClusterOptions
+from kschedx.model.snapshot.live.access import ClusterAccess, ClusterOptions
 from kschedx.model.snapshot.live.read import read_cluster
 from tests.judges.live import faulty_proxy
 from tests.judges.live.control_plane import ControlPlane, write_kubeconfig
@@ -95,7 +95,7 @@ def test_no_object_is_lost_if_requests_fail_intermittently(
 
 
 def counts(kubeconfig: Path) -> dict[str, Any]:
-    cluster = Access(ClusterOptions(kubeconfig=str(kubeconfig))).connect()
+    cluster = ClusterAccess(ClusterOptions(kubeconfig=str(kubeconfig))).connect()
     try:
         snapshot = read_cluster(cluster)
     finally:

@@ -5,7 +5,7 @@ import subprocess
 
 from benchmarks.clusters.objects import node, node_name, pod, pod_spec
 from kschedx.model.api.metrics import PodMetrics
-from kschedx.model.api.quantity import amount
+from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.snapshot.files.load import read_files
 from kschedx.model.snapshot.files.sources import Document
 from kschedx.model.snapshot.live import metrics
@@ -48,8 +48,8 @@ def rows(items):
         [
             item.name,
             each.name,
-            f"{amount('cpu', each.usage['cpu'])}m",
-            f"{amount('memory', each.usage['memory']) >> 20}Mi",
+            f"{scheduler_amount('cpu', each.usage['cpu'])}m",
+            f"{scheduler_amount('memory', each.usage['memory']) >> 20}Mi",
         ]
         for item in items
         for each in item.containers

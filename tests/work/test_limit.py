@@ -8,7 +8,7 @@ from unittest import mock
 import pytest
 
 from kschedx.base import work
-from kschedx.base.work import Allowance, SearchKind, WorkLimit, charge, stop_if_out_of_work
+from kschedx.base.work import Allowance, SearchKind, WorkLimit, charge_work, stop_if_out_of_work
 from kschedx.output.reports.report import Report
 from kschedx.replay.schedulers.kube.decision_cache import DecisionCache
 from tests.output.render.schemas import checked
@@ -126,7 +126,7 @@ def spend_all(kind):
         before = work.work_done()
         while True:
             stop_if_out_of_work()
-            charge(10)
+            charge_work(10)
     return work.work_done() - before
 
 
@@ -150,7 +150,7 @@ def test_search_goes_on_after_one_within_it_has_run_out(monkeypatch):
 
 
 def test_work_of_another_thread_does_not_count():
-    before, other = work.work_done(), threading.Thread(target=charge, args=[1000])
+    before, other = work.work_done(), threading.Thread(target=charge_work, args=[1000])
 
     other.start()
     other.join()

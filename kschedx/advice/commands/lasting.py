@@ -34,7 +34,7 @@ from kschedx.model.cluster.operators import (
     pause_of,
     whole_resource,
 )
-from kschedx.model.cluster.ownership import controllers, template_owner, top_controller_of
+from kschedx.model.cluster.ownership import controller_chain, template_owner, top_controller_of
 from kschedx.model.cluster.printed_commands import await_revision_command
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.scalers import scaler_of
@@ -101,7 +101,7 @@ def make_lasting(step: Step, wording: Wording, earlier: Sequence[Edit] = ()) -> 
         is_planned = wording.new and operator_of_pod(wording.pod, snapshot) is not None
         if not (in_template or is_planned) or target.kind == "PersistentVolumeClaim":
             return Lasting(step)  # no manifest has the field
-    owners = [(each.kind, each.name) for each in controllers(wording.pod, snapshot)]
+    owners = [(each.kind, each.name) for each in controller_chain(wording.pod, snapshot)]
     if top := top_controller_of(wording.pod, snapshot):
         owners.append((top.kind, top.name))
     is_pods_owner = (
@@ -345,7 +345,9 @@ def _with_effect(
         rows.append(Row(Label.HARM, f"Job {job.job} must be deleted, as it keeps its old settings"))
         rows += job.rows(wording)
     elif changes_pod and effect is TakesEffect.AFTER_DELETION:
-        may_keep_pod = not any(each.replaces_waiting_pods for each in controllers(pod, snapshot))
+        may_keep_pod = not any(
+            each.replaces_waiting_pods for each in controller_chain(pod, snapshot)
+        )
     elif changes_pod and effect in _EFFECT_ROWS:
         rows.append(_EFFECT_ROWS[effect])
     row = REPLACEMENTS.get((operated.group, whole_resource(operated, pod).kind))

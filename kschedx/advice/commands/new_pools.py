@@ -45,7 +45,7 @@ from kschedx.model.ecosystem.pool_options import (
     OF_CLOUD,
     OF_KUBERNETES,
     POOL_OPTIONS,
-    Option,
+    PoolOption,
     PoolOptions,
 )
 
@@ -108,12 +108,12 @@ class NewPool(Record, dict=True):
         return sorted(name for name, amount in asked.items() if amount and "/" in name)
 
     @cached_property
-    def _options(self) -> list[Option]:
+    def _options(self) -> list[PoolOption]:
         marks = {*_pairs(self._required), *self._resources, *dict(self.edit.room)}
         labels, keys = self.node.labels, (taint.key for taint in self.node.spec.taints)
         marks.update(_pairs({k: labels.get(k, "") for k in (*OS_LABELS, *MACHINE_LABELS, *keys)}))
         marks.update(_pairs({k.removeprefix("beta."): v for k, v in self.edit.labels}))
-        by_flag: dict[str, Option] = {}
+        by_flag: dict[str, PoolOption] = {}
         for option in self._known.options:
             if marks.issuperset(option.marks):
                 by_flag.setdefault(option.words.split()[0], option)

@@ -11,10 +11,10 @@ from kschedx.advice.edits.autoscaler import AddNodeGroup
 from kschedx.advice.edits.cloud_pools import CloudPool
 from kschedx.advice.edits.edit import Edits, Step, Wording, kind_of
 from kschedx.advice.edits.nodes import LabelNode
-from kschedx.advice.kubectl.pool_growth import Growth
+from kschedx.advice.kubectl.pool_growth import PoolResize
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import agree, join_all
+from kschedx.base.words import inflect, join_all
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.printed_commands import join_commands, kubectl
@@ -42,7 +42,7 @@ def with_node_commands(
             labelling = list(_labelling(edit, wording)) if done.command else []
             if labelling or not (following and isinstance(following.edit, AddNode)):
                 done = replace(
-                    done, wait=f"until the new {agree(edit.count, 'node is', 'nodes are')} Ready"
+                    done, wait=f"until the new {inflect(edit.count, 'node is', 'nodes are')} Ready"
                 )
             made += [done, *labelling]
         else:
@@ -96,7 +96,7 @@ def _group(edit: AddNode, wording: Wording) -> object:
     return own if own and own.kind.sizes else pool.name
 
 
-def _new_size(pool: CloudPool, growth: Growth, count: int, wording: Wording) -> int | None:
+def _new_size(pool: CloudPool, growth: PoolResize, count: int, wording: Wording) -> int | None:
     """Return None if the files may lack nodes, because a number could then shrink the pool."""
     if not wording.cluster.snapshot.complete:
         return None
@@ -125,7 +125,7 @@ def _with_unknown_size(
 
 
 def _zone_rows(
-    edits: Sequence[AddNode], growth: Growth, pool: CloudPool, wording: Wording
+    edits: Sequence[AddNode], growth: PoolResize, pool: CloudPool, wording: Wording
 ) -> Iterator[Row]:
     """Say so if the command cannot choose the zone that the nodes must be in."""
     needed = sorted({edit.added_nodes(wording).zone for edit in edits} - {""})
@@ -161,7 +161,7 @@ def _labelling(edit: AddNode, wording: Wording) -> Iterator[Step]:
         for key, value in labels.items()
     ]
     if pairs:
-        command = kubectl("label", "nodes", agree(edit.count, "NEW_NODE", "NEW_NODES"), *pairs)
+        command = kubectl("label", "nodes", inflect(edit.count, "NEW_NODE", "NEW_NODES"), *pairs)
         yield Step(LabelNode.code, f"label the new nodes with {join_all(pairs)}", command=command)
 
 

@@ -14,7 +14,7 @@ from kschedx.model.api.json_patch import Operation, as_document, operations
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.operated.additions import overriding_fields
-from kschedx.model.cluster.operated.places import Place, places_of
+from kschedx.model.cluster.operated.places import ResourcePart, places_of
 from kschedx.model.cluster.operated.pod_sets import (
     REQUIRED,
     PodSet,
@@ -23,7 +23,7 @@ from kschedx.model.cluster.operated.pod_sets import (
     with_value,
     zone_requirement,
 )
-from kschedx.model.cluster.operated.run_pods import STAGES, Stage
+from kschedx.model.cluster.operated.run_pods import STAGES, RunStage
 from kschedx.model.cluster.operators import Operated, followers_of, part_of, whole_resource
 from kschedx.model.cluster.printed_commands import ResourcePatch
 from kschedx.model.ecosystem.operator_pods import POD_RULES, PodRules
@@ -163,7 +163,7 @@ def _changes(
 def _set_of(pod: Pod, resource: CustomResource, whole_name: str) -> PodSet | None:
     """Return the set that a pod belongs to; None if there is none, or there may be several."""
     if stages := STAGES.get((resource.group, resource.kind)):
-        sets = [stage.pods for stage in stages(resource) if isinstance(stage, Stage)]
+        sets = [stage.pods for stage in stages(resource) if isinstance(stage, RunStage)]
     else:
         sets = [pod_set(place, whole_name, None) for place in places_of(resource)]
 
@@ -211,7 +211,7 @@ def resource_patch(
 
     `part` is the name of the pod's set in the resource, such as a node set.
     """
-    whole = Place(resource)
+    whole = ResourcePart(resource)
     if not (resource.known.listed and whole.is_compared):
         return None
     if resource.unreadable_paths() or any(overriding_fields(whole)):
@@ -257,11 +257,11 @@ class _Editor:
         known, self._rules = resource.known, POD_RULES[resource.group, resource.kind]
         row = REPLACEMENTS.get((resource.group, resource.kind), UNLISTED)
         self._copies = row.init_containers_follow
-        self._zones = [test for _, test in zone_requirement(Place(resource), self._rules)]
-        self._raises_limits = Place(resource).additions.raises_limits
+        self._zones = [test for _, test in zone_requirement(ResourcePart(resource), self._rules)]
+        self._raises_limits = ResourcePart(resource).additions.raises_limits
         self.document = {"spec": copy.deepcopy(resource.spec)}
         self._pod = pod.with_spec(priority=None)  # computed from the class, in no manifest
-        mains = self._rules.container, *Place(resource).additions.jobs
+        mains = self._rules.container, *ResourcePart(resource).additions.jobs
         self._main = next(
             (container.name for container in pod.spec.containers if container.name in mains), ""
         )

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff, source_row
 from kschedx.base.record import replace
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
@@ -47,7 +47,9 @@ def with_stop(step: ManualStep, pods: Sequence[Pod], snapshot: Snapshot) -> Manu
         keys = tuple(pod.key for pod in pods)
         gone = Row(Label.HARM, "nothing recreates a pod without a controller")
         step = replace(step, notes=(*step.notes, gone), deleted_pods=keys)
-        return step.after(f"until the owner of {few_names(keys)} has agreed", delete_command(keys))
+        return step.after(
+            f"until the owner of {join_few_names(keys)} has agreed", delete_command(keys)
+        )
     item, *others = (template_owner(pod, snapshot) for pod in pods)
     if item is None or any(other != item for other in others):
         return step

@@ -5,26 +5,30 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import ClassVar, Final, Self
 
 from kschedx.advice.edits.edit import NODE_OWNER, Cost, Edit, PodEdit, Wording
-from kschedx.advice.kubectl.pool_growth import Growth
+from kschedx.advice.kubectl.pool_growth import PoolResize
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, replace
-from kschedx.base.words import agree, format_count, join_all, noun_and_names
+from kschedx.base.words import format_count, inflect, join_all, noun_and_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node, Taint
 from kschedx.model.api.optional import RESOURCE_SLICE
 from kschedx.model.api.pod import Affinity, NodeAffinity, Pod
 from kschedx.model.api.policy import ResourceQuota
-from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, exact, show
+from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, format_exact, show
 from kschedx.model.api.selectors import IN, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
-from kschedx.model.cluster.claims import affinity_of, bound_volumes, reaches
+from kschedx.model.cluster.claims import (
+    bound_volumes,
+    satisfies_volume_affinity,
+    volume_node_affinity,
+)
 from kschedx.model.cluster.daemon_pods import first_pods
-from kschedx.model.cluster.names import domain_word
+from kschedx.model.cluster.names import topology_word
 from kschedx.model.cluster.new_nodes import (
     clone_node,
     drivers_objects,
-    lasting_taints,
     per_node_labels,
+    permanent_taints,
     resources_of_devices,
     with_lasting_fault,
 )
@@ -120,7 +124,7 @@ class AddNode(Edit):
         """Create the edit that adds a node like this one, with the given differences."""
         size = like.allocatable.get(CPU, 0), like.allocatable.get(MEMORY, 0)
         tainted = any(taint.key in LEAVING for taint in like.node.spec.taints)
-        leaving = tainted and not lasting_taints(like.node)
+        leaving = tainted and not permanent_taints(like.node)
         return cls(like.name, *size, labels, untainted, like_is_leaving=leaving)
 
     def with_capacity_for(self, asked: Mapping[str, int], cluster: ClusterView) -> Self:
@@ -184,14 +188,14 @@ class AddNode(Edit):
         size = f" ({show(CPU, self.cpu_milli)} cpu, {show(MEMORY, self.memory_bytes)})"
         but = [f"with {key}={value}" for key, value in self.labels]
         if self.room:
-            least = (f"at least {exact(name, amount)} {name}" for name, amount in self.room)
+            least = (f"at least {format_exact(name, amount)} {name}" for name, amount in self.room)
             but.append(f"with {' and '.join(least)}")
         if self.worker:
             but.append("as a worker")
         if self.untainted or self.like_is_leaving:
             but.append("without its taints")
         different = f", but {' and '.join(but)}" if but else ""
-        nodes = agree(self.count, "one node", f"{self.count} nodes")
+        nodes = inflect(self.count, "one node", f"{self.count} nodes")
         order = ", one at a time" if self.count_at_once else ""
         return f"add {nodes} like {self.like}{size}{different}{order}"
 
@@ -245,7 +249,7 @@ class AddNode(Edit):
             if any(part.zone not in ("", *pool.zones) for part in parts):
                 return f"give pool {pool.name} another node group, with a minimum of {nodes}"
             return self._raise_limits(self.growth(parts, wording), pool.name, count)
-        if target_pools.speaks_of_pools and pool.nodes[1:]:
+        if target_pools.prefers_pool_names and pool.nodes[1:]:
             if pool.is_labelled or target_pools.all_pools.items[1:]:
                 return f"add {nodes} to pool {pool.name} ({machine_type(like)})"
             return f"add {nodes} like the others ({machine_type(like)})"
@@ -253,16 +257,17 @@ class AddNode(Edit):
             return f"add {nodes} to pool {pool.name}"
         to_pool = f" to pool {pool.name}" if pool.is_labelled else ""
         return (
-            f"add {agree(count, 'a node', nodes)} like {self.like} ({machine_size(like)}){to_pool}"
+            f"add {inflect(count, 'a node', nodes)} like "
+            f"{self.like} ({machine_size(like)}){to_pool}"
         )
 
-    def growth(self, parts: Sequence[AddedNodes], wording: Wording) -> Growth:
+    def growth(self, parts: Sequence[AddedNodes], wording: Wording) -> PoolResize:
         """Return the settings with which the copied node's pool gets all these nodes."""
-        return Growth.of(
+        return PoolResize.of(
             wording.target_pools.all_pools.by_node[self.like], _by_zone(parts), wording.cluster
         )
 
-    def _raise_limits(self, growth: Growth, pool: str, count: int) -> str:
+    def _raise_limits(self, growth: PoolResize, pool: str, count: int) -> str:
         each = " per zone" if growth.zones > 1 and not growth.has_total else ""
         to = f"to {growth.limit}{each}, for {format_count(count, 'more node')}"
         name = f"node group {growth.group}" if growth.is_part else f"pool {pool}"
@@ -279,7 +284,7 @@ class AddNode(Edit):
             {key: value for key, value in self.labels if key != ZONE},
             wording.target_pools,
         )
-        if labels or not target_pools.speaks_of_pools:
+        if labels or not target_pools.prefers_pool_names:
             return labels
         like = wording.cluster.nodes[self.like].labels
         pool = [
@@ -318,11 +323,11 @@ class AddNode(Edit):
         more = f",{having}" if needs else ""
         size = f" of {self.count} nodes" if self.count > 1 else ""
         kind = "worker node" if self.worker else "node"
-        nodes = agree(self.count, f"a {kind}", f"{self.count} {kind}s")
+        nodes = inflect(self.count, f"a {kind}", f"{self.count} {kind}s")
         if pool:
             return f"add a {pool}{size}{place}{having}"
         if resized and not self.untainted:
-            model = wording.target_pools.name(
+            model = wording.target_pools.describe_nodes(
                 wording.target_pools.all_pools.by_node[self.like].nodes
             )
             return (
@@ -343,7 +348,7 @@ class AddNode(Edit):
         return {
             key: copied[key]
             for key in required_label_keys(wording.pod, wording.cluster)
-            if key in keys and domain_word(key) not in ("node", "zone")
+            if key in keys and topology_word(key) not in ("node", "zone")
             if not (key in OS_LABELS and copied[key] == "linux")
         }
 
@@ -416,7 +421,7 @@ class AddNode(Edit):
                 spec=replace(node.spec, taints=(*taints, *self.provider_taints(like.node))),
             )
             for resource, amount in self.room:
-                node = node.with_capacity(resource, exact(resource, amount))
+                node = node.with_capacity(resource, format_exact(resource, amount))
             node = with_lasting_fault(node, like.node, cluster.snapshot)
             yield node
             yield from first_pods(node, like, cluster)
@@ -472,7 +477,7 @@ def _amount(resource: str, value: int) -> str:
     """Return an amount with its resource, such as "4 cpu" or "2 GPUs"."""
     if resource.endswith("/gpu"):
         return format_count(value, "GPU")
-    return f"{exact(resource, value)} {resource}"
+    return f"{format_exact(resource, value)} {resource}"
 
 
 def _in_zone(zone: str) -> str:
@@ -551,5 +556,7 @@ def had_node_in_zone_of_volume(edit: AddNode, wording: Wording) -> bool:
     selects_pool = any(key in like and selector.get(key) == like[key] for key in POOL_LABELS)
     volumes = [volume for _, volume in bound_volumes(wording.pod, wording.cluster.snapshot)]
     labels = edit.empty_node(wording.cluster).labels
-    affinities = filter(None, map(affinity_of, volumes))
-    return selects_pool and any(reaches(affinity, labels) for affinity in affinities)
+    affinities = filter(None, map(volume_node_affinity, volumes))
+    return selects_pool and any(
+        satisfies_volume_affinity(affinity, labels) for affinity in affinities
+    )

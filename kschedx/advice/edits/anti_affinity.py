@@ -9,7 +9,7 @@ from kschedx.base.record import replace
 from kschedx.model.api.meta import LabelSelectorRequirement
 from kschedx.model.api.pod import Affinity, PodAffinityTerm, PodTemplate, WeightedPodAffinityTerm
 from kschedx.model.api.selectors import may_match
-from kschedx.model.cluster.names import domain_word
+from kschedx.model.cluster.names import topology_word
 
 
 class PreferAntiAffinity(AffinityEdit):
@@ -41,7 +41,7 @@ class PreferAntiAffinity(AffinityEdit):
 
     @property
     def drawback(self) -> str:
-        return f"replicas may share a {domain_word(self.topology_key)}, and fail together"
+        return f"replicas may share a {topology_word(self.topology_key)}, and fail together"
 
     def loosen(self, affinity: Affinity) -> Affinity:
         if (apart := affinity.pod_anti_affinity) is None:

@@ -15,7 +15,7 @@ from kschedx.model.api.json_patch import Operation, json_patch
 from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.meta import StringMap
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import Quantity, amount, exact
+from kschedx.model.api.quantity import Quantity, format_exact, scheduler_amount
 from kschedx.model.cluster.pools import pools_of, status_map
 from kschedx.model.cluster.printed_commands import compact_json, kubectl, merge_patch
 from kschedx.model.cluster.references import ObjectIdentity
@@ -82,8 +82,10 @@ class RaiseNodePoolLimit(NodePoolEdit):
         (name, value), *others = self.limits
         if others or name not in (old := dict(self.before)):
             return []
-        amounts = round_amounts(name, amount(name, old[name]), amount(name, value))
-        return [replace(self, limits=((name, exact(name, each)),)) for each in amounts]
+        amounts = round_amounts(
+            name, scheduler_amount(name, old[name]), scheduler_amount(name, value)
+        )
+        return [replace(self, limits=((name, format_exact(name, each)),)) for each in amounts]
 
     @property
     def change(self) -> str:
@@ -223,7 +225,7 @@ class AddNodeGroup(NodeGroupEdit):
     @property
     def change(self) -> str:
         needs = [f"in zone {zone}" for _, zone in self.node.labels]
-        if sizes := [f"{exact(name, amount)} {name}" for name, amount in self.node.room]:
+        if sizes := [f"{format_exact(name, amount)} {name}" for name, amount in self.node.room]:
             needs.append(f"of nodes with at least {join_all(sizes)} allocatable")
         maximum = f"a maximum of {format_count(self.after, 'node')}"
         return f"give pool {self.group} another node group, {', '.join(needs)}, with {maximum}"

@@ -20,8 +20,8 @@ from kschedx.advice.kubectl.recreation import (
 )
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, replace
-from kschedx.base.similar import meant_name
-from kschedx.base.words import agree, few_names, noun_and_names
+from kschedx.base.similar import likely_intended_name
+from kschedx.base.words import inflect, join_few_names, noun_and_names
 from kschedx.diagnosis.explain.forecasts.deletions import volumes_deleted_with, with_empty_claims
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import Operation, apply_patch
@@ -42,9 +42,9 @@ from kschedx.model.api.storage import (
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.claims import (
     bound_to_each_other,
-    class_of,
     is_own_claim,
     recreate_unbound,
+    storage_class_name,
     volume_of,
 )
 from kschedx.model.cluster.names import relative_name
@@ -85,11 +85,11 @@ class MovePodsWithoutClaims(DeletePods):
 
     @property
     def message(self) -> str:
-        claims = f"{agree(len(self.claims), 'claim', 'claims')} {' and '.join(self.claims)}"
+        claims = f"{inflect(len(self.claims), 'claim', 'claims')} {' and '.join(self.claims)}"
         return f"move {' and '.join(self.pods)} by deleting it with {claims}"
 
     def warning(self, wording: Wording, harm: str) -> str:
-        claims = f"{agree(len(self.claims), 'claim', 'claims')} {wording.names(self.claims)}"
+        claims = f"{inflect(len(self.claims), 'claim', 'claims')} {wording.names(self.claims)}"
         loss = "the data would be lost" if self.lost else "the new volume would be empty"
         return f"Do not delete {claims} to move {wording.names(self.pods)}: {loss}."
 
@@ -165,7 +165,10 @@ class RecreateClaim(Edit):
         made this one for a pod that has probably used it.
         """
         classes = cluster.snapshot.all(StorageClass)
-        former, volume = classes.get(class_of(claim)), volume_of(key_of(claim), cluster.snapshot)
+        former, volume = (
+            classes.get(storage_class_name(claim)),
+            volume_of(key_of(claim), cluster.snapshot),
+        )
         if former is None or volume is None or former.provisioner == NO_PROVISIONER:
             return None
         late = sorted(
@@ -242,7 +245,7 @@ class LabelVolume(Edit):
 
     @property
     def message(self) -> str:
-        return f"label volume {self.volume} with {few_names(self.labels)}"
+        return f"label volume {self.volume} with {join_few_names(self.labels)}"
 
     @property
     def proviso(self) -> str:
@@ -315,7 +318,7 @@ class ProvideClaim(KeyedEdit):
 
     @property
     def remedy(self) -> RemedyKind:
-        if self.is_former_wrong or meant_name(self.former or "", [self.storage_class]):
+        if self.is_former_wrong or likely_intended_name(self.former or "", [self.storage_class]):
             return RemedyKind.CORRECT_VALUE
         return RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM if self.former else super().remedy
 
@@ -334,8 +337,8 @@ class ProvideClaim(KeyedEdit):
             if name != key != stem == name.rstrip("0123456789") and sibling.spec == claim.spec
         )
         # The API lets an unset class be set, but not one that is set to "".
-        former = "" if claim.takes_default else class_of(claim) or '""'
-        is_missing = class_of(claim) not in ("", *names)
+        former = "" if claim.takes_default else storage_class_name(claim) or '""'
+        is_missing = storage_class_name(claim) not in ("", *names)
         is_wrong = is_missing or bool(default_turned_off(claim, cluster.snapshot))
         return cls(key, storage_class, former, tuple(others), is_former_wrong=is_wrong, rank=rank)
 

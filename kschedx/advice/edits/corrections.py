@@ -7,7 +7,7 @@ from kschedx.advice.edits.edit import NODE_OWNER, Cost, Edit, PodEdit, Step, Wor
 from kschedx.advice.kubectl.diffs import Diff, field_diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.diagnosis.explain.meant_values import MeantLabel, MeantTaint, MeantValue
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import Operation, apply_patch, as_document
@@ -165,7 +165,7 @@ class CorrectTaint(MeantTaint, Edit):
 
     @property
     def message(self) -> str:
-        return f"change the taint {self.wrong} of {few_names(self.nodes)} to {self.right}"
+        return f"change the taint {self.wrong} of {join_few_names(self.nodes)} to {self.right}"
 
     @property
     def command(self) -> str:

@@ -7,11 +7,11 @@ from kschedx.advice.edits.edit import Cost, Edit, PodEdit, Step, W, Wording
 from kschedx.advice.edits.manual import waiting_step
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import few_names, join_names, noun_and_names
+from kschedx.base.words import join_few_names, join_names, noun_and_names
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.pod import Container, Pod
-from kschedx.model.api.quantity import Quantity, nano
+from kschedx.model.api.quantity import Quantity, to_nano
 from kschedx.model.api.workloads.workload import CHANGED_FIELDS, Templated, Workload
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.printed_commands import (
@@ -109,7 +109,7 @@ class SetResources(PodEdit):
 
     @property
     def message(self) -> str:
-        amounts = few_names([f"{amount} in container {name}" for name, amount in self.amounts])
+        amounts = join_few_names([f"{amount} in container {name}" for name, amount in self.amounts])
         return f"set {self.side}.{self.resource} to {amounts}"
 
     def describe(self, wording: Wording) -> str:
@@ -144,7 +144,7 @@ class SetResources(PodEdit):
             if self.resource not in getattr(resources, self.side):
                 # A limit must not be below the request.
                 request = resources.requests.get(self.resource, 0)
-                amounts.append((container.name, max(usual, request, key=nano)))
+                amounts.append((container.name, max(usual, request, key=to_nano)))
             elif container.name in named or len(containers) == 1:
                 amounts.append((container.name, named.get(container.name, usual)))
         own = replace(self, amounts=tuple(amounts))

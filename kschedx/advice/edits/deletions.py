@@ -4,7 +4,7 @@ from typing import ClassVar
 
 from kschedx.advice.edits.edit import Cost, Edit, Step, Wording
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.base.words import agree, noun_and_names
+from kschedx.base.words import inflect, noun_and_names
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.ownership import pods_in_namespace
 from kschedx.model.cluster.printed_commands import delete_command
@@ -39,7 +39,7 @@ class DeletePods(Edit):
     def warning(self, wording: Wording, harm: str) -> str:
         if self.any_is_recreated(wording.cluster):
             return f"Do not delete {wording.pods(self.pods)}: {harm}."
-        they = agree(len(self.pods), "it has", "they have")
+        they = inflect(len(self.pods), "it has", "they have")
         pods = noun_and_names("pod", [*map(wording.name, self.pods)])
         if self._has_more_alike(wording.cluster):
             pods, they = f"pods such as {wording.name(self.pods[0])}", "they have"
@@ -98,7 +98,7 @@ class EndDeletion(DeletePods):
             else f"force-delete {key}"
             for key, kept_by in zip(self.pods, self.finalizers, strict=True)
         ]
-        are = agree(len(self.pods), "is", "are")
+        are = inflect(len(self.pods), "is", "are")
         return f"{' and '.join(ways)} on {self.node}, which {are} terminating already"
 
     def warning(self, wording: Wording, harm: str) -> str:
@@ -122,7 +122,7 @@ class RecreatePods(Edit):
 
     def describe(self, wording: Wording) -> str:
         pods = noun_and_names("pod", [*map(wording.name, self.pods)])
-        they = agree(len(self.pods), "it is", "they are")
+        they = inflect(len(self.pods), "it is", "they are")
         when = " once the change is applied" if wording.new else ""
         return f"delete {pods}{when}, so that {they} recreated"
 

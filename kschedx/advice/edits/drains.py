@@ -10,7 +10,7 @@ from kschedx.advice.edits.workloads import WorkloadEdit
 from kschedx.advice.kubectl.diffs import nested
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import agree, few_names, join_names, noun_and_names
+from kschedx.base.words import inflect, join_few_names, join_names, noun_and_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import json_patch
 from kschedx.model.api.meta import LabelSelector, LabelSelectorRequirement
@@ -107,14 +107,14 @@ class RestartElsewhere(BeforeDrain):
 
     @property
     def message(self) -> str:
-        are = agree(len(self.nodes), "is", "are")
+        are = inflect(len(self.nodes), "is", "are")
         return f"restart Deployment {self.workload} while {join_names(self.nodes)} {are} cordoned"
 
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         names = [wording.name(each.workload) for each in (self, *others)]
-        deployments = f"{agree(len(names), 'Deployment', 'Deployments')} {few_names(names)}"
+        deployments = f"{inflect(len(names), 'Deployment', 'Deployments')} {join_few_names(names)}"
         if nodes := not_cordoned(self.nodes, wording.cluster):
-            return f"restart {deployments} after you cordon {few_names(nodes)}"
+            return f"restart {deployments} after you cordon {join_few_names(nodes)}"
         return f"restart {deployments}, whose new pods then start on other nodes"
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
@@ -151,7 +151,7 @@ class AddReplicaForDrain(BeforeDrain):
         return f"scale {name} from {self.before} to {self.replicas} replicas for now"
 
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
-        names = few_names([wording.name(each.workload) for each in (self, *others)])
+        names = join_few_names([wording.name(each.workload) for each in (self, *others)])
         return f"add a replica to {names} for now"
 
     def rows(self, wording: Wording) -> Iterator[Row]:
@@ -177,7 +177,7 @@ class AddReplicaForDrain(BeforeDrain):
 
 def _why_cordon(nodes: Sequence[str]) -> Iterator[Row]:
     if nodes:
-        reason = f"cordon {few_names(nodes)} first, so that the new pod starts elsewhere"
+        reason = f"cordon {join_few_names(nodes)} first, so that the new pod starts elsewhere"
         yield Row(Label.NOTE, reason, is_detail=True)
 
 
@@ -302,7 +302,9 @@ class SetOperatorField(Edit):
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         if any(other.setting != self.setting for other in others):
             return ""
-        return f"set {self.setting} in {few_names([each.resource for each in (self, *others)])}"
+        return (
+            f"set {self.setting} in {join_few_names([each.resource for each in (self, *others)])}"
+        )
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield from super().rows(wording)

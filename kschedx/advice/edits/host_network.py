@@ -8,7 +8,7 @@ from typing import ClassVar, Self
 from kschedx.advice.edits.edit import Cost, PodEdit, Step, Wording
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import few_names, noun_and_names
+from kschedx.base.words import join_few_names, noun_and_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import (
     ContainerPort,
@@ -59,7 +59,7 @@ class ChangeHostPort(PodEdit):
         return f"change the host port of {wording.workload} from {self.port} to {self.new_port}"
 
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
-        numbers = few_names([str(edit.new_port) for edit in (self, *others)])
+        numbers = join_few_names([str(edit.new_port) for edit in (self, *others)])
         return f"give {wording.workload} other host ports, such as {numbers}"
 
     def rows(self, wording: Wording) -> Iterator[Row]:

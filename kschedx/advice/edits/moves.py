@@ -13,7 +13,7 @@ from kschedx.advice.kubectl.scalers import scaler_edit
 from kschedx.advice.kubectl.shell import IF_LAST_SUCCEEDED, with_cleanup
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, replace
-from kschedx.base.words import agree, few_names, format_count, join_names
+from kschedx.base.words import format_count, inflect, join_few_names, join_names
 from kschedx.diagnosis.rows.evictions import work_seconds
 from kschedx.diagnosis.rows.outcomes import Dip
 from kschedx.diagnosis.rows.row import Label, Row
@@ -27,7 +27,7 @@ from kschedx.model.cluster.names import relative_name, workload_name
 from kschedx.model.cluster.operators import operator_of_pod
 from kschedx.model.cluster.ownership import (
     Owner,
-    ordinal,
+    ordinal_of,
     pods_in_namespace,
     template_owner,
     workload_kind,
@@ -76,7 +76,7 @@ class MovePod(Edit):
 
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         moves = self, *others
-        nodes = few_names(list(dict.fromkeys(move.node for move in moves)))
+        nodes = join_few_names(list(dict.fromkeys(move.node for move in moves)))
         if (count := len(_by_workload(moves, wording))) > 1:  # the Harm rows name them
             return f"move {len(moves)} pods of {count} workloads off {nodes}"
         return f"move {wording.pods(move.pod for move in moves)} off {nodes}"
@@ -213,7 +213,7 @@ class HoldPods(Edit):
     @property
     def message(self) -> str:
         """The instruction. A gate cannot be added to an existing pod, so that is recreated."""
-        them = agree(len(self.pods), "it", "them")
+        them = inflect(len(self.pods), "it", "them")
         gate = f", or recreate {them} with a scheduling gate" if self.gates else ""
         return f"suspend {join_names(self.pods)} until {self.until}{gate}"
 
@@ -235,7 +235,7 @@ class HoldPods(Edit):
         yield from dict.fromkeys(
             row for hold in holds for row in hold.change(wording.namespace).rows
         )
-        yield Row(Label.ASK, agree(len(self._actions(wording)), "its owner", "their owners"))
+        yield Row(Label.ASK, inflect(len(self._actions(wording)), "its owner", "their owners"))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         """Return the step. Its command holds the pods that nothing would bring back."""
@@ -259,7 +259,7 @@ class HoldPods(Edit):
         owner = pod.metadata.controller
         kind = workload_kind(owner)
         if kind.has_ordinals:
-            pods = sorted(replicas(pod, cluster), key=lambda each: ordinal(each) or 0)
+            pods = sorted(replicas(pod, cluster), key=lambda each: ordinal_of(each) or 0)
             waiting = [not each.spec.node_name for each in pods]
             return waiting == sorted(waiting)
         scales_down = kind.recreates_deleted_pods and not kind.one_per_node

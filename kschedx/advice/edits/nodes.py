@@ -15,12 +15,12 @@ from kschedx.advice.edits.edit import (
 from kschedx.advice.kubectl.diffs import diff_of
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import few_names, join_names, noun_and_names
+from kschedx.base.words import join_few_names, join_names, noun_and_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.label_syntax import is_label
 from kschedx.model.api.node import Node, Taint
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import PODS, exact
+from kschedx.model.api.quantity import PODS, format_exact
 from kschedx.model.cluster.new_nodes import is_per_node_label
 from kschedx.model.cluster.node_kinds import is_dedicated_control_plane
 from kschedx.model.cluster.printed_commands import join_commands, kubectl
@@ -85,7 +85,7 @@ class Uncordon(NodeEdit):
         return f"uncordon {self.node}"
 
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
-        return f"uncordon {few_names([each.node for each in (self, *others)])}"
+        return f"uncordon {join_few_names([each.node for each in (self, *others)])}"
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield from super().rows(wording)
@@ -193,7 +193,7 @@ class RaiseMaxPods(NodeEdit):
         yield Row(Label.IN_GIT, "", (diff.place, *diff.lines))
 
     def apply_to_node(self, node: Node) -> Node:
-        return node.with_capacity(PODS, exact(PODS, self.after))
+        return node.with_capacity(PODS, format_exact(PODS, self.after))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         patch = ({"op": "add", "path": "/maxPods", "value": self.after},)
@@ -221,7 +221,7 @@ class LabelNodes(Edit):
         return f"label {named} {self.key}={values} (copied from {self.source or 'name'})"
 
     def describe(self, wording: Wording) -> str:
-        nodes = few_names([node for node, _ in self.values])
+        nodes = join_few_names([node for node, _ in self.values])
         source = f"the label {self.source}" if self.source else "its name"
         return f"give {nodes} the label {self.key}, with the value of {source}"
 

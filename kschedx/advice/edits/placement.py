@@ -9,7 +9,7 @@ from kschedx.advice.edits.edit import NODE_OWNER, Cost, PodEdit, Wording
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
-from kschedx.base.words import agree, join_names, noun_and_names
+from kschedx.base.words import inflect, join_names, noun_and_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import LabelSelector
 from kschedx.model.api.node import Taint
@@ -23,12 +23,12 @@ from kschedx.model.api.pod import (
     TopologySpreadConstraint,
 )
 from kschedx.model.api.workloads.workload import TEMPLATE_HASH_LABEL, Workload
-from kschedx.model.cluster.names import domain_word
+from kschedx.model.cluster.names import topology_word
 from kschedx.model.cluster.ownership import is_one_per_node, pods_of, template_owner
 from kschedx.model.cluster.placement import HOSTNAME, RequiredNodeAffinity, is_hard, tolerates
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.ecosystem.taints import GPU, SPOT, Purpose, purpose_of
+from kschedx.model.ecosystem.taints import GPU, SPOT, TaintPurpose, purpose_of
 
 NODE_AFFINITY: Final = "nodeAffinity"
 POD_AFFINITY: Final = "podAffinity"
@@ -90,7 +90,7 @@ class AddToleration(PodEdit):
         for row in super().rows(wording):
             yield row.as_detail() if self._purpose or count else row
         if count:
-            runs = agree(count, "runs", "run")
+            runs = inflect(count, "runs", "run")
             yield Row(Label.NOTE, f"{count} of its pods already {runs} there with that toleration")
 
     def _count_pods_there(self, wording: Wording) -> int:
@@ -107,14 +107,18 @@ class AddToleration(PodEdit):
         )
 
     @property
-    def _purpose(self) -> Purpose | None:
+    def _purpose(self) -> TaintPurpose | None:
         """The kind of node that the taint marks, if the pod's owner can judge its use."""
         key, value = self.taint.key, self.taint.value
         if self.is_spot:
             return SPOT
         if (purpose := purpose_of(key, value)) is not None and purpose.proviso:
             return purpose
-        return Purpose(value, "if its images are built for them") if key.endswith("/arch") else None
+        return (
+            TaintPurpose(value, "if its images are built for them")
+            if key.endswith("/arch")
+            else None
+        )
 
     @property
     def is_spot(self) -> bool:
@@ -290,7 +294,7 @@ class DropPodAffinity(AffinityEdit):
 
     @property
     def drawback(self) -> str:
-        domain = domain_word(self.topology_key)
+        domain = topology_word(self.topology_key)
         if self.anti:
             return f"the pods may share one {domain}, and fail together"
         return f"it may no longer share a {domain} with those pods"
@@ -321,7 +325,7 @@ class WidenPodAffinity(AffinityEdit):
         )
 
     def describe(self, wording: Wording) -> str:
-        wider, before = domain_word(self.wider), domain_word(self.topology_key)
+        wider, before = topology_word(self.wider), topology_word(self.topology_key)
         return (
             f"require only the same {wider} as the pods with {self.selector}, not the same {before}"
         )

@@ -17,7 +17,7 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, join_names
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import amount, exact, show
+from kschedx.model.api.quantity import format_exact, scheduler_amount, show
 from kschedx.model.api.volcano import GROUP_ANNOTATION, PodGroup, Queue
 from kschedx.model.cluster.names import relative_name
 from kschedx.model.cluster.pod_groups import JOB
@@ -69,7 +69,10 @@ class RaiseQueueAmount(QueueEdit, AmountEdit):
 
     @property
     def message(self) -> str:
-        before, after = exact(self.resource, self.before), exact(self.resource, self.after)
+        before, after = (
+            format_exact(self.resource, self.before),
+            format_exact(self.resource, self.after),
+        )
         return f"raise {self.phrase.format(self.queue)}: {self.resource} from {before} to {after}"
 
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
@@ -77,7 +80,7 @@ class RaiseQueueAmount(QueueEdit, AmountEdit):
         return f"raise {self.phrase.format(self.queue)} to {join_names(amounts)}"
 
     def spec(self) -> Mapping[str, Any]:
-        return {self.field: {self.resource: exact(self.resource, self.after)}}
+        return {self.field: {self.resource: format_exact(self.resource, self.after)}}
 
     def apply_to_queue(self, queue: Queue) -> Queue:
         amounts = {**getattr(queue.spec, self.field), **self.spec()[self.field]}
@@ -187,7 +190,9 @@ class LowerMinMember(GroupEdit, CountEdit):
         if group.spec.min_resources is None:
             return None
         return {
-            name: exact(name, -(-amount(name, quantity) * self.after // self.before))
+            name: format_exact(
+                name, -(-scheduler_amount(name, quantity) * self.after // self.before)
+            )
             for name, quantity in group.spec.min_resources.items()
         }
 

@@ -16,7 +16,14 @@ from kschedx.base.work import free_of_charge
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import json_patch
 from kschedx.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
-from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, amount, exact, full_amount
+from kschedx.model.api.quantity import (
+    CPU,
+    EPHEMERAL_STORAGE,
+    MEMORY,
+    format_exact,
+    full_amount,
+    scheduler_amount,
+)
 from kschedx.model.api.vertical_autoscaler import VerticalPodAutoscaler
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.example import template_made_from
@@ -76,17 +83,19 @@ class LowerAmount(Edit):
     @property
     def quantity(self) -> str:
         """The new amount, as a manifest has it."""
-        return exact(self.resource, self.after)
+        return format_exact(self.resource, self.after)
 
     @property
     def change(self) -> str:
         """Both amounts in words, such as "from 2 to 1500m"."""
-        return f"from {exact(self.resource, self.before)} to {self.quantity}"
+        return f"from {format_exact(self.resource, self.before)} to {self.quantity}"
 
     def equals_limit(self, resources: ResourceRequirements) -> bool:
         """Return whether the request equals its limit, as the QoS class Guaranteed requires."""
         stated = resources.requests.get(self.resource), resources.limits.get(self.resource)
-        return all(q is not None and amount(self.resource, q) == self.before for q in stated)
+        return all(
+            q is not None and scheduler_amount(self.resource, q) == self.before for q in stated
+        )
 
 
 class LowerRequest(LowerAmount, PodEdit):
@@ -209,7 +218,7 @@ class LowerRequest(LowerAmount, PodEdit):
                 return None
             container = spec.containers[0]
 
-        before = amount(self.resource, container.resources.requests.get(self.resource, 0))
+        before = scheduler_amount(self.resource, container.resources.requests.get(self.resource, 0))
         after = self.after
         if self.as_in and stored is not None:  # the evidence is the other workload's own past
             after = request_of(stored.template.spec, container.name, self.resource)
@@ -221,7 +230,7 @@ class LowerRequest(LowerAmount, PodEdit):
 
     def _lower_request(self, container: Container) -> Container:
         stated = container.resources.requests.get(self.resource)
-        elsewhere = stated is not None and amount(self.resource, stated) != self.before
+        elsewhere = stated is not None and scheduler_amount(self.resource, stated) != self.before
         if container.name not in (self.container, *self.followers) or elsewhere:
             return container  # a template whose pods get other requests, such as from a VPA
         current, lowered = container.resources, {self.resource: self.quantity}
@@ -259,7 +268,7 @@ def largest_request(
     quantity = container.resources.requests.get(resource)
     if quantity is None:
         return None
-    before = amount(resource, quantity)
+    before = scheduler_amount(resource, quantity)
 
     def lower_request(after: int) -> LowerRequest:
         return LowerRequest(resource, before, after, container.name, followers=followers)
@@ -296,7 +305,7 @@ class CapRequest(LowerAmount):
         least = item.policy_for(self.container).min_allowed.get(self.resource, 0) if item else 0
         fields = (
             "minAllowed and maxAllowed"
-            if amount(self.resource, least) > self.after
+            if scheduler_amount(self.resource, least) > self.after
             else "maxAllowed"
         )
         then = "" if wording.new else ", and delete the pod"
@@ -360,8 +369,8 @@ class LowerPodRequest(LowerAmount, PodEdit):
         requests = pod.spec.resources.requests if pod.spec.resources is not None else {}
         if resource not in requests:
             return None
-        before = amount(resource, requests[resource])
-        overhead = amount(resource, pod.spec.overhead.get(resource, 0))
+        before = scheduler_amount(resource, requests[resource])
+        overhead = scheduler_amount(resource, pod.spec.overhead.get(resource, 0))
         summed = (
             cluster.view(pod.with_spec(resources=None)).spec_requests.get(resource, 0) - overhead
         )
@@ -396,7 +405,7 @@ class LowerPodRequest(LowerAmount, PodEdit):
     def _limit_follows(self, pod: Pod) -> bool:
         # The API server rejects a pod-level limit that is below that of a container.
         limits = (each.resources.limits.get(self.resource, 0) for each in pod.spec.containers)
-        is_allowed = all(amount(self.resource, each) <= self.after for each in limits)
+        is_allowed = all(scheduler_amount(self.resource, each) <= self.after for each in limits)
         return is_allowed and bool(pod.spec.resources and self.equals_limit(pod.spec.resources))
 
 
@@ -418,7 +427,7 @@ class LowerOverhead(LowerAmount):
         """
         if resource not in pod.spec.overhead or not pod.spec.runtime_class_name:
             return None
-        before = amount(resource, pod.spec.overhead[resource])
+        before = scheduler_amount(resource, pod.spec.overhead[resource])
         after = before - short_by
         return cls(resource, before, after, pod.spec.runtime_class_name) if after > 0 else None
 

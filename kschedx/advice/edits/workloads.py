@@ -6,20 +6,20 @@ from typing import ClassVar, Final, Self, cast
 from kschedx.advice.edits.edit import Cost, Edit, KeyedEdit, Step, W, Wording
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import agree, format_count, join_all, join_names
+from kschedx.base.words import format_count, inflect, join_all, join_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import json_patch
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
-from kschedx.model.api.quantity import PODS, exact
+from kschedx.model.api.quantity import PODS, format_exact
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.workload import Rollable, Scalable, Workload
 from kschedx.model.cluster.names import relative_name
 from kschedx.model.cluster.ownership import (
     Owner,
-    controllers,
-    ordinal,
+    controller_chain,
+    ordinal_of,
     pods_of,
     template_owner,
     top_controller_of,
@@ -57,7 +57,7 @@ class SetStrategy(Edit):
 
     def describe(self, wording: Wording) -> str:
         item = wording.cluster.snapshot.get(workload_kind(self.kind), self.deployment)
-        old = agree(self.max_unavailable, "an old pod", "old pods")
+        old = inflect(self.max_unavailable, "an old pod", "old pods")
         if item is not None and item.desired_pods == 1:
             old = "the old pod"
         numbers = f"maxSurge {self.max_surge}, maxUnavailable {self.max_unavailable}"
@@ -190,7 +190,7 @@ class ScaleDown(WorkloadEdit):
         first, fewer = cluster.snapshot.all(Pod)[self.pods[0]], len(self.pods)
         scaled = [
             item.with_replicas(item.replicas - fewer)
-            for item in controllers(first, cluster.snapshot)
+            for item in controller_chain(first, cluster.snapshot)
             if isinstance(item, Scalable)
         ]
         return cluster.without_objects(Pod, self.pods).with_objects(scaled)
@@ -234,7 +234,7 @@ class RaiseQuota(KeyedEdit):
 
     @property
     def hard(self) -> str:
-        return exact(counted_resource(self.resource), self.after)
+        return format_exact(counted_resource(self.resource), self.after)
 
     def milder(self) -> list[Self]:
         amounts = round_amounts(counted_resource(self.resource), self.before, self.after)
@@ -309,9 +309,9 @@ class ReduceReplicas(KeyedEdit, WorkloadEdit):
         if len({each.metadata.controller for each in pods}) > 1:
             return None  # during a rollout, the controller scales all revisions
         if workload.has_ordinals:
-            numbers = sorted(ordinal(each) or 0 for each in running)
+            numbers = sorted(ordinal_of(each) or 0 for each in running)
             gaps = numbers[-1] - numbers[0] >= len(numbers)
-            if gaps or any((ordinal(each) or 0) < numbers[-1] for each in waiting):
+            if gaps or any((ordinal_of(each) or 0) < numbers[-1] for each in waiting):
                 return None
         return cls(workload.kind, key_of(workload), workload.replicas, len(running))
 
@@ -337,7 +337,7 @@ class ReduceReplicas(KeyedEdit, WorkloadEdit):
 
     @property
     def drawback(self) -> str:
-        return f"leaves {agree(self.after, 'no redundancy', 'less capacity and redundancy')}"
+        return f"leaves {inflect(self.after, 'no redundancy', 'less capacity and redundancy')}"
 
     def apply_to_workload(self, workload: W) -> W:
         scalable: Workload = workload

@@ -12,7 +12,7 @@ from kschedx.model.ecosystem.node_groups import GKE_POOL
 from kschedx.model.snapshot.group_members import target_of
 
 
-class Growth(Record):
+class PoolResize(Record):
     """What to set so that a pool, or one of its several node groups, grows."""
 
     group: str

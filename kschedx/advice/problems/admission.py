@@ -9,7 +9,7 @@ from kschedx.advice.fix import Fix, Fixes
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.kubectl.diffs import source_row
-from kschedx.advice.pipeline import Problem
+from kschedx.advice.pipeline import AdviceProblem
 from kschedx.advice.remedies.diagnosis_steps.proposals import lead_steps
 from kschedx.advice.remedies.queues.kueue import AdmissionSolver, QueueingChange, is_repair
 from kschedx.advice.remedies.queues.kueue_steps import (
@@ -28,7 +28,7 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.managed_by import managed_by
 
 
-class AdmissionProblem(Problem):
+class AdmissionProblem(AdviceProblem):
     """The problem of `why` and `check` for such a workload."""
 
     evidence: AdmissionEvidence
@@ -67,7 +67,7 @@ class AdmissionProblem(Problem):
         if not (step.command or change.diffs):
             step = _with_manifest_check(step, self.evidence)
         fix = replace(Fix.of(candidate), steps=(step,), diffs=change.diffs)
-        return fix.described(capitalized(step.message), rows)
+        return fix.with_description(capitalized(step.message), rows)
 
     def with_remarks(self, fixes: Fixes) -> Fixes:
         read = describe_workload(self.evidence)

@@ -6,8 +6,8 @@ from typing import Self
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.fix import Fixes
 from kschedx.base.record import field
-from kschedx.changes.verdicts.blamed_part import BlamedPart
 from kschedx.changes.scenarios.rollout.report import FailedEdits, RolloutRun
+from kschedx.changes.verdicts.blamed_part import BlamedPart
 from kschedx.diagnosis.rows.row import Row
 
 

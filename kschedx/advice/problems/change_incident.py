@@ -5,7 +5,7 @@ from functools import partial
 from itertools import chain, islice
 from typing import Final
 
-from kschedx.advice.candidate import Candidate, steps
+from kschedx.advice.candidate import Candidate, steps_for_edits
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.deletions import DeletePods
 from kschedx.advice.edits.drains import AddDrainOptions
@@ -37,8 +37,8 @@ from kschedx.advice.trials.risk_of_change import changed_nodes
 from kschedx.advice.trials.search import SearchLimits, Solver, Trial, search
 from kschedx.base.record import cached_property, replace
 from kschedx.base.work import Allowance, SearchKind
-from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.changes.scenarios.rollout.report import FailedEdits
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.experiment import Wanted
 from kschedx.replay.simulate.outcome import Outcome
@@ -338,7 +338,7 @@ def _without_losses(
             and (fix := ChangeSolver(further, review).replay(candidate))
         ):
             run = further.simulate(replace(candidate, edits=fix.edits)).run
-            made = *steps(fix.edits, goal.pod(), goal.cluster), *base.trial.steps
+            made = *steps_for_edits(fix.edits, goal.pod(), goal.cluster), *base.trial.steps
             both = Trial((*fix.edits, *base.trial.edits), scenario=run.scenario, steps=made)
             if (
                 all(both.edits != other.edits for other in found)

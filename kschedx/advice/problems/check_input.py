@@ -14,7 +14,7 @@ from kschedx.advice.trials.fix_rule import NO_PLACE
 from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import cached_property, replace
-from kschedx.base.words import agree
+from kschedx.base.words import inflect
 
 _SET_NODES: Final = ManualStep(
     "Set --nodes, if your cluster has more nodes",
@@ -43,7 +43,7 @@ class AssumedClusterProblem(CorrectedProblem):
 
 def fixes_for_unrendered(commands: Sequence[str], known: Sequence[Fix]) -> tuple[Fix, ...]:
     """Return the fixes for objects that must be rendered, each with one of the commands."""
-    action = f"Render {agree(len(commands), 'it', 'them')}, and check the output"
+    action = f"Render {inflect(len(commands), 'it', 'them')}, and check the output"
     steps = [reading_step(action, command) for command in dict.fromkeys(commands)]
     render = Candidate((steps[0],), steps=tuple(s.instructions for s in steps), replayed=False)
     rendering = advise(ManualProblem([render])).items[0]

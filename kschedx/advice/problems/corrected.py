@@ -8,7 +8,7 @@ from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.creation import ProvideKeys
 from kschedx.advice.edits.manual import WorkAroundRefusal
 from kschedx.advice.fix import Fix, Fixes
-from kschedx.advice.pipeline import ManualProblem, Problem
+from kschedx.advice.pipeline import AdviceProblem, ManualProblem
 from kschedx.advice.remedies.corrections.corrected import Corrected
 from kschedx.advice.repetition import Repetition
 from kschedx.advice.trials.facts import ProblemFacts
@@ -17,10 +17,10 @@ from kschedx.base.record import cached_property, field, replace
 from kschedx.diagnosis.rows.row import Label, Row, not_simulated
 
 
-class CorrectedProblem(Problem):
+class CorrectedProblem(AdviceProblem):
     """Another problem, with the corrections of the change as further candidates."""
 
-    inner: Problem
+    inner: AdviceProblem
     corrected: Corrected | None = None
     reword: Callable[[Fix], Fix] = lambda fix: fix
     """The function that puts a fix of `inner` into the author's terms, as for manifests."""
@@ -99,7 +99,7 @@ def _worded_way_out(candidate: Candidate) -> Fix:
         doubt = Row(Label.UNSURE, "whether the pods then become Ready")
         rows = [not_simulated("the manifest is accepted"), doubt]
     rows += (Row(Label.HARM, each) for each in candidate.drawbacks)
-    return Fix.of(candidate).described(step.action, rows)
+    return Fix.of(candidate).with_description(step.action, rows)
 
 
 def _is_whole(candidate: Candidate, review: Review) -> bool:

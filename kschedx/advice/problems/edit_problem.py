@@ -5,14 +5,14 @@ from collections.abc import Callable, Iterable
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Wording
 from kschedx.advice.fix import Fix
-from kschedx.advice.pipeline import Problem
+from kschedx.advice.pipeline import AdviceProblem
 from kschedx.advice.prices import with_price
 from kschedx.advice.trials.review import Review
-from kschedx.advice.wording.fixes import worded
+from kschedx.advice.wording.fixes import word_candidate
 from kschedx.base.record import cached_property
 
 
-class EditProblem(Problem):
+class EditProblem(AdviceProblem):
     """A problem with one context for the steps, the prices and the words of its fixes."""
 
     @cached_property
@@ -23,7 +23,7 @@ class EditProblem(Problem):
         return with_price(candidate, self.wording)
 
     def word(self, candidate: Candidate) -> Fix:
-        return worded(candidate, self.wording)
+        return word_candidate(candidate, self.wording)
 
 
 class SolvedProblem(EditProblem):

@@ -4,15 +4,15 @@ from collections.abc import Callable, Mapping
 from functools import reduce
 from typing import Any, Final
 
-from kschedx.advice.candidate import Candidate, steps
+from kschedx.advice.candidate import Candidate, steps_for_edits
 from kschedx.advice.edits.corrections import CorrectValue
 from kschedx.advice.edits.edit import Edit
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.placement import DropNodeName
-from kschedx.advice.pipeline import ManualProblem, Problem
+from kschedx.advice.pipeline import AdviceProblem, ManualProblem
 from kschedx.advice.problems.change_incident import has_remedies
 from kschedx.advice.problems.edit_problem import SolvedProblem
-from kschedx.advice.problems.new_pod import NewPodProblem, without_own_pod, words_for_target
+from kschedx.advice.problems.new_pod import NewPodProblem, without_own_pod, wording_for_target
 from kschedx.advice.problems.origin_search import OriginSearch
 from kschedx.advice.problems.risk import RiskProblem
 from kschedx.advice.remedies.provide_keys import steps_for_keys
@@ -45,7 +45,7 @@ from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.scenario import PlainChange
 
 
-def _for_rollout(facts: AssessedRollout, _: OriginSearch) -> Problem | None:
+def _for_rollout(facts: AssessedRollout, _: OriginSearch) -> AdviceProblem | None:
     result = facts.rollout.result
     if not result.assessment.risks:
         return None
@@ -56,7 +56,7 @@ def _for_rollout(facts: AssessedRollout, _: OriginSearch) -> Problem | None:
     return replace(problem, risk=risk, goals=[replace(goal, options=as_apply) for goal in goals])
 
 
-def _against_harm(facts: HarmByApply, _: OriginSearch) -> Problem | None:
+def _against_harm(facts: HarmByApply, _: OriginSearch) -> AdviceProblem | None:
     applied, risks = facts.applied, facts.risks
     if not (risks and has_remedies(risks[0].code) and risks[0].effect):
         return None
@@ -68,7 +68,7 @@ def _against_harm(facts: HarmByApply, _: OriginSearch) -> Problem | None:
     return RiskProblem.of_goal(goal)
 
 
-def _for_pods(facts: PodsWithoutNode, search: OriginSearch) -> Problem:
+def _for_pods(facts: PodsWithoutNode, search: OriginSearch) -> AdviceProblem:
     target = facts.pending.target
     if facts.not_created > MAX_PODS_IN_CLUSTER:  # no number of nodes would help
         fewer = ManualStep(
@@ -83,7 +83,7 @@ def _for_pods(facts: PodsWithoutNode, search: OriginSearch) -> Problem:
     return NewPodProblem(facts, search.outcomes(facts.applied))
 
 
-def _for_missing_key(facts: MissingKey, search: OriginSearch) -> Problem | None:
+def _for_missing_key(facts: MissingKey, search: OriginSearch) -> AdviceProblem | None:
     target = search.applied.by_name.get(facts.workload) if search.applied else None
     if not (search.applied and target and target.rollable):
         if facts.keys is None:
@@ -94,7 +94,7 @@ def _for_missing_key(facts: MissingKey, search: OriginSearch) -> Problem | None:
     return _for_stuck(search.applied, replace(target, item=final))
 
 
-def _for_stuck(applied: SimulatedApply, target: Target) -> Problem | None:
+def _for_stuck(applied: SimulatedApply, target: Target) -> AdviceProblem | None:
     """Return the problem of a written workload as a rollout; None if that completes."""
     if target.rollable is None:
         return None
@@ -105,25 +105,31 @@ def _for_stuck(applied: SimulatedApply, target: Target) -> Problem | None:
     return RiskProblem.of_goal(replace(Goal.of_rollout(StuckRollout(simulated)), wants_all=False))
 
 
-def _for_node_name(facts: WrongNodeName, search: OriginSearch) -> Problem | None:
+def _for_node_name(facts: WrongNodeName, search: OriginSearch) -> AdviceProblem | None:
     """Return the changes of a pod's nodeName with which its workload starts."""
-    from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import meant_node
+    from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import likely_intended_node
 
     live, outcomes = facts.live, search.outcomes(facts.applied)
     pod, cluster = live.pod, outcomes.cluster
-    meant = "" if live.node in cluster.nodes else meant_node(live.node, cluster, by_label=False)
+    meant = (
+        ""
+        if live.node in cluster.nodes
+        else likely_intended_node(live.node, cluster, by_label=False)
+    )
     edits: list[Edit] = [DropNodeName(live.node)]
     if node := cluster.nodes.get(meant):
         views = (each.view for each in facts.applied.pods(facts.target) if each.node == live.node)
         if admission_failure(live, reduce(NodeView.with_pod, views, node)) is None:
             edits.insert(0, CorrectValue("nodeName", live.node, meant))
     tested = (outcomes.tested(Candidate((edit,)), pod) for edit in edits)
-    working = (replace(e, steps=steps(e.edits, pod, cluster)) for e in tested if e.complete)
+    working = (
+        replace(e, steps=steps_for_edits(e.edits, pod, cluster)) for e in tested if e.complete
+    )
     found = [without_own_pod(each, pod) for each in working]
     return SolvedProblem(lambda _: found, wording_for(pod, cluster, new=True))
 
 
-def _for_refused_pods(facts: PodsNotCreated, _: OriginSearch) -> Problem | None:
+def _for_refused_pods(facts: PodsNotCreated, _: OriginSearch) -> AdviceProblem | None:
     from kschedx.advice.remedies.refusal_search import RefusalSolver
 
     target, applied = facts.target, facts.applied
@@ -136,16 +142,18 @@ def _for_refused_pods(facts: PodsNotCreated, _: OriginSearch) -> Problem | None:
         ):
             snapshot = snapshot.without_object(type(item), key_of(item))
     solver = RefusalSolver(target.workload, snapshot, applied.control_plane, None, owner)
-    return SolvedProblem(solver.solve, words_for_target(solver.wording(new=True), target, applied))
+    return SolvedProblem(
+        solver.solve, wording_for_target(solver.wording(new=True), target, applied)
+    )
 
 
-def _for_queued_job(facts: JobNotAdmitted, _: OriginSearch) -> Problem | None:
+def _for_queued_job(facts: JobNotAdmitted, _: OriginSearch) -> AdviceProblem | None:
     from kschedx.advice.problems.admission import AdmissionProblem
 
     return AdmissionProblem(facts.evidence, facts.diagnosis)
 
 
-PROBLEMS: Final[Mapping[type[RiskFacts], Callable[[Any, OriginSearch], Problem | None]]] = {
+PROBLEMS: Final[Mapping[type[RiskFacts], Callable[[Any, OriginSearch], AdviceProblem | None]]] = {
     AssessedRollout: _for_rollout,
     HarmByApply: _against_harm,
     PodsWithoutNode: _for_pods,

@@ -12,7 +12,7 @@ from kschedx.advice.edits.edit import Edits, Step, apply_all
 from kschedx.advice.edits.rollback import REVISION, CorrectChange, KeepObject, TakeBack
 from kschedx.advice.fix import Fix, Fixes
 from kschedx.advice.order import in_order
-from kschedx.advice.pipeline import Problem
+from kschedx.advice.pipeline import AdviceProblem
 from kschedx.advice.remedies.corrections.at_fault import AtFault
 from kschedx.advice.remedies.corrections.blame import is_gone
 from kschedx.advice.remedies.corrections.change_parts import is_public, path_of
@@ -30,16 +30,16 @@ from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.review import Review
 from kschedx.base.credentials import without_credentials
 from kschedx.base.record import Record, cached_property, field, replace
-from kschedx.base.words import few_names
-from kschedx.base.work import Allowance, SearchKind, Units, charge, stop_if_out_of_work
-from kschedx.changes.deploy.helm.commands import Rendering
+from kschedx.base.words import join_few_names
+from kschedx.base.work import Allowance, SearchKind, Units, charge_work, stop_if_out_of_work
+from kschedx.changes.deploy.helm.commands import RenderingPhase
 from kschedx.changes.deploy.helm.set_arguments import Arguments, MayPrint, key_text, ways_to_set
 from kschedx.changes.deploy.helm.upgrade import Upgrade
 from kschedx.changes.deploy.simulated import SimulatedScript
-from kschedx.changes.verdicts.risk import Issue, RiskCode
 from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.detectors.namespaces import is_namespace_loss
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.risk import Issue, RiskCode
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.field_paths import leaves_in
 from kschedx.model.api.json_patch import Operation
@@ -49,10 +49,10 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.scalers import scaler_of
 from kschedx.model.ecosystem.deploy_tools import HELM
 from kschedx.model.repository.plain_values import (
-    scalars,
+    format_scalar,
+    scalar_addresses,
     value_in,
     with_operations,
-    written,
 )
 from kschedx.model.snapshot.files.field_path import Address
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -65,10 +65,10 @@ _REUSE: Final = "--reset-then-reuse-values"
 _NEVER_MEANT: Final = (RiskCode.REFUSED, RiskCode.DATA_LOSS, RiskCode.EMPTY_CLAIM)
 
 
-class HelmProblem(Problem):
+class HelmProblem(AdviceProblem):
     """The problem of a Helm command. Its fixes become arguments that are rendered and tested."""
 
-    inner: Problem
+    inner: AdviceProblem
     issue: Issue
     result: ChangeResult
     run: SimulatedScript
@@ -82,7 +82,7 @@ class HelmProblem(Problem):
     def _search(self) -> _ValueSearch | None:
         """The search among the values of the upgrade at fault; None for a rollback or uninstall."""
         commands = [end.command for end in reversed(self.run.ends)]
-        upgrades = [command.upgrade for command in commands if isinstance(command, Rendering)]
+        upgrades = [command.upgrade for command in commands if isinstance(command, RenderingPhase)]
         objects = self.issue.objects
         namespaces = {name.namespace for name in objects}
         own = [each for each in upgrades if not each.manifests().keys().isdisjoint(objects)]
@@ -188,7 +188,7 @@ class _ValueSearch(Record, dict=True):
         """Return the fix of a candidate with arguments or annotations in place of its patches."""
         edit = candidate.edits[0]
         if isinstance(edit, KeepObject) and candidate.commands:
-            names = few_names([str(each.name) for each in edit.corrections])
+            names = join_few_names([str(each.name) for each in edit.corrections])
             return replace(fix, title=f"First tell Helm to keep {names}")
         if self._goals(candidate):
             steps = tuple(step for step in fix.steps if step.code != "wait")
@@ -261,7 +261,7 @@ class _ValueSearch(Record, dict=True):
     def _trial(self, arguments: Arguments, edits: Edits = ()) -> ChangeResult | None:
         """Return the assessment of the command with more arguments, if the issue is then gone."""
         stop_if_out_of_work()
-        charge(Units.CHART_RENDERED)
+        charge_work(Units.CHART_RENDERED)
         added = {self.upgrade.line: arguments}
         script = self.run.scenario.with_step(ends_with=None, helm_arguments=added)
         workloads = map(self.run.world.initial.store.workloads.get, self.run.subjects)
@@ -313,7 +313,7 @@ class _ValueSearch(Record, dict=True):
         def may_print(key: Address, value: Any) -> bool:
             setting = f"{key_text(key)}=value"
             is_harmless_key = without_credentials(setting) == setting
-            leaves = (value_in(value, address) for address in scalars(value))
+            leaves = (value_in(value, address) for address in scalar_addresses(value))
             return all(
                 each in public if isinstance(each, str) else is_harmless_key
                 for each in leaves
@@ -325,7 +325,7 @@ class _ValueSearch(Record, dict=True):
 
 def _public_text(manifests: Mapping[ObjectName, Any]) -> str:
     values = (
-        written(value)
+        format_scalar(value)
         for manifest in manifests.values()
         for path, value in leaves_in(manifest)
         if is_public(manifest, path, value)

@@ -12,13 +12,13 @@ from kschedx.advice.remedies.corrections.search import corrections_for, may_be_c
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.manifests.simulated import ManifestApply
-from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, Suspect
-from kschedx.changes.verdicts.risk import Issue, RiskTopic
 from kschedx.changes.detection.manifests import assess_manifests
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, SuspectField
+from kschedx.changes.verdicts.risk import Issue, RiskTopic
 from kschedx.model.api.field_paths import address_in
-from kschedx.replay.apiserver.corrections import Correction
+from kschedx.replay.apiserver.corrections import FieldCorrection
 
 _MAX_TRIALS: Final = 8
 """No further search begins after so many, as each checks all manifests again.
@@ -33,7 +33,7 @@ def with_corrected_origins(
     """Return each issue with the corrections of its mistake, whose field it then blames."""
     plane, options = result.worst.scenario.control_plane, replace(result.options, undo=False)
 
-    def reassess(corrections: Sequence[Correction], _: bool) -> ChangeResult:  # noqa: FBT001
+    def reassess(corrections: Sequence[FieldCorrection], _: bool) -> ChangeResult:  # noqa: FBT001
         return assess_manifests(
             NewPodAnalysis(ManifestApply.of(plan.corrected(corrections), plane).simulate(), options)
         )
@@ -86,7 +86,7 @@ def _with_corrected(issue: Issue, corrected: Corrected | None) -> tuple[Issue, C
     return replace(issue, origin=changed), corrected
 
 
-def _suspect(part: ChangePart) -> Suspect:
+def _suspect(part: ChangePart) -> SuspectField:
     manifest = part.write.named and part.write.named.manifest
     address = address_in(manifest, part.path)
-    return Suspect(address, object=part.name, hides_value=not part.may_show(part.new))
+    return SuspectField(address, object=part.name, hides_value=not part.may_show(part.new))

@@ -15,16 +15,16 @@ from kschedx.advice.edits.edit import (
     apply_to_workload,
 )
 from kschedx.advice.fix import Fix
-from kschedx.advice.prices import in_context, with_price
+from kschedx.advice.prices import price_for_own_pod, with_price
 from kschedx.advice.problems.edit_problem import EditProblem
 from kschedx.advice.problems.pod_incident import NewPodIncident
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.outcomes import Outcomes
 from kschedx.advice.trials.review import Review
-from kschedx.advice.wording.fixes import worded, wording_for
+from kschedx.advice.wording.fixes import word_candidate, wording_for
 from kschedx.advice.wording.joint_fixes import with_parts, with_result_row
 from kschedx.base.record import cached_property, replace
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import Target
@@ -37,7 +37,7 @@ from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.cluster.references import ObjectName
-from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.scenario import PlainChange
 
 
@@ -68,7 +68,7 @@ class NewPodProblem(EditProblem):
     def wording(self) -> Wording:
         evidence = self.found.pending.first.evidence
         wording = wording_for(evidence.pod, evidence.cluster, new=True)
-        return words_for_target(wording, self._target, self.found.applied)
+        return wording_for_target(wording, self._target, self.found.applied)
 
     def propose(self, review: Review) -> list[Candidate]:
         pod = self.found.pending.first
@@ -117,7 +117,7 @@ class NewPodProblem(EditProblem):
 
         with Allowance(SearchKind.ROLLOUT_OF_FIX):
             store = scenario.simulate().world.store
-            pods = [live for target, _ in edited for live in pods_under(target.owner, store)]
+            pods = [live for target, _ in edited for live in active_pods_of(target.owner, store)]
             return all(live.node for live in pods if live.active)
         return False
 
@@ -125,18 +125,18 @@ class NewPodProblem(EditProblem):
         applied = self.found.applied
         waiting = next(live.pod for live in applied.pods(target) if not live.node)
         cluster = self.found.pending.first.evidence.cluster
-        wording = words_for_target(wording_for(waiting, cluster, new=True), target, applied)
-        return without_own_pod(in_context(Candidate(edits), wording), waiting)
+        wording = wording_for_target(wording_for(waiting, cluster, new=True), target, applied)
+        return without_own_pod(price_for_own_pod(Candidate(edits), wording), waiting)
 
     def simulate(self, candidate: Candidate) -> Candidate:
         return without_own_pod(with_price(candidate, self.wording), self.wording.pod)
 
     def word(self, candidate: Candidate) -> Fix:
-        fix = worded(candidate, self.wording)
+        fix = word_candidate(candidate, self.wording)
         if not candidate.parts:
             return fix
         contexts = [part.context or self.wording for part in candidate.parts]
-        parts = map(worded, candidate.parts, contexts)
+        parts = map(word_candidate, candidate.parts, contexts)
         names = [top_workload(words.pod, words.cluster.snapshot).name for words in contexts]
         count = format_count(len(names) + 1, "workload")
         return with_parts(
@@ -147,8 +147,8 @@ class NewPodProblem(EditProblem):
 def _with_others_left(candidate: Candidate, left: Sequence[Target]) -> Candidate:
     if not left:
         return candidate
-    names = few_names([target.shown.name for target in left])
-    note = Row(Label.NOTE, f"{names} {agree(len(left), 'keeps', 'keep')} that risk")
+    names = join_few_names([target.shown.name for target in left])
+    note = Row(Label.NOTE, f"{names} {inflect(len(left), 'keeps', 'keep')} that risk")
     return replace(candidate, still_at_risk=len(left)).with_rows(note)
 
 
@@ -161,7 +161,7 @@ def _stored(target: Target, applied: SimulatedApply) -> Workload | None:
     return target.before if isinstance(target.before, Workload) else None
 
 
-def words_for_target(wording: Wording, target: Target, applied: SimulatedApply) -> Wording:
+def wording_for_target(wording: Wording, target: Target, applied: SimulatedApply) -> Wording:
     """Return the words for a new pod. They name a CronJob, and not the Job that stands for it."""
     cron_jobs = applied.plan.manifests.cron_jobs
     cron_job = next((each for each in cron_jobs if ObjectName.of(each) == target.shown), None)

@@ -8,14 +8,14 @@ from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.manual import APPLY
 from kschedx.advice.fix import Fix, Fixes
-from kschedx.advice.pipeline import ManualProblem, Problem, advise
+from kschedx.advice.pipeline import AdviceProblem, ManualProblem, advise
 from kschedx.advice.problems.check_input import AssumedClusterProblem
 from kschedx.advice.problems.corrected import CorrectedProblem, RefusedFieldProblem
 from kschedx.advice.problems.origin_search import OriginSearch
 from kschedx.advice.remedies.corrections.refused_fields import way_out, with_old_value
 from kschedx.base.record import replace
-from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.detection.facts import BudgetNeverAllows, MistypedValue, RefusedChange
+from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import pods_of
 from kschedx.model.cluster.references import ObjectName
@@ -50,7 +50,7 @@ def problem_for_author(
     *,
     is_cluster_assumed: bool = False,
     lacks_node: bool = False,
-) -> Problem:
+) -> AdviceProblem:
     """Return the problem of an origin, whose fixes are worded as edits of the manifests."""
     problem = _problem_of(origin, search)
 
@@ -64,7 +64,7 @@ def problem_for_author(
     return CorrectedProblem(problem, corrected, for_author)
 
 
-def _problem_of(origin: RiskOrigin, search: OriginSearch | None) -> Problem:
+def _problem_of(origin: RiskOrigin, search: OriginSearch | None) -> AdviceProblem:
     from kschedx.advice.remedies.manifest_steps import STEPS, steps_for
 
     if isinstance(facts := origin.facts, RefusedChange):

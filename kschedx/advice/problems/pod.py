@@ -30,7 +30,7 @@ from kschedx.advice.trials.culprit import KEEPS_PLACE, keeps_place
 from kschedx.advice.trials.facts import ProblemFacts, is_in_rollout
 from kschedx.advice.trials.outcomes import Outcomes, shared_outcomes
 from kschedx.advice.trials.review import Review
-from kschedx.advice.wording.fixes import worded, wording_for
+from kschedx.advice.wording.fixes import word_candidate, wording_for
 from kschedx.base.record import cached_property, replace
 from kschedx.base.words import join_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
@@ -141,12 +141,12 @@ class PodProblem(EditProblem):
 
     def word(self, candidate: Candidate) -> Fix:
         if self.asked and candidate.edits == self.asked.edits:
-            return worded(candidate, wording_for(self.evidence.pod, self.evidence.cluster))
+            return word_candidate(candidate, wording_for(self.evidence.pod, self.evidence.cluster))
         if keeps_place(candidate, self.facts):
             candidate = candidate.with_rows(KEEPS_PLACE)
         if self.names_victims and candidate.outcome and not candidate.harm:
             candidate = candidate.with_rows(*eviction_rows(candidate.outcome, self.wording))
-        return worded(candidate.with_rows(*self._check_of_use(candidate)), self.wording)
+        return word_candidate(candidate.with_rows(*self._check_of_use(candidate)), self.wording)
 
     def with_remarks(self, fixes: Fixes) -> Fixes:
         """Add the warnings, unless a fix contradicts them or the advice is to wait."""
@@ -159,7 +159,7 @@ class PodProblem(EditProblem):
         ]
         fixes = replace(fixes, shows_all=self.all_fixes).or_check(last_check(self.evidence))
         if any(fix.remedy_kind is RemedyKind.WAIT for fix in fixes.items):
-            return replace(fixes, avoid=tuple(fix.described("") for fix in avoid))
+            return replace(fixes, avoid=tuple(fix.with_description("") for fix in avoid))
         tempting = temptations(self.evidence.pod, self.evidence.cluster, fixes.items)
         return replace(fixes, avoid=tuple(avoid), tempting=tuple(tempting))
 

@@ -5,7 +5,7 @@ from typing import Final
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edit, Edits, PodEdit, are_supported
-from kschedx.advice.harm import harm
+from kschedx.advice.harm import forbidden_reason
 from kschedx.advice.remedies.autoscaler.pools import is_up_to
 from kschedx.advice.remedies.autoscaler.remedy import with_note_on_pool
 from kschedx.advice.remedies.diagnosis_steps.table import proposer_for
@@ -118,7 +118,7 @@ class PodIncident(Incident):
             candidate = self.tested(candidate)
         else:
             candidate = self.outcomes.with_least_amounts(candidate, self.pod)
-        return candidate.with_harm(harm(candidate.edits, self.pod, self.cluster))
+        return candidate.with_harm(forbidden_reason(candidate.edits, self.pod, self.cluster))
 
     def _gets_further_than_waiting(self, fix: Candidate) -> bool:
         if not (fix.is_partial and fix.outcome) or fix.harm or fix.edits[0].scales_to:

@@ -11,7 +11,7 @@ from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.moves import replicas
 from kschedx.advice.edits.rollback import CorrectChange
 from kschedx.advice.fix import Fix, Fixes
-from kschedx.advice.pipeline import ManualProblem, Problem, advise
+from kschedx.advice.pipeline import AdviceProblem, ManualProblem, advise
 from kschedx.advice.problems.change_fixes import ChangeFixes
 from kschedx.advice.problems.change_incident import has_remedies, solve
 from kschedx.advice.problems.same_cause import by_cause
@@ -34,7 +34,7 @@ from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import Trial
-from kschedx.advice.wording.fixes import worded, wording_for
+from kschedx.advice.wording.fixes import word_candidate, wording_for
 from kschedx.base.record import cached_property, field, replace
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.detection.detectors.availability import preemptors_of
@@ -56,16 +56,18 @@ _MAX_GOALS: Final = 8
 """If the worst risk has no fix, this many risks are tried in all."""
 
 
-class RiskProblem(Problem):
+class RiskProblem(AdviceProblem):
     """The problem of removing one risk. If no edit does, the next risks are tried."""
 
     risk: Risk
     goals: Sequence[Goal]
     result: ChangeResult | None = None
     """The whole change, if it was assessed."""
-    of_origin: Callable[[RiskOrigin], Problem] = lambda origin: ManualProblem(steps_for(origin))
+    of_origin: Callable[[RiskOrigin], AdviceProblem] = lambda origin: ManualProblem(
+        steps_for(origin)
+    )
     """The function that gives the problem of the risk's origin, if the remedies find no fix."""
-    _of_origin: dict[Edits, Problem] = field(default_factory=dict)
+    _of_origin: dict[Edits, AdviceProblem] = field(default_factory=dict)
     """The edits that this problem has proposed, which it also prices and words."""
     _solved: list[Goal] = field(default_factory=list)
     _tried: dict[Edits, TriedFix] = field(default_factory=dict)
@@ -168,9 +170,13 @@ class RiskProblem(Problem):
         if candidate.harm:
             goal = self._solved[0]
             wording = wording_for(goal.pod(), goal.cluster, None if goal.rollout else "")
-            return worded(candidate, wording)
+            return word_candidate(candidate, wording)
         if (own := self._trial_of(candidate)) is None:
-            return worded(candidate, candidate.context) if candidate.context else Fix.of(candidate)
+            return (
+                word_candidate(candidate, candidate.context)
+                if candidate.context
+                else Fix.of(candidate)
+            )
         if keeps_place(candidate, self.facts):
             candidate = candidate.with_rows(KEEPS_PLACE)
         return own.worded(candidate)

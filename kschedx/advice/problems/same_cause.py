@@ -7,10 +7,10 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.trials.goal import Goal, Tried
 from kschedx.advice.wording.joint_fixes import with_parts, with_result_row
 from kschedx.base.record import replace
-from kschedx.base.words import agree, few_names
-from kschedx.changes.verdicts.risk import RiskCode
+from kschedx.base.words import inflect, join_few_names
 from kschedx.changes.detection.runs import drain_in
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.rows.outcomes import both_or_all
 from kschedx.diagnosis.rows.row import Label, Row
 
@@ -54,9 +54,11 @@ def for_all(fix: Fix, parts: Sequence[Fix], tried: Tried) -> Fix:
     is_rollout = tried.goal.rollout is not None
     left = [other.goal.name for other in tried.still_failing]
     if left and is_rollout:
-        stay = agree(len(left), "stays", "stay")
-        fix = fix.with_rows(Row(Label.NOTE, f"{few_names(left)} {stay} stuck"))
-    elif is_rollout and tried.others:
-        fix = with_result_row(fix, f"{both_or_all(len(tried.others) + 1)} rollouts complete")
+        stay = inflect(len(left), "stays", "stay")
+        fix = fix.with_rows(Row(Label.NOTE, f"{join_few_names(left)} {stay} stuck"))
+    elif is_rollout and tried.same_cause_results:
+        fix = with_result_row(
+            fix, f"{both_or_all(len(tried.same_cause_results) + 1)} rollouts complete"
+        )
     edited = tried.goal.edits_of_others(tried.trial)
     return with_parts(fix, parts, [each.name for each in tried.goal.alike if each.owner in edited])

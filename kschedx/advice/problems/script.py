@@ -6,7 +6,7 @@ from itertools import takewhile
 from typing import Any, Final
 
 from kschedx.advice.candidate import Candidate
-from kschedx.advice.pipeline import ManualProblem, Problem, advise
+from kschedx.advice.pipeline import AdviceProblem, ManualProblem, advise
 from kschedx.advice.problems.change_fixes import ChangeFixes
 from kschedx.advice.problems.corrected import CorrectedProblem
 from kschedx.advice.problems.origin import problem_for_author
@@ -24,14 +24,14 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ManifestChange, plan_apply
 from kschedx.changes.deploy.simulated import SimulatedScript
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import origin_of
 from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.detectors.namespaces import is_namespace_loss
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import origin_of
 from kschedx.model.api.field_paths import with_field
 from kschedx.model.snapshot.files.manifests import parse_manifests
-from kschedx.replay.apiserver.corrections import Correction
+from kschedx.replay.apiserver.corrections import FieldCorrection
 from kschedx.replay.apiserver.write import Write
 
 _QUICK: Final = {"order": "worst", "new_pods": False}
@@ -42,7 +42,7 @@ def script_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool)
     script = run.scenario.with_step(ends_with=None)
     options = replace(result.options, undo=False, explains=0)
 
-    def reassess(corrections: Sequence[Correction], in_all_orders: bool) -> ChangeResult:  # noqa: FBT001
+    def reassess(corrections: Sequence[FieldCorrection], in_all_orders: bool) -> ChangeResult:  # noqa: FBT001
         scenario = script.with_step(corrections=corrections)
         return assess(scenario, options if in_all_orders else replace(options, **_QUICK))
 
@@ -55,7 +55,7 @@ def script_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool)
     else:
         corrected = corrections_for(change, worst[0]) if worst else Corrected()
     corrected = _with_workarounds(corrected, run)
-    problem: Problem = ManualProblem(())
+    problem: AdviceProblem = ManualProblem(())
     if result.assessment.risks:
         problem = replace(RiskProblem.of_change(result, wants_all=wants_all), of_origin=_of_origin)
     problem = CorrectedProblem(problem, corrected)
@@ -71,7 +71,7 @@ def script_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool)
     )
 
 
-def _of_origin(origin: RiskOrigin) -> Problem:
+def _of_origin(origin: RiskOrigin) -> AdviceProblem:
     return problem_for_author(origin, OriginSearch())
 
 

@@ -12,7 +12,7 @@ from kschedx.advice.problems.edit_problem import EditProblem
 from kschedx.advice.remedies.moves.plans import MAX_WAITING
 from kschedx.advice.remedies.moves.search import MoveSearch
 from kschedx.advice.remedies.new_nodes.counts import NodePlan, find_competitors, plan_nodes
-from kschedx.advice.remedies.new_nodes.models import copies_for
+from kschedx.advice.remedies.new_nodes.models import node_copy_edits
 from kschedx.advice.remedy_kinds import RemedyKind, Side
 from kschedx.advice.trials.outcomes import Outcomes
 from kschedx.advice.trials.review import Review
@@ -22,7 +22,7 @@ from kschedx.base.words import format_count
 from kschedx.base.work import MAX_EXTRA_WORK
 from kschedx.diagnosis.rows.evictions import eviction_rows
 from kschedx.diagnosis.rows.outcomes import scheduled_pods
-from kschedx.diagnosis.rows.row import Label, Row, simulated
+from kschedx.diagnosis.rows.row import Label, Row, result_row
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.target_pools import TargetPools
@@ -68,7 +68,7 @@ class SharedProblem(EditProblem):
     def _new_nodes(self, views: Sequence[PodView]) -> Iterator[Candidate]:
         """Yield the new nodes that may give room to all the pods."""
         cluster, scheduler, pods = self.cluster, self.scheduler, self.pods
-        for node in islice(copies_for(views[0], TargetPools(pods[0], cluster)), _MAX_MODELS):
+        for node in islice(node_copy_edits(views[0], TargetPools(pods[0], cluster)), _MAX_MODELS):
             if node.needs_new_pool:
                 continue
             competitors = find_competitors(node, views, cluster, scheduler)
@@ -107,7 +107,7 @@ def for_all_workloads(fix: Fix, pods: Sequence[Pod], outcomes: Outcomes | None) 
     if outcome is None or outcome.not_checked:
         return None
     rows = (
-        simulated(f"{start}{scheduled_pods(outcome)}"),
+        result_row(f"{start}{scheduled_pods(outcome)}"),
         *(dip.row for dip in fix.dips),
         *(Row(Label.HARM, text) for text in fix.drawbacks),
         *eviction_rows(outcome, Wording(cluster, "", pods[0])),

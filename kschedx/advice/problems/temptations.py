@@ -6,7 +6,7 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.claims import affinity_of, bound_volumes, is_own_claim
+from kschedx.model.cluster.claims import bound_volumes, is_own_claim, volume_node_affinity
 from kschedx.model.cluster.ownership import pods_in_namespace, workload_kind
 from kschedx.model.cluster.unused_claims import is_unused
 from kschedx.model.cluster.views import ClusterView
@@ -39,7 +39,9 @@ def _last_replica(pod: Pod, cluster: ClusterView) -> Pod | None:
 def _claim_warnings(pod: Pod, cluster: ClusterView) -> Iterator[str]:
     for key, volume in bound_volumes(pod, cluster.snapshot):
         claim = cluster.snapshot.all(PersistentVolumeClaim)[key]
-        if (affinity_of(volume) or is_own_claim(key, pod)) and not is_unused(claim, pod, cluster):
+        if (volume_node_affinity(volume) or is_own_claim(key, pod)) and not is_unused(
+            claim, pod, cluster
+        ):
             is_deleted = volume.spec.persistent_volume_reclaim_policy == "Delete"
             loss = (
                 "its data would be lost" if is_deleted else "the pod would start without its data"

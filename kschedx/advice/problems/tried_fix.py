@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import takewhile
 from typing import Any, Final, cast
 
-from kschedx.advice.candidate import Candidate, steps
+from kschedx.advice.candidate import Candidate, steps_for_edits
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.availability import SetScalerLimits
 from kschedx.advice.edits.creation import FILL_IN_VALUES, ProvideKeys
@@ -31,17 +31,17 @@ from kschedx.advice.repetition import Occasion, Repetition
 from kschedx.advice.trials.goal import Goal, Tried
 from kschedx.advice.trials.next_drain import repeat_drain
 from kschedx.advice.trials.next_rollout import repeat_rollout
-from kschedx.advice.wording.fixes import worded, wording_for
+from kschedx.advice.wording.fixes import word_candidate, wording_for
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.base.words import agree, few_names, format_count, join_names
-from kschedx.changes.verdicts.risk import Risk, RiskCode
-from kschedx.changes.verdicts.same_risk import grouped_risks, shared_clause
-from kschedx.changes.detection.runs import script_in
+from kschedx.base.words import format_count, inflect, join_few_names, join_names
+from kschedx.changes.detection.runs import as_script_run
 from kschedx.changes.scenarios.drain.damage import long_grace_period
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
-from kschedx.diagnosis.rows.effects import workload_name
+from kschedx.changes.verdicts.risk import Risk, RiskCode
+from kschedx.changes.verdicts.same_risk import grouped_risks, shared_clause
+from kschedx.diagnosis.rows.effects import effect_workload_name
 from kschedx.diagnosis.rows.outcomes import both_or_all
-from kschedx.diagnosis.rows.row import Label, Row, simulated
+from kschedx.diagnosis.rows.row import Label, Row, result_row
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload, strategy_of
@@ -98,7 +98,7 @@ class TriedFix(Record, dict=True):
             gets_change_refused=tried.defeats_change,
             parts=tuple(part._as_part() for part in self._parts),
         )
-        if not goal.drain and script_in(goal.run):
+        if not goal.drain and as_script_run(goal.run):
             candidate = replace(candidate, risks_in_trial=tuple(risk.key for risk in tried.risks))
         if not goal.drain and (self._is_in_manifest or _is_undone_by_change(candidate, goal)):
             candidate = candidate.for_manifests()
@@ -116,7 +116,9 @@ class TriedFix(Record, dict=True):
     def _parts(self) -> list[TriedFix]:
         """The same trial for each other workload that it edits."""
         edited = self.tried.goal.edits_of_others(self.tried.trial)
-        return [TriedFix(other) for other in self.tried.others if other.goal.owner in edited]
+        return [
+            TriedFix(other) for other in self.tried.same_cause_results if other.goal.owner in edited
+        ]
 
     def _as_part(self) -> Candidate:
         return self.priced(Candidate(self._edits).with_outcome(self.tried.outcome))
@@ -149,14 +151,14 @@ class TriedFix(Record, dict=True):
 
     def _worded_part(self, candidate: Candidate) -> Fix:
         if self.tried.goal.rollout is not None:
-            return worded(candidate, self._words)
-        fix = worded(replace(candidate, outcome=None, nodes=()), self._words)
+            return word_candidate(candidate, self._words)
+        fix = word_candidate(replace(candidate, outcome=None, nodes=()), self._words)
         return replace(fix, steps=(*fix.steps, *_wait_for_rollout(fix, self.tried)))
 
     def _worded_for_one(self, candidate: Candidate) -> Fix:
         tried, goal = self.tried, self.tried.goal
         if goal.blockers is not None:
-            fix = _in_working_order(worded(_with_duration(candidate, tried), self._words))
+            fix = _in_working_order(word_candidate(_with_duration(candidate, tried), self._words))
             fix = with_node_steps(fix, goal.blockers.stuck)
             return fix.with_rows(*_added_harm(tried, _IN_OUTCOME))
         if goal.rollout is not None:
@@ -168,9 +170,9 @@ class TriedFix(Record, dict=True):
                 candidate = candidate.with_rows(Row(Label.NOTE, f"do this for all pods of {names}"))
             if not candidate.lasts:  # otherwise, the whole next rollout is known to complete
                 candidate = tried.with_next_rollout(candidate)
-            return worded(candidate, self._words)
+            return word_candidate(candidate, self._words)
         candidate = candidate.with_rows(*_result(tried), *_added_harm(tried))
-        fix = worded(replace(candidate, outcome=None, nodes=()), self._words)
+        fix = word_candidate(replace(candidate, outcome=None, nodes=()), self._words)
         made = *fix.steps, *_wait_for_rollout(fix, tried)
         return replace(fix, outcome=candidate.outcome, nodes=candidate.nodes, steps=made)
 
@@ -255,13 +257,15 @@ class TriedFix(Record, dict=True):
     def _steps(self) -> tuple[Step, ...]:
         """Return the steps before the change, and then those that must follow it."""
         later = list(filter(self.tried.goal.must_follow, self._edits))
-        made = steps([edit for edit in self._edits if edit not in later], self._pod, self._cluster)
+        made = steps_for_edits(
+            [edit for edit in self._edits if edit not in later], self._pod, self._cluster
+        )
         model = self.tried.trial.model
         if model and model.steps and model.edits == self._edits and not self._is_in_manifest:
             made = model.steps  # they have what to check first
         if any(isinstance(edit, ProvideKeys) and edit.command for edit in self._edits):
             made = (FILL_IN_VALUES, *made)
-        later_steps = steps(later, self._pod, self._cluster)
+        later_steps = steps_for_edits(later, self._pod, self._cluster)
         if all(_is_in_applied_manifest(step, self.tried.goal) for step in later_steps):
             return *made, *(replace(step, command="") for step in later_steps)
         return *made, _MAKE_CHANGE, *later_steps
@@ -269,7 +273,7 @@ class TriedFix(Record, dict=True):
     def _steps_before_drain(self) -> tuple[Step, ...]:
         tried, cluster = self.tried, self.tried.goal.cluster
         assert tried.drain is not None
-        made = tried.trial.steps or steps(self._edits, self._pod, cluster)
+        made = tried.trial.steps or steps_for_edits(self._edits, self._pod, cluster)
         return tuple(
             # The budget still makes the drain wait for the pods that do get Ready.
             replace(edit, waits=False).linked_step(self._pod, cluster)
@@ -324,7 +328,7 @@ def _wait_for_rollout(fix: Fix, tried: Tried) -> Iterator[Step]:
 
 def _is_undone_by_change(fix: Candidate, goal: Goal) -> bool:
     """Return whether the change writes a field that the fix would patch before it."""
-    if not (script := script_in(goal.run)):
+    if not (script := as_script_run(goal.run)):
         return False
     writes = [write for end in script.ends for write in end.request.sent]
     return any(
@@ -401,7 +405,7 @@ def _result(tried: Tried) -> Iterator[Row]:
     if goal.cron_job(goal.owner):
         result = "the next Job of {name} starts"
     text = result.format(
-        name=goal.risk.workload if goal.cron_job(goal.owner) else workload_name(effect),
+        name=goal.risk.workload if goal.cron_job(goal.owner) else effect_workload_name(effect),
         after=after,
         lowest=lowest,
     )
@@ -411,16 +415,19 @@ def _result(tried: Tried) -> Iterator[Row]:
         if risk.code is goal.risk.code and risk.workload != goal.risk.workload and risk.workload
     }
     if helped := len(others - {risk.key for risk in tried.risks}):
-        text += f", and {format_count(helped, 'more workload')} {agree(helped, 'is', 'are')} helped"
+        text += (
+            f", and {format_count(helped, 'more workload')} {inflect(helped, 'is', 'are')} helped"
+        )
         if goal.risk.code is RiskCode.NO_RESTART and helped == len(others):
             text = f"{both_or_all(helped + 1)} workloads could get new pods"
-    yield simulated(text)
+    yield result_row(text)
     if placed := tried.outcome.others_placed:
-        yield Row(Label.RESULT, f"also schedules {few_names(placed)}", is_replayed=True)
+        yield Row(Label.RESULT, f"also schedules {join_few_names(placed)}", is_replayed=True)
     if left := len(others) - helped:
         yield Row(
             Label.NOTE,
-            f"{format_count(left, 'other workload')} still {agree(left, 'has', 'have')} that risk",
+            f"{format_count(left, 'other workload')} still "
+            f"{inflect(left, 'has', 'have')} that risk",
         )
 
 

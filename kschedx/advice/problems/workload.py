@@ -5,15 +5,15 @@ from collections.abc import Callable, Sequence
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.rollback import UndoRollout
 from kschedx.advice.fix import Fix
-from kschedx.advice.pipeline import Problem
-from kschedx.advice.prices import in_context
+from kschedx.advice.pipeline import AdviceProblem
+from kschedx.advice.prices import price_for_own_pod
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_step
 from kschedx.advice.repetition import Repetition
 from kschedx.advice.trials.facts import ProblemFacts, is_in_rollout
 from kschedx.advice.trials.outcomes import Outcomes
 from kschedx.advice.trials.review import Review
-from kschedx.advice.wording.fixes import worded, wording_for
+from kschedx.advice.wording.fixes import word_candidate, wording_for
 from kschedx.base.record import cached_property, replace
 from kschedx.diagnosis.explain.diagnoses.workloads.refusals import Refused
 from kschedx.diagnosis.explain.diagnoses.workloads.states import (
@@ -39,7 +39,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.control_plane import ControlPlane
 
 
-class WorkloadProblem(Problem):
+class WorkloadProblem(AdviceProblem):
     """The problem of `why` for a workload itself."""
 
     found: Investigation
@@ -76,7 +76,9 @@ class WorkloadProblem(Problem):
         return outcomes.repeat(candidate.edits, candidate.context.pod)
 
     def word(self, candidate: Candidate) -> Fix:
-        return worded(candidate, candidate.context) if candidate.context else Fix.of(candidate)
+        return (
+            word_candidate(candidate, candidate.context) if candidate.context else Fix.of(candidate)
+        )
 
     @cached_property
     def _plane(self) -> ControlPlane:
@@ -95,7 +97,7 @@ class WorkloadProblem(Problem):
 
             solver = RefusalSolver(item, evidence.snapshot, self._plane)
             solved, words = solver.solve(review, self.found), solver.wording(new=False)
-            found = [in_context(each, words) for each in solved]
+            found = [price_for_own_pod(each, words) for each in solved]
             may_roll_back = isinstance(diagnosis, Refused)
         elif isinstance(diagnosis, SelectsNoNode):
             found = manual
@@ -111,7 +113,7 @@ class WorkloadProblem(Problem):
         evidence, step = self.found.evidence, candidate.manual_step
         pod = next(iter(unready(subject_of(evidence).pods)), None)
         if pod and step and any(edit.corrects or edit.changes_strategy for edit in step.edits):
-            return in_context(candidate, wording_for(pod, evidence.cluster))
+            return price_for_own_pod(candidate, wording_for(pod, evidence.cluster))
         return candidate
 
     def _rollback(self, item: Rollable, manual: Sequence[Candidate]) -> Candidate | None:
@@ -138,7 +140,7 @@ class WorkloadProblem(Problem):
         new = pod_from_template(item.template, item, item.name, {}, "")
         pod = next(iter(unready(pods)), new)
         fix = rollback_fix(undo, pod, item, Outcomes(self._plane, cluster))
-        return fix and in_context(fix, wording_for(pod, cluster))
+        return fix and price_for_own_pod(fix, wording_for(pod, cluster))
 
 
 def _with_next_run(item: Object, snapshot: Snapshot) -> Object:

@@ -20,7 +20,7 @@ from kschedx.changes.detection.detectors.availability import preemptors_of
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.explain.forecasts.higher_priority import MAX_USER_PRIORITY, priority_for
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import CPU, MEMORY, amount
+from kschedx.model.api.quantity import CPU, MEMORY, scheduler_amount
 from kschedx.model.api.scheduling import PREEMPT_NEVER, PriorityClass
 from kschedx.model.api.workloads.workload import Rollable, Workload
 from kschedx.model.cluster.ownership import Owner, pods_of
@@ -86,10 +86,10 @@ def _smaller_requests(item: Workload, stored: Workload | None) -> Iterator[Lower
     old = {each.name: each for each in stored.template.spec.containers} if stored else {}
     for new in item.template.spec.containers:
         for name in (CPU, MEMORY):
-            now = amount(name, new.resources.requests.get(name, 0))
+            now = scheduler_amount(name, new.resources.requests.get(name, 0))
             least = now // _SMALLEST_SHARE // smallest_amount(name) * smallest_amount(name)
             if new.name in old:
-                least = amount(name, old[new.name].resources.requests.get(name, 0))
+                least = scheduler_amount(name, old[new.name].resources.requests.get(name, 0))
             if 0 < least < now:
                 yield LowerRequest(name, now, least, new.name)
 

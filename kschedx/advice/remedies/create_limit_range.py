@@ -20,11 +20,11 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Container, Pod
 from kschedx.model.api.policy import LimitRange, LimitRangeItem, LimitRangeSpec, ResourceQuota
-from kschedx.model.api.quantity import CPU, MEMORY, Quantity, nano
+from kschedx.model.api.quantity import CPU, MEMORY, Quantity, to_nano
 from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.addition import changes_additions, is_injected
-from kschedx.model.cluster.mutations.example import workload_of
+from kschedx.model.cluster.mutations.example import example_workload_of
 from kschedx.model.cluster.mutations.examples import examples_in, mutators_of
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
@@ -170,12 +170,12 @@ def _injected_elsewhere(
 
 def _injections(pod: Pod, snapshot: Snapshot) -> Iterator[dict[str, Container]]:
     webhooks, examples, done = set(mutators_of(pod, snapshot)), examples_in(snapshot), set()
-    if any(map(examples.has_pods, filter(None, [workload_of(pod, snapshot)]))):
+    if any(map(examples.has_pods, filter(None, [example_workload_of(pod, snapshot)]))):
         return  # its own pods show what it gets
     if not webhooks:
         return
     for other in examples.snapshot.all(Pod).values():
-        if (owner := workload_of(other, snapshot)) is not None and owner not in done:
+        if (owner := example_workload_of(other, snapshot)) is not None and owner not in done:
             done.add(owner)
             is_alike = set(mutators_of(other, snapshot)) == webhooks
             if example := examples.of_workload(owner) if is_alike else None:
@@ -189,7 +189,7 @@ def _amount(side: str, resource: str, lacking: Collection[Container | None]) -> 
     if None in lacking:
         return f"{resource.upper()}_LIMIT"
     requests = (each.resources.requests.get(resource, 0) for each in lacking if each)
-    return str(max(USUAL_AMOUNTS[resource], *requests, key=nano))
+    return str(max(USUAL_AMOUNTS[resource], *requests, key=to_nano))
 
 
 def _step(edit: CreateLimitRange, names: list[str]) -> ManualStep:
@@ -219,20 +219,20 @@ def defaults_for_all(item: Workload, quota: str, snapshot: Snapshot) -> CreateLi
     hard = {field: most for key, most in stored.spec.hard.items() if (field := _field(key))}
     pods = [pod for pod in pods_in_namespace(snapshot, item.namespace) if not pod.terminal]
     lacking = (pod for pod in pods if any(_lacks(c, hard) for c in containers_of(pod.spec)))
-    if not {workload_of(pod, snapshot) for pod in lacking} - {None, Owner.of(item)}:
+    if not {example_workload_of(pod, snapshot) for pod in lacking} - {None, Owner.of(item)}:
         return None
     specs = item.template.spec, *(pod.spec for pod in pods)
     containers = [each for spec in specs for each in containers_of(spec)]
     amounts = []
     for side, resource in sorted(set().union(*(_lacks(each, hard) for each in containers))):
         own = [getattr(each.resources, side).get(resource, 0) for each in containers]
-        share = (nano(hard[side, resource]) - sum(map(nano, own))) // own.count(0)
+        share = (to_nano(hard[side, resource]) - sum(map(to_nano, own))) // own.count(0)
         least = _amount(side, resource, [c for c in containers if _lacks(c, [(side, resource)])])
-        if nano(least) > share:
+        if to_nano(least) > share:
             return None  # the quota would be full before all pods are replaced
         # A low limit kills or slows an app. Half of the room stays free for rollouts.
-        higher = (e for e in _LIMITS[resource] if side == LIMITS and nano(e) * 2 <= share)
-        amounts.append((side, resource, max([least, *higher], key=nano)))
+        higher = (e for e in _LIMITS[resource] if side == LIMITS and to_nano(e) * 2 <= share)
+        amounts.append((side, resource, max([least, *higher], key=to_nano)))
         if (REQUESTS, resource) not in hard:  # it would default to the limit
             amounts.append((REQUESTS, resource, USUAL_AMOUNTS[resource]))
     return CreateLimitRange(item.namespace, tuple(amounts))
@@ -255,7 +255,7 @@ def _required_amounts(required: str, pod: Pod) -> SetResources:
     amounts = tuple(
         (
             container.name,
-            max(USUAL_AMOUNTS[name], container.resources.requests.get(name, 0), key=nano),
+            max(USUAL_AMOUNTS[name], container.resources.requests.get(name, 0), key=to_nano),
         )
         for container in containers_of(pod.spec)
         if name not in getattr(container.resources, side or "requests")

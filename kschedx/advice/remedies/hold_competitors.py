@@ -10,9 +10,9 @@ from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.incident import Proposal
 from kschedx.advice.trials.search import Trial
 from kschedx.base.record import replace
-from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.changes.scenarios.rollout.report import RolloutRun
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.api.pod import PodSchedulingGate
 
 _MAX_HELD_GROUPS: Final = 5

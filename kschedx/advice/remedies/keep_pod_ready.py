@@ -21,7 +21,7 @@ from kschedx.model.cluster.placement import HOSTNAME, ZONE
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import key_of
-from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.effect_reader import active_pods_of
 
 
 class SpreadReplicas(PodEdit):
@@ -126,7 +126,7 @@ def _for_outage(goal: Goal) -> Iterator[Edits]:
         if is_deployment:
             yield (StartNewPodsFirst(key, 1, 0),)
         return
-    pods = pods_under(goal.owner, world.initial.store)
+    pods = active_pods_of(goal.owner, world.initial.store)
     nodes = (
         tuple(sorted(changed_nodes(goal) & goal.cluster.nodes.keys()))
         if not world.failed_nodes

@@ -8,8 +8,8 @@ from kschedx.advice.edits.edit import Edits
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.goal import Goal
 from kschedx.changes.deploy.simulated import SimulatedScript
+from kschedx.changes.detection.runs import as_script_run
 from kschedx.changes.verdicts.risk import RiskCode
-from kschedx.changes.detection.runs import script_in
 from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectIdentity, ObjectName
@@ -23,7 +23,7 @@ def _for_replicas(goal: Goal) -> Iterator[Edits]:
     old, new = goal.run.world.initial.store.workloads.get(goal.owner), goal.item()
     if old is None or not isinstance(new, Scalable) or old.replicas == new.replicas:
         return
-    script = script_in(goal.run)
+    script = as_script_run(goal.run)
     writers = (
         end.command.verb for end in (script.ends if script else ()) if goal.owner in end.subjects
     )

@@ -7,7 +7,7 @@ from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.edits.nodes import LabelNode, LabelNodes
-from kschedx.advice.harm import harm
+from kschedx.advice.harm import forbidden_reason
 from kschedx.advice.remedies.relax_node_rules import has_data_on_node
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.facts import ProblemFacts
@@ -130,7 +130,7 @@ def labels_for_all(edit: LabelNode, pod: Pod, cluster: ClusterView, scheduler: S
 def _opens(edit: LabelNode, pod: Pod, cluster: ClusterView, scheduler: Scheduler) -> bool:
     after = edit.apply_to_cluster(cluster)
     fits = edit.node in scheduler.place(after.view(pod), after).feasible
-    return fits and not harm((edit,), pod, cluster)
+    return fits and not forbidden_reason((edit,), pod, cluster)
 
 
 def spreads_label(candidate: Candidate, problem: ProblemFacts) -> bool:

@@ -34,7 +34,7 @@ from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNo
 from kschedx.model.api.metrics import PodMetrics
 from kschedx.model.api.pod import Container, Pod
 from kschedx.model.api.policy import ResourceQuota
-from kschedx.model.api.quantity import CPU, MEMORY, amount, full_amount
+from kschedx.model.api.quantity import CPU, MEMORY, full_amount, scheduler_amount
 from kschedx.model.api.vertical_autoscaler import VpaUpdates, has_startup_boost
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.workload import Rollable, Workload
@@ -57,7 +57,7 @@ from kschedx.model.cluster.use import (
     was_oom_killed,
 )
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.cluster.workload_progress import living, outdated
+from kschedx.model.cluster.workload_progress import active_pods, outdated
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.engine.causes.room import InsufficientResource
@@ -94,7 +94,8 @@ def _for_full_node(cause: InsufficientResource, on: PodAndRejectingNode) -> Iter
 def _largest_containers(pod: Pod, resource: str) -> list[Container]:
     containers = (*pod.spec.containers, *pod.spec.init_containers)
     requested = [
-        amount(resource, container.resources.requests.get(resource, 0)) for container in containers
+        scheduler_amount(resource, container.resources.requests.get(resource, 0))
+        for container in containers
     ]
     places = sorted(range(len(containers)), key=lambda place: -requested[place])
     return [containers[place] for place in sorted(places[:_MAX_CONTAINERS])]
@@ -114,7 +115,9 @@ def _where_request_is_set(edit: LowerRequest, on: PodAndRejectingNode) -> Edit |
     workload = template_owner(on.pod.pod, on.cluster.snapshot)
     if workload is not None:
         for container in workload.template.spec.containers:
-            written = amount(edit.resource, container.resources.requests.get(edit.resource, 0))
+            written = scheduler_amount(
+                edit.resource, container.resources.requests.get(edit.resource, 0)
+            )
             if (container.name, written) == (edit.container, edit.before):
                 return edit
     return CapRequest(
@@ -132,8 +135,8 @@ def _for_refusal(refusal: CreationRefusal, item: Workload, admission: Admission)
         if container is None:
             return
         resource = refusal.resource
-        before = amount(resource, container.resources.requests.get(resource, 0))
-        after = amount(resource, refusal.accepted["requests"])
+        before = scheduler_amount(resource, container.resources.requests.get(resource, 0))
+        after = scheduler_amount(resource, refusal.accepted["requests"])
         if after < before:
             cut = LowerRequest(resource, before, after, container.name)
             is_deep = after * 2 < before
@@ -152,7 +155,7 @@ def was_too_little(cut: LowerRequest, pod: Pod, cluster: ClusterView) -> bool:
 
 def pods_in_rollout(item: Workload, admission: Admission) -> int:
     """Return how many pods the workload has at most, while it replaces them."""
-    has_pods = bool(living(pods_of(admission.snapshot, item)))
+    has_pods = bool(active_pods(pods_of(admission.snapshot, item)))
     surge = item.surge_pods if isinstance(item, Rollable) and has_pods else 0
     return item.desired_pods + surge
 
@@ -161,7 +164,10 @@ def _as_in_running_pods(edit: LowerRequest, pods: Sequence[Pod]) -> LowerRequest
     """Back a deep cut by the Ready pods, if they need no more than is left."""
     containers = (each for pod in pods if pod.ready for each in containers_of(pod.spec))
     requests = (each.resources.requests for each in containers if each.name == edit.container)
-    most = max((amount(edit.resource, each.get(edit.resource, 0)) for each in requests), default=0)
+    most = max(
+        (scheduler_amount(edit.resource, each.get(edit.resource, 0)) for each in requests),
+        default=0,
+    )
     is_enough = 0 < most <= edit.after
     return replace(edit, after=most, as_in="its running pods request") if is_enough else edit
 
@@ -176,15 +182,19 @@ def cut_for_quota(
     written = [container for container in spec.containers if container.name not in overwritten]
     if name not in (CPU, MEMORY) or not written:
         return None
-    pods = living(pods_of(snapshot, item))
+    pods = active_pods(pods_of(snapshot, item))
     views = (PodView.of(pod, Accounting.of(admission.server)) for pod in pods)
     hard = full_amount(name, snapshot.all(ResourceQuota)[refusal.quota].spec.hard[resource])
     room = hard - refusal.used + sum(quota_use(view, resource) for view in views)
     before, container = max(
-        (amount(name, each.resources.requests.get(name, 0)), each.name) for each in written
+        (scheduler_amount(name, each.resources.requests.get(name, 0)), each.name)
+        for each in written
     )
     share = room // max(count, 1)
-    if any(amount(name, c.resources.requests.get(name, 0)) > share for c in spec.init_containers):
+    if any(
+        scheduler_amount(name, c.resources.requests.get(name, 0)) > share
+        for c in spec.init_containers
+    ):
         return None
     most = share - (refusal.need - before)
     amounts = (after for after in lower_requests(name, before) if after <= most < before)
@@ -202,7 +212,7 @@ def lower_without_surge(refusal: CreationRefusal, item: Workload, admission: Adm
     """
     if not (isinstance(refusal, QuotaRefusal) and refusal.need and isinstance(item, Deployment)):
         return ()
-    pods = living(pods_of(admission.snapshot, item))
+    pods = active_pods(pods_of(admission.snapshot, item))
     ready = sum(pod.ready for pod in pods)
     lower = cut_for_quota(refusal, item, admission, item.desired_pods)
     if not (lower and 0 < ready < item.desired_pods) or outdated(item, pods, admission.snapshot):
@@ -230,7 +240,9 @@ def cuts_request(candidate: Candidate, problem: ProblemFacts) -> bool:
     if not (problem.evidence or problem.exceeds_quota):
         return False
     node_may_come = any(each.remedy_kind is RemedyKind.WAIT for each in problem.others)
-    never_met = problem.evidence.never_met if problem.evidence and not node_may_come else ()
+    never_met = (
+        problem.evidence.oversized_resources if problem.evidence and not node_may_come else ()
+    )
     return any(
         edit.resource not in never_met and not _keeps_what_it_had(edit, problem)
         for edit in candidate.edits

@@ -10,8 +10,7 @@ from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.words import join_names, noun_and_names
 from kschedx.changes.deploy.manifests.scaling import ReplicasReset
-from kschedx.changes.verdicts.origin import RiskFacts, RiskOrigin
-from kschedx.changes.detection.detectors.namespaces import namespaces_in_words
+from kschedx.changes.detection.detectors.namespaces import describe_namespaces
 from kschedx.changes.detection.facts import (
     ApplyConflict,
     BudgetNeverAllows,
@@ -32,6 +31,7 @@ from kschedx.changes.detection.facts import (
     UnknownRelease,
     UnservedKind,
 )
+from kschedx.changes.verdicts.origin import RiskFacts, RiskOrigin
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.policy import PodDisruptionBudget
@@ -200,7 +200,7 @@ def _retain_claims(facts: ClaimsNotRetained, name: ObjectName) -> tuple[Candidat
 
 
 def _keep_namespaces(facts: LostNamespaces, _: ObjectName) -> tuple[Candidate, ...]:
-    action = _KEEP_NAMESPACES[facts.how].format(namespaces_in_words(facts.names))
+    action = _KEEP_NAMESPACES[facts.how].format(describe_namespaces(facts.names))
     return manual_fixes(action, "no namespace is deleted")
 
 

@@ -12,7 +12,7 @@ from kschedx.base.similar import closest_names
 from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import SELECTED_NODE, WAIT_FOR_FIRST_CONSUMER, PersistentVolumeClaim
-from kschedx.model.cluster.claims import claim_name, class_of
+from kschedx.model.cluster.claims import claim_name, storage_class_name
 from kschedx.model.cluster.names import relative_name
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.references import ObjectIdentity
@@ -71,7 +71,7 @@ def _for_unbound_claim(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits
         elif not isinstance(cause, ClaimNotFound):
             continue
         # Of the classes that work, the search keeps the first, so only the likeliest is tried.
-        wanted = class_of(claim) if isinstance(cause, ClaimNotBound) else ""
+        wanted = storage_class_name(claim) if isinstance(cause, ClaimNotBound) else ""
         classes = classes_by_use(cluster.snapshot)
         late = [c.name for c in classes if c.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER]
         for name in closest_names(wanted, late, 1) or late[:_MAX_CLASSES]:

@@ -10,10 +10,10 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.search import Trial
 from kschedx.base.record import replace
-from kschedx.base.words import agree, capitalized, few_names, join_all
+from kschedx.base.words import capitalized, inflect, join_all, join_few_names
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.cluster.start_obstacles import KeyMismatch
-from kschedx.model.snapshot.admission.requirements import Requirement, requirements_of
+from kschedx.model.snapshot.admission.requirements import RequiredObject, requirements_of
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
@@ -40,7 +40,7 @@ def for_missing_keys(goal: Goal) -> Iterator[Trial]:
     yield Trial(tuple(wanted.values()), is_exact=True)
 
 
-def _keys_needed(needed: Requirement, live: LivePod, world: World) -> list[str]:
+def _keys_needed(needed: RequiredObject, live: LivePod, world: World) -> list[str]:
     """Return the missing key, or all that the pod needs of a missing object."""
     if needed.key:
         return [needed.key]
@@ -53,10 +53,10 @@ def _keys_needed(needed: Requirement, live: LivePod, world: World) -> list[str]:
 def use_existing_keys(keys: KeyMismatch | None) -> Iterator[ManualStep]:
     """Yield the step that names the object's other keys. Only a person knows what they hold."""
     if keys and len(keys.unused) >= len(keys.lacking):
-        own = agree(len(keys.lacking), "a key", "keys")
+        own = inflect(len(keys.lacking), "a key", "keys")
         yield ManualStep(
             f"Replace {join_all(keys.lacking)} with {own} that {keys.source} has "
-            f"({few_names(keys.unused)}), if that was meant",
+            f"({join_few_names(keys.unused)}), if that was meant",
             result="the pod starts",
             remedy=RemedyKind.CORRECT_VALUE,
             is_guess=True,

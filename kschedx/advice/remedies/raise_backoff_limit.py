@@ -8,8 +8,8 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.goal import Goal
 from kschedx.base.record import replace
-from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.changes.scenarios.missing_pods import failure_of
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.cluster.references import ObjectIdentity

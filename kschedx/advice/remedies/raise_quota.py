@@ -24,7 +24,7 @@ from kschedx.model.cluster.quotas import (
     quota_use,
 )
 from kschedx.model.cluster.round_amounts import round_up
-from kschedx.model.cluster.workload_progress import living, outdated
+from kschedx.model.cluster.workload_progress import active_pods, outdated
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import key_of
 
@@ -39,7 +39,7 @@ def missing_pods(refusal: QuotaRefusal, item: Workload, admission: Admission) ->
     if refusal.resource == REPLICA_SETS:
         return 1
     snapshot = admission.snapshot
-    pods = living(pods_of(snapshot, item))
+    pods = active_pods(pods_of(snapshot, item))
     stored = snapshot.get(type(item), key_of(item)) or item
     rolls = stored.template != item.template or bool(outdated(item, pods, snapshot))
     most = pods_in_rollout(item, admission) if rolls else item.desired_pods
@@ -57,7 +57,7 @@ def _raised(refusal: QuotaRefusal, item: Workload, admission: Admission) -> Rais
     surge = 0 if resource == REPLICA_SETS else _largest_surge_pod(refusal, item, admission)
     if not surge:
         return edit
-    lacking = item.desired_pods - len(living(pods_of(snapshot, item)))
+    lacking = item.desired_pods - len(active_pods(pods_of(snapshot, item)))
     at_rest = present_use(refusal, admission) + refusal.need * lacking
     return replace(edit, for_rollout=round_up(counted, at_rest + surge))
 
@@ -79,7 +79,7 @@ def _largest_surge_pod(refusal: QuotaRefusal, item: Workload, admission: Admissi
     # Only a quota without scopes surely counts the pods of the others.
     is_shared = not (quota.spec.scopes or quota.spec.scope_selector)
     waiting = (each for each in others if is_shared and _needs_surge(each))
-    pods = (pod for each in waiting for pod in living(pods_of(snapshot, each))[:1])
+    pods = (pod for each in waiting for pod in active_pods(pods_of(snapshot, each))[:1])
     uses = (
         quota_use(PodView.of(pod, Accounting.of(admission.server)), refusal.resource)
         for pod in pods

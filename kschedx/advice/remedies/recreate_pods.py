@@ -12,7 +12,7 @@ from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.deletions import DeletePods, EndDeletion, RecreatePods
 from kschedx.advice.edits.edit import Edits, Step, Wording
 from kschedx.advice.edits.workloads import SetPartition
-from kschedx.advice.harm import harm
+from kschedx.advice.harm import forbidden_reason
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.incident import Incident, Proposal
@@ -20,7 +20,7 @@ from kschedx.advice.trials.search import Trial
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.ownership import ordinal
+from kschedx.model.cluster.ownership import ordinal_of
 from kschedx.model.cluster.printed_commands import delete_command
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import key_of
@@ -81,13 +81,13 @@ def _later_replica(incident: Incident, evidence: Evidence) -> Iterator[Proposal]
     other = incident.cluster.snapshot.get(Pod, apart[0].pod)
     if other is None or other.metadata.controller != pod.metadata.controller:
         return
-    own_number = ordinal(pod)
-    if own_number is None or (ordinal(other) or 0) <= own_number:
+    own_number = ordinal_of(pod)
+    if own_number is None or (ordinal_of(other) or 0) <= own_number:
         return
 
     edits = (DeleteReplica(other.spec.node_name, (other.key,)),)
     fix = incident.tested(Candidate(edits, repairs_cause=True))
-    if fix.outcome and fix.outcome.placed and not harm(edits, pod, incident.cluster):
+    if fix.outcome and fix.outcome.placed and not forbidden_reason(edits, pod, incident.cluster):
         yield fix
 
 
@@ -116,7 +116,7 @@ def _stuck_pod_edits(stuck: StuckRollout) -> Iterator[Edits]:
     if waiting:
         recreate = RecreatePods(tuple(sorted(waiting)))
         yield (recreate,)
-        first = min(ordinal(stuck.worst.world.store.pods[key].pod) or 0 for key in waiting)
+        first = min(ordinal_of(stuck.worst.world.store.pods[key].pod) or 0 for key in waiting)
         if stuck.item.numbers_pods_in_sequence and first < stuck.item.partition:
             yield LowerPartition(key_of(stuck.item), first), recreate
     if ending:

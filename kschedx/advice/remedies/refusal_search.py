@@ -25,8 +25,8 @@ from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.nodes import NodeEdit
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.workloads import RaiseQuota, ReduceReplicas, SetStrategy
-from kschedx.advice.harm import harm
-from kschedx.advice.prices import in_context
+from kschedx.advice.harm import forbidden_reason
+from kschedx.advice.prices import price_for_own_pod
 from kschedx.advice.remedies.autoscaler.pools import is_up_to, node_pool_fixes
 from kschedx.advice.remedies.diagnosis_steps.proposals import Proposals
 from kschedx.advice.remedies.lower_request import lower_without_surge
@@ -45,7 +45,7 @@ from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import SearchLimits, Solver, Trial, search
 from kschedx.advice.wording.fixes import wording_for
 from kschedx.base.record import replace
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.detection.detectors.stuck import stuck_workload
 from kschedx.changes.detection.result import AssessmentOptions
@@ -53,7 +53,7 @@ from kschedx.changes.scenarios.pending_pod import evidence_of
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.diagnosis.explain.evidence import Subject, workload_evidence
 from kschedx.diagnosis.explain.investigation import Investigation, investigate
-from kschedx.diagnosis.rows.row import Label, Row, simulated
+from kschedx.diagnosis.rows.row import Label, Row, result_row
 from kschedx.model.api.core import Namespace, ServiceAccount
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.scheduling import PriorityClass
@@ -71,7 +71,7 @@ from kschedx.replay.simulate.change import Apply, Change, MarkNew, Settle
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.kinds import why_not_simulated
 from kschedx.replay.simulate.controllers.templates import pod_from_template
-from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.experiment import Experiment
 from kschedx.replay.simulate.outcome import Outcome, StopCode
 from kschedx.replay.simulate.placing import work_to_place
@@ -89,7 +89,7 @@ _SHORT_MEANWHILE: Final = Row(
 _MAX_PODS_OF_SECOND_STEP: Final = 500
 """A larger workload gets no second step, whose search would add a node for each pod."""
 _MAX_SECOND_STEPS: Final = 2
-_ACCEPTED: Final = simulated("the API server accepts its pods")
+_ACCEPTED: Final = result_row("the API server accepts its pods")
 _NOT_SIMULATED: Final = Row(Label.UNSURE, "whether its pods then get a node was not checked")
 
 
@@ -270,8 +270,8 @@ class RefusalSolver(Solver[_Trial]):
         if self._goal is not None and self._has_own_answer:
             fix = self._tried(fix.edits).with_next_rollout(fix)
         if self._competitors and RaiseQuota.code in fix.codes and fix.complete:
-            names = few_names([each.name for each in self._competitors])
-            wait = agree(len(self._competitors), "waits", "wait")
+            names = join_few_names([each.name for each in self._competitors])
+            wait = inflect(len(self._competitors), "waits", "wait")
             fix = fix.with_rows(
                 Row(Label.NOTE, f"that has room for {names} too, which {wait} for it")
             )
@@ -363,7 +363,7 @@ class RefusalSolver(Solver[_Trial]):
         if self._goal is not None:
             return self._goal.tested(self._tried(edits).trial)
         fix = Candidate(edits, may_fall_short=True).with_rows(_ACCEPTED, _NOT_SIMULATED)
-        return replace(fix, harm=harm(edits, self._pod, self._cluster))
+        return replace(fix, harm=forbidden_reason(edits, self._pod, self._cluster))
 
     def _with_all_victims(self, fix: Candidate) -> Candidate:
         """Simulate other orders of events if the new pods preempt, or may until a node joins."""
@@ -401,7 +401,7 @@ class RefusalSolver(Solver[_Trial]):
                 is_real &= not any(is_up_to(autoscaler, edit, self._cluster) for edit in more)
             return is_new and is_real and proposals.proposer.allows(more)
 
-        hints = Hints(proposals.edits, allows, never_met=evidence.never_met)
+        hints = Hints(proposals.edits, allows, never_met=evidence.oversized_resources)
         scheduler = self._plane.scheduler_for(self._pod)
         solved = solve_pod(evidence.attempt, evidence.cluster, scheduler, hints, Review())
         fixes = [each for each in solved if not each.harm]
@@ -423,10 +423,10 @@ class RefusalSolver(Solver[_Trial]):
         return both if is_whole else ()
 
     def _why_second_step(self, first: Edits) -> Iterator[Row]:
-        pods = pods_under(Owner.of(self._item), self._tried(first).world.store)
+        pods = active_pods_of(Owner.of(self._item), self._tried(first).world.store)
         if count := sum(live.active and not live.node for live in pods):
             step = "the higher quota" if isinstance(first[0], RaiseQuota) else "the first step"
-            left = f"{format_count(count, 'pod')} still {agree(count, 'fits', 'fit')} no node"
+            left = f"{format_count(count, 'pod')} still {inflect(count, 'fits', 'fit')} no node"
             yield Row(Label.NOTE, f"with {step} alone, {left}", is_replayed=True)
 
 
@@ -470,6 +470,6 @@ def for_refused_pod(goal: Goal, owner: Owner, review: Review) -> Iterator[Candid
         if fix.harm or (deletes and fix.remedy_kind is RemedyKind.CREATE_MISSING):
             continue
         if not fix.replayed:
-            yield in_context(fix, wording_for(goal.pod(owner), goal.cluster, new=True))
+            yield price_for_own_pod(fix, wording_for(goal.pod(owner), goal.cluster, new=True))
         elif fix.complete or not goal.simulate(Trial(fix.edits, owner=owner)).refusals:
             yield fix

@@ -16,7 +16,7 @@ from kschedx.model.api.json_patch import json_patch
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import LimitRange
-from kschedx.model.api.quantity import Quantity, amount, exact
+from kschedx.model.api.quantity import Quantity, format_exact, scheduler_amount
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
@@ -116,15 +116,15 @@ def _higher_maxima(stored: LimitRange, resource: str, pod: Pod) -> Iterator[Edit
     for container in containers_of(pod.spec):
         resources = container.resources
         stated = (resources.requests.get(resource, 0), resources.limits.get(resource, 0))
-        amounts.append(max(amount(resource, each) for each in stated))
+        amounts.append(max(scheduler_amount(resource, each) for each in stated))
 
     for place, limit in enumerate(stored.spec.limits):
         if limit.type not in ("Container", "Pod") or resource not in limit.max:
             continue
         needed = max(amounts, default=0) if limit.type == "Container" else sum(amounts)
         before = limit.max[resource]
-        if needed > amount(resource, before):
-            after = exact(resource, needed)
+        if needed > scheduler_amount(resource, before):
+            after = format_exact(resource, needed)
             yield RaiseMaximum(stored.namespace, stored.name, place, resource, before, after)
 
 

@@ -35,7 +35,7 @@ from kschedx.model.ecosystem.operator_pods import DATA_ON_NODE
 from kschedx.replay.autoscalers.scale_up import Obstacle
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
-from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.effect_reader import active_pods_of
 
 if TYPE_CHECKING:
     from kschedx.advice.trials.goal import Goal
@@ -124,7 +124,7 @@ def goes_around_pool(candidate: Candidate, problem: ProblemFacts) -> bool:
 def _for_renamed_label(goal: Goal) -> Iterator[Proposal]:
     """Yield the edit that accepts both values of a label which the change gives its nodes anew."""
     pod = goal.pod()
-    node_names = {live.node for live in pods_under(goal.owner, goal.run.world.initial.store)}
+    node_names = {live.node for live in active_pods_of(goal.owner, goal.run.world.initial.store)}
     was_selected = RequiredNodeAffinity.of(pod).matches
     for name, before in goal.cluster.nodes.items():
         after = goal.run.world.cluster.nodes.get(name)

@@ -13,7 +13,7 @@ from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNo
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod, TopologySpreadConstraint
 from kschedx.model.api.workloads.workload import Rollable
-from kschedx.model.cluster.names import domain_word
+from kschedx.model.cluster.names import topology_word
 from kschedx.model.cluster.ownership import revision_label_of
 from kschedx.model.cluster.placement import is_hard
 from kschedx.replay.engine.causes.neighbours import SkewTooLarge, SpreadLabelMissing
@@ -38,12 +38,14 @@ class RaiseMaxSkew(SpreadEdit, CountEdit):
 
     def describe(self, wording: Wording) -> str:
         several = sum(map(is_hard, wording.pod.spec.topology_spread_constraints)) > 1
-        over = f" for each {domain_word(self.topology_key)}" if several else ""
+        over = f" for each {topology_word(self.topology_key)}" if several else ""
         return f"raise maxSkew{over} from {self.before} to {self.after}"
 
     @property
     def drawback(self) -> str:
-        return f"one {domain_word(self.topology_key)} may have {self.after} pods more than another"
+        return (
+            f"one {topology_word(self.topology_key)} may have {self.after} pods more than another"
+        )
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield from super().rows(wording)
@@ -69,7 +71,7 @@ class SpreadIfPossible(SpreadEdit):
 
     @property
     def drawback(self) -> str:
-        return f"the pods may share one {domain_word(self.topology_key)}, and fail together"
+        return f"the pods may share one {topology_word(self.topology_key)}, and fail together"
 
     def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
         return replace(constraint, when_unsatisfiable=_ANYWAY, min_domains=None)

@@ -13,16 +13,20 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.search import Trial
 from kschedx.base.record import replace
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.changes.scenarios.failure import SimulatedFailure
 from kschedx.changes.scenarios.missing_pods import unreachable_volume
 from kschedx.changes.verdicts.risk import Risk, RiskCode
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Node
-from kschedx.model.cluster.claims import affinity_of, bound_volumes, reaches
+from kschedx.model.cluster.claims import (
+    bound_volumes,
+    satisfies_volume_affinity,
+    volume_node_affinity,
+)
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.printed_commands import kubectl
-from kschedx.replay.simulate.effect_reader import budgets_left_broken, pods_under
+from kschedx.replay.simulate.effect_reader import active_pods_of, budgets_left_broken
 from kschedx.replay.simulate.stopped_actors import runs_etcd
 from kschedx.replay.simulate.world import World
 
@@ -75,15 +79,17 @@ def advice_for_failure(risk: Risk, world: World) -> Iterator[Candidate]:
 
 def _for_volume_on_cordoned_node(owner: Owner, world: World) -> Iterator[Candidate]:
     """Yield the two ways out if only cordoned nodes reach a volume: wait for them, or copy it."""
-    pods = pods_under(owner, world.initial.store)
+    pods = active_pods_of(owner, world.initial.store)
     for claim, volume in (e for live in pods for e in bound_volumes(live.pod, world.snapshot)):
-        terms, all_nodes = affinity_of(volume), world.snapshot.all(Node).values()
-        nodes = [node for node in all_nodes if terms and reaches(terms, node.labels)]
+        terms, all_nodes = volume_node_affinity(volume), world.snapshot.all(Node).values()
+        nodes = [
+            node for node in all_nodes if terms and satisfies_volume_affinity(terms, node.labels)
+        ]
         if not nodes or not all(node.spec.unschedulable for node in nodes):
             continue
         names = [node.name for node in nodes]
         wait = ManualStep(
-            f"Accept that {owner} lacks that pod until you uncordon {few_names(names)}",
+            f"Accept that {owner} lacks that pod until you uncordon {join_few_names(names)}",
             (Row(Label.HARM, "the data is lost if the node does not come back"),),
             command=kubectl("uncordon", *names),
             result="its pod starts there again, with its data",

@@ -6,13 +6,13 @@ from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.edits.rollback import UndoRollout
 from kschedx.advice.kubectl import checks
-from kschedx.advice.prices import in_context
+from kschedx.advice.prices import price_for_own_pod
 from kschedx.advice.remedies.provide_keys import use_existing_keys
 from kschedx.advice.remedies.roll_back import rollback_fix
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.outcomes import Outcomes
 from kschedx.advice.wording.fixes import wording_for
-from kschedx.base.words import agree, few_names
+from kschedx.base.words import inflect, join_few_names
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.diagnosis.rows.row import Label, Row
@@ -38,7 +38,7 @@ def rollback_of(stuck: StuckRollout) -> Iterator[Candidate]:
     if fix := undo and rollback_fix(
         undo, pod, stuck.item, Outcomes(rollout.control_plane, stuck.cluster)
     ):
-        yield in_context(fix, wording_for(pod, stuck.cluster))
+        yield price_for_own_pod(fix, wording_for(pod, stuck.cluster))
 
 
 def steps_to_go_on(rollout: StuckRollout) -> Iterator[Candidate]:
@@ -77,8 +77,10 @@ def _deletion_steps(rollout: StuckRollout) -> Iterator[ManualStep]:
 def _steps_for_stuck_pod(stuck: StuckRollout) -> Iterator[ManualStep]:
     """Yield advice for a rollout that no simulated change lets continue."""
     if dead := stuck.worst.on_dead_nodes:
-        them = agree(len(dead), "it from the cluster if it is", "them from the cluster if they are")
-        action = f"Repair {few_names(dead)}, or delete {them} gone for good"
+        them = inflect(
+            len(dead), "it from the cluster if it is", "them from the cluster if they are"
+        )
+        action = f"Repair {join_few_names(dead)}, or delete {them} gone for good"
         note = Row(Label.NOTE, "until then, a higher maxUnavailable lets it reach the other nodes")
         skips = stuck.item.one_per_node and stuck.item.has_simple_rollout
         step = ManualStep(
@@ -88,7 +90,7 @@ def _steps_for_stuck_pod(stuck: StuckRollout) -> Iterator[ManualStep]:
             remedy=RemedyKind.OPEN_NODE,
         )
         until = (
-            f"until you know that {agree(len(dead), 'its machine is', 'their machines are')} gone"
+            f"until you know that {inflect(len(dead), 'its machine is', 'their machines are')} gone"
         )
         step = step.after(until, kubectl("delete", "node", *dead))
         yield step.with_check(checks.node_state(dead[0], "since when it does not report"))

@@ -40,7 +40,10 @@ def _is_worth_trying(incident: Incident) -> bool:
     if not incident.is_rollout_stuck or Ability.FILTER_NODE not in incident.scheduler.abilities:
         return False
     # The details have it too, except in a large cluster, which always has a stranger to shrink.
-    if incident.wants_details and not TargetPools(incident.pod, incident.cluster).speaks_of_pools:
+    if (
+        incident.wants_details
+        and not TargetPools(incident.pod, incident.cluster).prefers_pool_names
+    ):
         return True
     harmless = (fix for fix in incident.fixes if not (fix.harm or any(fix.losses())))
     return not any(fix.reaches_goal for fix in harmless)

@@ -8,7 +8,7 @@ from kschedx.advice.edits.edit import Edit
 from kschedx.advice.remedies.create_limit_range import amounts_for_quota
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.model.api.pod import Container, Pod
-from kschedx.model.api.quantity import amount
+from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
@@ -39,9 +39,9 @@ def _accepted_amounts(refusal: ResourceRefusal, pod: Pod) -> Iterator[Edit]:
     if container is None:
         return
     resource = refusal.resource
-    request = amount(resource, container.resources.requests.get(resource, 0))
+    request = scheduler_amount(resource, container.resources.requests.get(resource, 0))
     for side, quantity in refusal.accepted.items():
-        is_lower_request = side == "requests" and amount(resource, quantity) < request
+        is_lower_request = side == "requests" and scheduler_amount(resource, quantity) < request
         if not is_lower_request:  # `lower_request.py` has that, with its conditions
             yield SetResources(side, resource, ((container.name, quantity),))
 

@@ -15,11 +15,11 @@ from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.node import UNSCHEDULABLE, Node, Taint
 from kschedx.model.api.workloads.workload import Rollable
-from kschedx.model.cluster.new_nodes import lasting_taints
+from kschedx.model.cluster.new_nodes import permanent_taints
 from kschedx.model.cluster.placement import untolerated_taints
 from kschedx.model.ecosystem.taints import UNHEALTHY
 from kschedx.replay.engine.causes.placement import UntoleratedTaint
-from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.effect_reader import active_pods_of
 
 if TYPE_CHECKING:
     from kschedx.advice.trials.goal import Goal
@@ -43,10 +43,10 @@ def _for_new_taints(goal: Goal) -> Iterator[Edits]:
     if not isinstance(item, Rollable):
         return
     taints: dict[Taint, None] = {}
-    for live in pods_under(goal.owner, world.initial.store):
+    for live in active_pods_of(goal.owner, world.initial.store):
         if (node := world.snapshot.get(Node, live.node)) is not None:
             taints |= dict.fromkeys(
-                untolerated_taints(lasting_taints(node), live.pod.spec.tolerations)
+                untolerated_taints(permanent_taints(node), live.pod.spec.tolerations)
             )
     yield tuple(map(AddToleration, taints))
 

@@ -10,7 +10,7 @@ from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.quotas import QuotaRefusal
-from kschedx.model.cluster.workload import state_of
+from kschedx.model.cluster.workload import workload_state
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.control_plane import ControlPlane
 
@@ -19,7 +19,7 @@ def full_quotas(item: Workload, snapshot: Snapshot, plane: ControlPlane) -> list
     """Return the refusals of the full quotas that keep a workload from creating pods now."""
     if not snapshot.in_namespace(ResourceQuota, item.namespace):
         return []
-    refusals = state_of(snapshot, item, plane.server).not_created
+    refusals = workload_state(snapshot, item, plane.server).not_created
     return [each for each in refusals if isinstance(each, QuotaRefusal) and each.need]
 
 

@@ -13,21 +13,20 @@ from kschedx.advice.edits.drains import BeforeDrain, RestartElsewhere
 from kschedx.advice.edits.edit import Edits, apply_all, apply_to_workload
 from kschedx.advice.edits.moves import held_pods, moved_pods
 from kschedx.advice.edits.resources import LowerAmount, LowerRequest
-from kschedx.advice.harm import harm
+from kschedx.advice.harm import forbidden_reason
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.risk_of_change import LIMIT_KINDS, RiskOfChange
 from kschedx.advice.trials.search import Trial
 from kschedx.base.record import Record, cached_property, field, replace
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.base.work import Allowance, SearchKind, extra_work_limit
-from kschedx.changes.verdicts.risk import Risk, RiskCode, origin_of
 from kschedx.changes.detection.detectors.availability import preemptors_of, workload_risks
 from kschedx.changes.detection.detectors.stuck import stuck_workload
 from kschedx.changes.detection.detectors.table import assess_one_order
 from kschedx.changes.detection.next_pod import NextPod
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
-from kschedx.changes.detection.runs import drain_in, rollouts_in, script_in
+from kschedx.changes.detection.runs import as_script_run, drain_in, rollouts_in
 from kschedx.changes.scenarios.drain.damage import outcome_of
 from kschedx.changes.scenarios.drain.description import describe
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
@@ -38,9 +37,10 @@ from kschedx.changes.scenarios.pending_pod import evidence_of, with_autoscaler
 from kschedx.changes.scenarios.rollout.description import workload_outcome
 from kschedx.changes.scenarios.rollout.report import FailedEdits, RolloutOutcome
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.changes.verdicts.risk import Risk, RiskCode, origin_of
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.investigation import Investigation, investigate
-from kschedx.diagnosis.explain.rejections.funnel import Stage
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.pod_creation import CreationRefusal
@@ -49,7 +49,7 @@ from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.change import Apply, Change, Cordon, Settle
 from kschedx.replay.simulate.conditions import Conditions
 from kschedx.replay.simulate.effect import worst_of_each
-from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.end_state import read_outcome, with_moves
 from kschedx.replay.simulate.experiment import next_rollout
 from kschedx.replay.simulate.initial_state import InitialState
@@ -82,7 +82,7 @@ class Goal(RiskOfChange):
     """The last failed trial of a stuck rollout with each kind of edits."""
     impossible: dict[tuple[str, ...], FailedEdits] = field(default_factory=dict)
     """The kinds of edits that cannot be made far enough, whatever a milder trial has shown."""
-    obstacles: dict[frozenset[Stage], Evidence] = field(default_factory=dict)
+    obstacles: dict[frozenset[FunnelStage], Evidence] = field(default_factory=dict)
     """A pod for each kind of cause that the change meets, as nodes are added for it."""
     tried: dict[tuple[Edits, Owner, bool], Tried] = field(default_factory=dict)
 
@@ -173,7 +173,7 @@ class Goal(RiskOfChange):
 
     def _with_later_edits(self, edits: Edits) -> Scenario:
         """Return the change, followed by those edits that its script would otherwise undo."""
-        script = script_in(self.run)
+        script = as_script_run(self.run)
         later = tuple(filter(self.must_follow, edits))
         if not (script and later):
             return self.run.scenario
@@ -198,7 +198,7 @@ class Goal(RiskOfChange):
         if (
             cuts
             and (pending := self.rollout.pending)
-            and not cuts.isdisjoint(pending.evidence.never_met)
+            and not cuts.isdisjoint(pending.evidence.oversized_resources)
         ):
             outcome = replace(outcome, added_nodes=())  # the app keeps what it can, on any node
         return (
@@ -225,7 +225,9 @@ class Goal(RiskOfChange):
             fix = fix.beside_harm(self.run.effects)
         if tried.owner != self.owner and tried.owner in self.run.world.subjects:
             fix = replace(fix, other_workload=tried.owner)
-        return fix.with_harm(harm(() if model else edits, self.pod(trial.owner), self.cluster))
+        return fix.with_harm(
+            forbidden_reason(() if model else edits, self.pod(trial.owner), self.cluster)
+        )
 
     def kind_of(self, trial: Trial) -> RemedyKind:
         if trial.model is not None and not isinstance(trial.edits[0], LowerAmount):
@@ -284,7 +286,7 @@ class Tried(Record, dict=True):
     @property
     def defeats_change(self) -> bool:
         """Whether the fix gets a command refused, which would remove any risk of it."""
-        if self.goal.drain or not script_in(self.run):
+        if self.goal.drain or not as_script_run(self.run):
             return False  # these reach their goal only if they are carried out
         refused = {risk.key for risk in self.risks if risk.code is RiskCode.REFUSED}
         return not refused <= {risk.key for risk in self.goal.known}
@@ -307,7 +309,7 @@ class Tried(Record, dict=True):
         return self.rollout.worst.world if self.rollout else self.run.world
 
     @cached_property
-    def others(self) -> list[Tried]:
+    def same_cause_results(self) -> list[Tried]:
         """The same simulation for each workload with the same cause, with the edits that it got."""
         own_edits = self.goal.edits_of_others(self.trial)
         return [
@@ -323,8 +325,8 @@ class Tried(Record, dict=True):
 
     @cached_property
     def still_failing(self) -> list[Tried]:
-        """Those of `others` whose workloads keep the risk."""
-        return [other for other in self.others if not other.reaches_own_goal]
+        """Those of `same_cause_results` whose workloads keep the risk."""
+        return [other for other in self.same_cause_results if not other.reaches_own_goal]
 
     @property
     def first_failing(self) -> Tried:
@@ -378,7 +380,7 @@ class Tried(Record, dict=True):
     def pending_pods(self, owners: Sequence[Owner]) -> list[LivePod]:
         """Return the new pods of these workloads that have no node in the end."""
         world = self.run.world
-        pods = (live for owner in owners for live in pods_under(owner, world.store))
+        pods = (live for owner in owners for live in active_pods_of(owner, world.store))
         return [
             live
             for live in pods
@@ -450,7 +452,7 @@ class Tried(Record, dict=True):
         if after and self.trial.edits and after.run.outcome is RolloutOutcome.COMPLETES:
             with Allowance(SearchKind.ROLLOUT_OF_FIX):
                 # The restart goes on in the same world, so all facts of its end are cached first.
-                _ = [(other.outcome, other.reaches_own_goal) for other in self.others]
+                _ = [(other.outcome, other.reaches_own_goal) for other in self.same_cause_results]
                 _ = self.outcome, self.risks, self.unfinished, self.reaches_goal, after.pending
                 return next_rollout(after.worst.result, after.worst.item)
         return None
@@ -494,7 +496,7 @@ class Tried(Record, dict=True):
                 stop=None if self.reaches_goal else outcome.stop,
             )
         # The answer states the controller's assumptions once, for all fixes.
-        names = few_names([live.pod.name for live in failing])
+        names = join_few_names([live.pod.name for live in failing])
         outcome = replace(
             outcome, assumptions=(f"the new pods become Ready, unlike {names}",) if names else ()
         )

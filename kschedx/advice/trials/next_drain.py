@@ -6,7 +6,6 @@ from typing import Final, cast
 from kschedx.advice.edits.drains import AddReplicaForDrain, OneNodeAtATime, OrderNodes
 from kschedx.advice.repetition import Occasion, Repetition
 from kschedx.advice.trials.goal import Tried
-from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.drain.maintenance import (
     Drain,
@@ -15,10 +14,11 @@ from kschedx.changes.scenarios.drain.maintenance import (
     SimulatedMaintenance,
 )
 from kschedx.changes.scenarios.drain.variants import may_be_lifted, never_leaves
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.ownership import Owner
 from kschedx.replay.simulate.change import Apply, Settle, Uncordon
-from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.run import Result
 from kschedx.replay.simulate.scenario import Simulated
 from kschedx.replay.simulate.world import World
@@ -40,7 +40,7 @@ def repeat_drain(tried: Tried, owners: Collection[Owner]) -> Repetition | None:
     nodes = sorted({_next_node(owner, world) for owner in owners})
     for node in filter(None, nodes[:_MAX_DRAINS]):
         plan = Maintenance(first.maintenance.control_plane, world.snapshot, (node,), _OPTIONS)
-        result = result.then(Drain(plan))
+        result = result.continue_with(Drain(plan))
         drain = SimulatedMaintenance.of(plan, result, cast("DrainEnd", result.ends[-1]))
         for each in drain.blocked:
             owner = world.store.workload_of(each.pod)
@@ -58,10 +58,12 @@ def repeat_drain(tried: Tried, owners: Collection[Owner]) -> Repetition | None:
         if was_outage and any(e.owner in owners and e.goes_down for e in drain.effects):
             return Repetition(Occasion.DRAIN, lasts=False)
         # A budget of another workload may block this node. That is not the same problem.
-        stays = any(live.node == node for each in owners for live in pods_under(each, world.store))
+        stays = any(
+            live.node == node for each in owners for live in active_pods_of(each, world.store)
+        )
         if stays or world.not_checked or drain.doubts or not world.settled:
             return None
-        result = result.then(Uncordon(node), Settle())
+        result = result.continue_with(Uncordon(node), Settle())
     is_whole = all(nodes) and len(nodes) <= _MAX_DRAINS
     return Repetition(Occasion.DRAIN, lasts=True) if is_whole else None
 
@@ -78,10 +80,10 @@ def _back_to_normal(
         if isinstance(item := result.world.store.workloads.get(owner), Scalable)
     )
     uncordons = [Uncordon(name) for name in drained if name in result.world.cluster.nodes]
-    return result.then(*uncordons, Apply(scaled_back), Settle())
+    return result.continue_with(*uncordons, Apply(scaled_back), Settle())
 
 
 def _next_node(owner: Owner, world: World) -> str:
     """Return the node of a pod that has moved, or else of any pod of the workload."""
-    pods = [live for live in pods_under(owner, world.store) if live.node]
+    pods = [live for live in active_pods_of(owner, world.store) if live.node]
     return min(pods, key=world.initial.has).node if pods else ""

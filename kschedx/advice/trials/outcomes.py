@@ -18,14 +18,14 @@ from kschedx.advice.trials.request_limits import MAX_WORK_OF_TRIAL, limit_rows
 from kschedx.base.caching import cached_for_last
 from kschedx.base.record import replace
 from kschedx.base.work import Allowance, SearchKind, work_done
-from kschedx.diagnosis.explain.forecasts.waiting import Waiting
+from kschedx.diagnosis.explain.forecasts.waiting import WaitingSimulations
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.mutations.new_pod import recreated
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.effect import Effect, Range
-from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.end_state import with_moves
 from kschedx.replay.simulate.experiment import Experiment, Wanted
 from kschedx.replay.simulate.initial_state import InitialState
@@ -39,11 +39,14 @@ class Outcomes:
     """Simulates edits of one cluster. To simulate waiting, pass no edit."""
 
     def __init__(
-        self, control_plane: ControlPlane, cluster: ClusterView, waiting: Waiting | None = None
+        self,
+        control_plane: ControlPlane,
+        cluster: ClusterView,
+        waiting: WaitingSimulations | None = None,
     ) -> None:
         self.control_plane = control_plane
         self.cluster = cluster
-        self._waiting = waiting or Waiting(control_plane, cluster)
+        self._waiting = waiting or WaitingSimulations(control_plane, cluster)
         self._known: dict[_Key, Outcome | None] = {}
         self._not_restarted: dict[_Key, Experiment] = {}
         self._at_best: dict[_Key, Outcome] = {}
@@ -194,7 +197,7 @@ class Outcomes:
             cluster = cluster.without_objects(Pod, pods_to_recreate(edits, pod, self.cluster))
         elif changed != pod and not (item and any(isinstance(e, PodEdit) for e in edits)):
             # No controller makes the changed pods, so the user recreates them.
-            pods = (live.pod for live in pods_under(experiment.owner, experiment.before.store))
+            pods = (live.pod for live in active_pods_of(experiment.owner, experiment.before.store))
             job = experiment.before.store.workloads.get(experiment.owner)
             if job is not None and job.runs_to_completion:
                 cluster = cluster.with_objects([apply_to_workload(edits, cast("Any", job))])
@@ -210,7 +213,7 @@ class Outcomes:
 
 
 @cached_for_last
-def shared_outcomes(waiting: Waiting) -> Outcomes:
+def shared_outcomes(waiting: WaitingSimulations) -> Outcomes:
     """Return what simulates edits of a diagnosed cluster. All its searches share the results."""
     return Outcomes(waiting.control_plane, waiting.cluster, waiting)
 
@@ -224,7 +227,7 @@ def _outcome(experiment: Experiment, edits: Edits, wanted: Wanted) -> Outcome:
 
 def _with_scale_down(outcome: Outcome, edit: ScaleDown, before: InitialState) -> Outcome:
     """Add the pods that another workload has given up before the simulation began."""
-    pods = pods_under(edit.owner, before.store)
+    pods = active_pods_of(edit.owner, before.store)
     ready = [live.key for live in pods if live.ready]
     left = Range.of(sum(key not in edit.pods for key in ready))
     if left.min == len(ready) or any(each.owner == edit.owner for each in outcome.effects):

@@ -10,7 +10,7 @@ from kschedx.base.record import replace
 from kschedx.base.work import MAX_EXTRA_WORK, spare_limit
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import CPU, MEMORY, exact
+from kschedx.model.api.quantity import CPU, MEMORY, format_exact
 from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.views import ClusterView
 
@@ -49,7 +49,7 @@ def limit_rows(
         amounts = range(low + step, high, step)
         low = amounts[bisect_left(amounts, x=True, lo=1, key=fails) - 1]
     if not is_too_costly():
-        most = exact(cut.resource, low)
+        most = format_exact(cut.resource, low)
         text = f"up to {most} would fit too" if low > cut.after else f"{most} is the most that fits"
         yield Row(Label.NOTE, text, is_replayed=True)
 

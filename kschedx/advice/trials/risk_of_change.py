@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.advice.edits.edit import Edit
 from kschedx.base.record import Record, cached_property
-from kschedx.changes.verdicts.risk import Risk
 from kschedx.changes.detection.result import AssessmentOptions
-from kschedx.changes.detection.runs import drain_in, script_in
+from kschedx.changes.detection.runs import as_script_run, drain_in
 from kschedx.changes.scenarios.drain.variants import Blockers
 from kschedx.changes.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.changes.verdicts.risk import Risk
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
@@ -23,7 +23,7 @@ from kschedx.model.cluster.operators import operator_of_pod
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.simulate.controllers.templates import pod_from_template
-from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.scenario import Simulated
 
 if TYPE_CHECKING:
@@ -74,7 +74,7 @@ class RiskOfChange(Record, dict=True):
     @property
     def script(self) -> SimulatedScript | None:
         """The simulated script; None if the change is not one."""
-        return script_in(self.run)
+        return as_script_run(self.run)
 
     @property
     def blockers(self) -> Blockers | None:
@@ -114,7 +114,7 @@ class RiskOfChange(Record, dict=True):
         if cron_job := self.cron_job(owner):
             # The steps must name the CronJob, since the Job of its next run has a made-up name.
             return pod_from_template(cron_job.template, cron_job, cron_job.name, {}, "")
-        pods = pods_under(owner, world.initial.store) or pods_under(owner, world.store)
+        pods = active_pods_of(owner, world.initial.store) or active_pods_of(owner, world.store)
         item = self.item(owner)
         is_new = owner in world.subjects or not pods or operator_of_pod(pods[0].pod, world.snapshot)
         if item is not None and is_new:

@@ -20,7 +20,7 @@ from kschedx.advice.trials.fix_rule import DOES_NOT_HELP, NO_BETTER, NO_PLACE, F
 from kschedx.advice.trials.places import would_be_shown
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import Record, replace
-from kschedx.base.work import Allowance, SearchKind, Units, charge, stop_if_out_of_work
+from kschedx.base.work import Allowance, SearchKind, Units, charge_work, stop_if_out_of_work
 from kschedx.model.cluster.ownership import Owner
 
 if TYPE_CHECKING:
@@ -146,7 +146,7 @@ def _replayed(
     """Replay a trial and its extensions. Return the one that works, or why none does."""
     while not _is_pointless(trial.edits, found, limits):
         stop_if_out_of_work()
-        charge(Units.FIX_TRIED)
+        charge_work(Units.FIX_TRIED)
         result = solver.replay(trial)
         review.replays += 1
         if result is None or isinstance(result, Candidate):

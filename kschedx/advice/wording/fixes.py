@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
 from typing import Any
 
-from kschedx.advice.candidate import Candidate, steps
+from kschedx.advice.candidate import Candidate, steps_for_edits
 from kschedx.advice.commands.lasting import Lasting, make_lasting, template_source, with_deletion
 from kschedx.advice.commands.new_pools import NewPool, joins_pool
 from kschedx.advice.commands.node_commands import with_node_commands
@@ -27,13 +27,13 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.harm import prices_of
 from kschedx.advice.kubectl.diffs import Diff
 from kschedx.advice.kubectl.recreation import jobs_to_delete
-from kschedx.advice.prices import Restart, restart_of
-from kschedx.advice.wording.outcome_rows import Rollout, drain_rows, outcome_rows
+from kschedx.advice.prices import RestartPrice, restart_of
+from kschedx.advice.wording.outcome_rows import RolloutAfterFix, drain_rows, outcome_rows
 from kschedx.advice.wording.step_rows import diffs_by_owner, place_rows, recreations
 from kschedx.base.record import replace
-from kschedx.base.words import agree, best_names, capitalized, join_all
+from kschedx.base.words import best_names, capitalized, inflect, join_all
 from kschedx.diagnosis.rows.evictions import group_clause
-from kschedx.diagnosis.rows.row import Label, Row, not_simulated, simulated
+from kschedx.diagnosis.rows.row import Label, Row, not_simulated, result_row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.cluster.names import top_workload_name
@@ -52,11 +52,11 @@ def wording_for(
     return Wording(cluster, namespace, pod, _source(pod, cluster.snapshot, namespace), **options)
 
 
-def worded(candidate: Candidate, wording: Wording) -> Fix:
+def word_candidate(candidate: Candidate, wording: Wording) -> Fix:
     """Return a candidate with its action, its rows and its diffs; a harmful one as a warning."""
     fix = Fix.of(candidate)
     if fix.harm:
-        return fix.described(_warning(fix, wording))
+        return fix.with_description(_warning(fix, wording))
     step = fix.manual_step
     return _with_group_harm(
         _of_manual(fix, step, wording) if step else _of_edits(fix, wording), wording
@@ -75,7 +75,7 @@ def _source(pod: Pod, snapshot: Snapshot, namespace: str) -> Operated | str:
 
 def _of_edits(fix: Fix, wording: Wording) -> Fix:
     fix, selectors = _with_pool_selector(fix, wording)
-    restart = Restart() if wording.new else restart_of(fix.edits, wording)
+    restart = RestartPrice() if wording.new else restart_of(fix.edits, wording)
     prices = prices_of(fix.edits, wording.pod, wording.cluster)
     places = _places(fix, wording)
     diffs = diffs_by_owner(places, wording)
@@ -102,7 +102,7 @@ def _of_edits(fix: Fix, wording: Wording) -> Fix:
     )
     joined = with_joint_commands(fix.steps, wording.pod, wording.cluster.snapshot)
     complete, node_rows = with_node_commands(list(joined), fix.edits, wording)
-    return replace(fix, steps=_with_new_run(complete, wording)).described(
+    return replace(fix, steps=_with_new_run(complete, wording)).with_description(
         action, (*rows, *node_rows)
     )
 
@@ -120,7 +120,7 @@ def _with_pool_selector(fix: Fix, wording: Wording) -> tuple[Fix, Edits]:
         return fix, ()
     fix = _without_others_of_pool(fix, edits, wording)
     earlier = [edit for edit in fix.edits if isinstance(edit, PodEdit)]
-    more = steps((*earlier, *edits), wording.pod, wording.cluster)[len(earlier) :]
+    more = steps_for_edits((*earlier, *edits), wording.pod, wording.cluster)[len(earlier) :]
     kept = [step for step in fix.steps if step.edit or step.code != RecreatePods.code]
     needed = (isinstance(step.edit, AddNode | AddNodeGroup | PodEdit) for step in kept)
     end = max((place for place, is_needed in enumerate(needed, 1) if is_needed), default=0)
@@ -140,7 +140,7 @@ def _without_others_of_pool(fix: Fix, selectors: Sequence[PodEdit], wording: Wor
     if not left:
         return fix
     placed = tuple(key for key in fix.outcome.others_placed if key not in left)
-    need = agree(len(left), "needs", "need")
+    need = inflect(len(left), "needs", "need")
     note = Row(Label.NOTE, f"{wording.pods(left)} {need} the same change to use the new nodes")
     return replace(fix, outcome=replace(fix.outcome, others_placed=placed)).with_rows(note)
 
@@ -163,7 +163,7 @@ def _with_new_run(made: Sequence[Step], wording: Wording) -> tuple[Step, ...]:
     return *first, last, Step("start-job", f"start a run of CronJob {cron.name}", command=command)
 
 
-def _selector_rows(selectors: Edits, restart: Restart, wording: Wording) -> Iterator[Row]:
+def _selector_rows(selectors: Edits, restart: RestartPrice, wording: Wording) -> Iterator[Row]:
     """Yield why a selector changes, and what that costs. The simulation has left it out."""
     if not selectors:
         return
@@ -256,14 +256,14 @@ def _clauses(edits: Edits, wording: Wording) -> Iterator[str]:
 def _of_manual(fix: Fix, step: ManualStep, wording: Wording) -> Fix:
     """Describe a manual step. For a change of the template, add its dip and where it lasts."""
     if not step.in_template:
-        return fix.described(step.action, (*step.untested_rows, *step.diff_rows))
+        return fix.with_description(step.action, (*step.untested_rows, *step.diff_rows))
     restart, place = restart_of(fix.edits, wording), template_source(step, wording)
     steps = (place.step,) if place.step.owner else fix.steps
     fix = replace(fix, steps=steps)
     rows = *step.untested_rows, *_restart_rows(fix, restart), *place.rows
     if place.step.command and place.step.owner:  # it patches an operator's resource instead
-        return replace(fix, diffs=()).described(step.action, rows)
-    return fix.described(step.action, (*rows, *step.diff_rows))
+        return replace(fix, diffs=()).with_description(step.action, rows)
+    return fix.with_description(step.action, (*rows, *step.diff_rows))
 
 
 def _warning(fix: Fix, wording: Wording) -> str:
@@ -273,7 +273,7 @@ def _warning(fix: Fix, wording: Wording) -> str:
 # Effects
 
 
-def _effect_rows(fix: Fix, wording: Wording, restart: Restart) -> Iterator[Row]:
+def _effect_rows(fix: Fix, wording: Wording, restart: RestartPrice) -> Iterator[Row]:
     if fix.outcome is None:
         yield from _unsimulated_rows(fix, wording)
         yield from _restart_rows(fix, restart)
@@ -281,9 +281,9 @@ def _effect_rows(fix: Fix, wording: Wording, restart: Restart) -> Iterator[Row]:
         yield from drain_rows(fix.outcome, fix.outcome.drain, wording)
         yield from _restart_rows(fix, restart)
     elif type(fix.edits[0]) is UndoRollout:
-        yield from outcome_rows(fix.outcome, wording, Rollout.BACK)
+        yield from outcome_rows(fix.outcome, wording, RolloutAfterFix.BACK)
     else:
-        rollout = Rollout.NEW if restart.starts_rollout else Rollout.RUNNING
+        rollout = RolloutAfterFix.NEW if restart.starts_rollout else RolloutAfterFix.RUNNING
         yield from outcome_rows(fix.outcome, wording, rollout, _where(fix))
         spares = wording.baseline and wording.baseline.victims and not fix.outcome.harm.most
         if spares and AddNode.code in fix.codes and not wording.new:
@@ -303,7 +303,7 @@ def _unsimulated_rows(fix: Fix, wording: Wording) -> Iterator[Row]:
     if fix.is_for_second_cause:
         yield not_simulated("removes the pod's second obstacle")
     elif fix.replayed and fix.nodes:
-        yield simulated("one pod fits a node")
+        yield result_row("one pod fits a node")
         yield Row(Label.UNSURE, "whether all pods then start was not simulated")
     elif not any(row.label is Label.RESULT and row.is_replayed for row in fix.notes):
         yield not_simulated(fix.advice.result if fix.advice else "")
@@ -317,7 +317,7 @@ def _unsimulated_rows(fix: Fix, wording: Wording) -> Iterator[Row]:
         yield Row(Label.UNSURE, fix.advice.why_untested)
 
 
-def _restart_rows(fix: Fix, restart: Restart) -> Iterator[Row]:
+def _restart_rows(fix: Fix, restart: RestartPrice) -> Iterator[Row]:
     yield from (dip.row for dip in fix.dips)
     is_said = any(isinstance(edit, RestartElsewhere) for edit in fix.edits)
     if restart.starts_rollout and not (fix.dips or is_said):

@@ -4,14 +4,14 @@ from collections.abc import Sequence
 
 from kschedx.advice.fix import Fix
 from kschedx.base.record import replace
-from kschedx.base.words import few_names, join_all
-from kschedx.diagnosis.rows.row import Label, Row, simulated
+from kschedx.base.words import join_all, join_few_names
+from kschedx.diagnosis.rows.row import Label, Row, result_row
 
 
 def with_result_row(fix: Fix, result: str) -> Fix:
     """Return the fix with what its simulation has shown for all workloads, and not the first."""
     rows = (row for row in fix.notes if row.label is not Label.RESULT)
-    return replace(fix, notes=(simulated(result), *rows))
+    return replace(fix, notes=(result_row(result), *rows))
 
 
 def with_parts(fix: Fix, parts: Sequence[Fix], names: Sequence[str]) -> Fix:
@@ -22,7 +22,7 @@ def with_parts(fix: Fix, parts: Sequence[Fix], names: Sequence[str]) -> Fix:
     notes = _with_shared_lines(list(dict.fromkeys((*fix.notes, *rows))))
     return replace(
         fix,
-        title=f"{fix.action}, and likewise in {few_names(names)}",
+        title=f"{fix.action}, and likewise in {join_few_names(names)}",
         steps=(*fix.steps, *(step for part in parts for step in part.steps)),
         diffs=(*fix.diffs, *(diff for part in parts for diff in part.diffs)),
         notes=tuple(notes),

@@ -4,9 +4,9 @@ import enum
 from collections.abc import Iterator, Sequence
 
 from kschedx.advice.edits.edit import Wording
-from kschedx.base.words import agree, format_count, join_names, noun_and_names
+from kschedx.base.words import format_count, inflect, join_names, noun_and_names
 from kschedx.diagnosis.rows.effects import dip_clause
-from kschedx.diagnosis.rows.evictions import all_victims, eviction_rows, workloads_in_words
+from kschedx.diagnosis.rows.evictions import all_victims, describe_workloads, eviction_rows
 from kschedx.diagnosis.rows.losses import (
     doubt_rows,
     harm_row,
@@ -17,20 +17,20 @@ from kschedx.diagnosis.rows.losses import (
 from kschedx.diagnosis.rows.outcomes import (
     Dip,
     both_or_all,
+    describe_stop,
     growth,
     scheduled_pods,
-    stop_in_words,
     what_stops_the_rest,
     why_uncertain,
 )
-from kschedx.diagnosis.rows.row import Label, Row, not_simulated, simulated
+from kschedx.diagnosis.rows.row import Label, Row, not_simulated, result_row
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.effect import worse_than
 from kschedx.replay.simulate.outcome import DrainEndState, Outcome, StopCode
 
 
-class Rollout(enum.Enum):
+class RolloutAfterFix(enum.Enum):
     """The rollout that follows a fix. The value is its name in a Result row."""
 
     RUNNING = "the rollout"
@@ -39,7 +39,10 @@ class Rollout(enum.Enum):
 
 
 def outcome_rows(
-    outcome: Outcome, wording: Wording, rollout: Rollout = Rollout.RUNNING, where: str = ""
+    outcome: Outcome,
+    wording: Wording,
+    rollout: RolloutAfterFix = RolloutAfterFix.RUNNING,
+    where: str = "",
 ) -> Iterator[Row]:
     """Yield what a fix achieves, what it adds to the harm, and what is not certain.
 
@@ -59,13 +62,15 @@ def recreation_rows(outcome: Outcome, wording: Wording, *, is_pod: bool) -> Iter
     """Yield the rows for deleting an object, so that the API server accepts its new manifest."""
     if is_pod or (outcome.reaches_goal and not outcome.not_checked):  # only controllers have goals
         pods = "pod becomes" if is_pod else "pods become"
-        yield simulated(f"the manifest is accepted, and the {pods} Ready")
+        yield result_row(f"the manifest is accepted, and the {pods} Ready")
         yield from eviction_rows(outcome, wording)
     else:
         yield from outcome_rows(outcome, wording)
 
 
-def _result_rows(outcome: Outcome, wording: Wording, rollout: Rollout, where: str) -> Iterator[Row]:
+def _result_rows(
+    outcome: Outcome, wording: Wording, rollout: RolloutAfterFix, where: str
+) -> Iterator[Row]:
     shown = outcome.best if outcome.may_fail else outcome
     added = growth(shown)
     text = _achievement(shown, wording, rollout, "" if added else where)
@@ -74,34 +79,38 @@ def _result_rows(outcome: Outcome, wording: Wording, rollout: Rollout, where: st
     if added:
         text = f"{added}, and {text}"
     if outcome.may_fail:
-        yield simulated(f"at best, {text}")
+        yield result_row(f"at best, {text}")
         yield Row(Label.UNSURE, why_uncertain(outcome, wording))
     elif rest := what_stops_the_rest(outcome, wording):
-        yield simulated(f"{text}: {rest}")
+        yield result_row(f"{text}: {rest}")
     else:
-        yield simulated(text)
+        yield result_row(text)
     # A nominated pod gets its node with or without the fix.
     nominated = {pod.key for pods in wording.cluster.nominated.values() for pod in pods}
     others = [key for key in shown.others_placed if key not in nominated]
     if shown.reaches_goal and others:
-        pods = agree(len(others), wording.pods(others), f"{len(others)} pods of other workloads")
+        pods = inflect(len(others), wording.pods(others), f"{len(others)} pods of other workloads")
         yield Row(Label.RESULT, f"also schedules {pods}", is_replayed=True)
 
 
-def _achievement(outcome: Outcome, wording: Wording, rollout: Rollout, where: str) -> str:
-    stop, rolls = outcome.stop, outcome.replaces_pods or rollout is Rollout.BACK
+def _achievement(outcome: Outcome, wording: Wording, rollout: RolloutAfterFix, where: str) -> str:
+    stop, rolls = outcome.stop, outcome.replaces_pods or rollout is RolloutAfterFix.BACK
     if rolls and stop is None:
-        pods = agree(outcome.wanted, "its pod", f"{both_or_all(outcome.wanted)} pods")
+        pods = inflect(outcome.wanted, "its pod", f"{both_or_all(outcome.wanted)} pods")
         scheduled = f", with {pods} scheduled" if outcome.waiting and outcome.wanted else ""
         return f"{rollout.value} completes{scheduled}"
     if rolls and stop is not None and not (outcome.reaches_goal and outcome.waiting):
         if stop.code is StopCode.HELD:
             return f"{rollout.value} is held, as {stop.reason}"
-        if stop.code is StopCode.NOT_READY and rollout is Rollout.BACK and not outcome.ready:
+        if (
+            stop.code is StopCode.NOT_READY
+            and rollout is RolloutAfterFix.BACK
+            and not outcome.ready
+        ):
             return "it does not help: the pods of that revision are not Ready either"
         return f"{rollout.value} stops with {outcome.ready} of {outcome.wanted} new pods Ready"
     if outcome.reaches_goal and outcome.waiting and _are_missing(wording):
-        pods = agree(
+        pods = inflect(
             outcome.waiting,
             "the missing pod is",
             f"{both_or_all(outcome.waiting)} missing pods are",
@@ -139,10 +148,10 @@ def _harm_rows(outcome: Outcome, wording: Wording) -> Iterator[Row]:
     if len(outcome.displaced) > max(outcome.harm.most_pending, len(anyway)):
         yield Row(Label.HARM, f"leaves {wording.pods(outcome.displaced)} Pending", is_replayed=True)
     for stuck in outcome.stuck_neighbours:
-        name = workloads_in_words([stuck.workload], wording)
+        name = describe_workloads([stuck.workload], wording)
         verb = "gets" if stuck.is_certain else "may get"
         ready = f"{stuck.ready} of {format_count(stuck.wanted, 'pod')} Ready"
-        why = stop_in_words(stuck.stop, "a new pod")
+        why = describe_stop(stuck.stop, "a new pod")
         yield harm_row(f"the rollout of {name} {verb} stuck with {ready}: {why}")
 
 
@@ -154,9 +163,9 @@ def drain_rows(outcome: Outcome, end_state: DrainEndState, wording: Wording) -> 
     baseline = wording.baseline or outcome
     anyway = baseline.drain or end_state
     if anyway.completes:
-        yield simulated("no evicted pod stays Pending")
+        yield result_row("no evicted pod stays Pending")
     else:
-        yield simulated(f"the {'drain' if anyway.cordoned else 'upgrade'} completes")
+        yield result_row(f"the {'drain' if anyway.cordoned else 'upgrade'} completes")
     if others := outcome.others_placed:
         yield Row(Label.RESULT, f"also schedules {wording.pods(others)}", is_replayed=True)
     added = worse_than(end_state.effects, anyway.effects)
@@ -166,7 +175,7 @@ def drain_rows(outcome: Outcome, end_state: DrainEndState, wording: Wording) -> 
     waiting = [e.workload for e in end_state.workloads if e.pending and e.workload not in short]
     yield from _pending_rows(waiting, end_state, wording)
     if same := [e for e in end_state.effects if e.is_harmed and e.unplaced and e not in added]:
-        names = workloads_in_words([each.workload for each in same], wording)
+        names = describe_workloads([each.workload for each in same], wording)
         yield harm_row(f"evicted pods of {names} still stay Pending")
     # Any drain lowers Ready pods for a moment. It is a fix's price only for one that a budget kept.
     kept = {each.owner for each in anyway.effects if not each.dips}
@@ -190,16 +199,16 @@ def _pending_rows(
     stays = f"stays Pending{_while_cordoned(end_state)}"
     tied = {claim: owner for owner, claim in end_state.tied_claims if owner in waiting}
     if tied:
-        names = workloads_in_words(list(dict.fromkeys(tied.values())), wording)
-        volumes = f"{agree(len(tied), 'volume', 'volumes')} of {noun_and_names('claim', [*tied])}"
+        names = describe_workloads(list(dict.fromkeys(tied.values())), wording)
+        volumes = f"{inflect(len(tied), 'volume', 'volumes')} of {noun_and_names('claim', [*tied])}"
         yield harm_row(
             f"the replacement of the old pod of {names} {stays}: it needs the local {volumes}"
         )
     if others := [each for each in waiting if each not in tied.values()]:
-        yield harm_row(f"a new pod of {workloads_in_words(others, wording)} {stays}")
+        yield harm_row(f"a new pod of {describe_workloads(others, wording)} {stays}")
 
 
 def _while_cordoned(end_state: DrainEndState) -> str:
     if not (cordoned := end_state.cordoned):
         return ""
-    return f" while {agree(len(cordoned), f'{cordoned[0]} is', 'the nodes are')} cordoned"
+    return f" while {inflect(len(cordoned), f'{cordoned[0]} is', 'the nodes are')} cordoned"

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
-from kschedx.base.words import agree, few_names
-from kschedx.diagnosis.rows.row import Label, Row, not_simulated, simulated
+from kschedx.base.words import inflect, join_few_names
+from kschedx.diagnosis.rows.row import Label, Row, not_simulated, result_row
 from kschedx.replay.simulate.outcome import AdmissionStage, Outcome, QueueEndState
 
 
@@ -13,13 +13,13 @@ def queue_rows(outcome: Outcome, end_state: QueueEndState) -> Iterator[Row]:
         yield not_simulated("this obstacle is gone, and others may remain")
         yield Row(Label.UNSURE, outcome.not_checked)
     else:
-        yield simulated(_achievement(outcome, end_state))
+        yield result_row(_achievement(outcome, end_state))
     if end_state.rescue:
         yield Row(
             Label.HARM if end_state.preempts else Label.RESULT, end_state.rescue, is_replayed=True
         )
     if end_state.evicted:
-        yield Row(Label.HARM, f"evicts {few_names(end_state.evicted)}", is_replayed=True)
+        yield Row(Label.HARM, f"evicts {join_few_names(end_state.evicted)}", is_replayed=True)
 
 
 def _achievement(outcome: Outcome, end_state: QueueEndState) -> str:
@@ -29,7 +29,7 @@ def _achievement(outcome: Outcome, end_state: QueueEndState) -> str:
     if obstacle:
         return f"{_admission(outcome, end_state)}, but {obstacle}"
     if end_state.nodes_checked:
-        fit = agree(end_state.admitted, "the pod fits a node", "the pods fit the nodes")
+        fit = inflect(end_state.admitted, "the pod fits a node", "the pods fit the nodes")
         return f"{_admission(outcome, end_state)}, and {fit}"
     return _admission(outcome, end_state)
 

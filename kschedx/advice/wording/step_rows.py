@@ -11,7 +11,7 @@ from kschedx.advice.edits.edit import KUBELET, Step, Wording
 from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff
 from kschedx.advice.kubectl.recreation import recreatable
 from kschedx.base.record import replace
-from kschedx.base.words import agree
+from kschedx.base.words import inflect
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.json_patch import Operation, as_document, patched
 from kschedx.model.api.workloads.workload import Scalable
@@ -56,7 +56,7 @@ def _follow_up_rows(step: Step, wording: Wording) -> Iterator[Row]:
     target = step.target
     if step.code == RecreatePods.code and step.edit is None and not step.command:
         count = len(step.deleted_pods)
-        pods = agree(count, "the pod, which is", f"the {count} waiting pods, which are")
+        pods = inflect(count, "the pod, which is", f"the {count} waiting pods, which are")
         yield Row(Label.NOTE, f"afterwards, delete {pods} not replaced automatically")
     if target is None or target.kind in ("Node", KUBELET) or step.owner:
         return

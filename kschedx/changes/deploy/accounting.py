@@ -4,15 +4,20 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.kind_roles import KindRole, role_of_write
 from kschedx.changes.deploy.treatments import Treatment, treatment_at
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.schema import Schema
-from kschedx.model.api.validation import InvalidField, dotted
+from kschedx.model.api.validation import InvalidField, format_path
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.references import ObjectName
-from kschedx.model.ecosystem.custom_resources import SECRET_NAMES, Purpose, purpose_of, text_at
+from kschedx.model.ecosystem.custom_resources import (
+    SECRET_NAMES,
+    ResourcePurpose,
+    purpose_of,
+    text_at,
+)
 from kschedx.model.snapshot.allow_list import ANNOTATIONS
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_NAME
@@ -67,7 +72,9 @@ class WriteAccount(Record, dict=True):
                 objects=(name,),
             )
         elif fields := list(dict.fromkeys(_unknown_field(each) for each in unknown)):
-            message = f"the effect of {few_names(fields)} in {short_name(name)} is not simulated"
+            message = (
+                f"the effect of {join_few_names(fields)} in {short_name(name)} is not simulated"
+            )
             yield Doubt(message, is_about_outcome=False, code=DoubtCode.FIELD, objects=(name,))
 
     @cached_property
@@ -118,7 +125,7 @@ def _unknown_field(change: FieldChange) -> str:
     """Return the name of a field of metadata, such as "ownerReferences", or else its path."""
     if change.path[-2:-1] == ("annotations",):
         return f"the annotation {change.path[-1]}"
-    return change.path[1] if change.path[0] == "metadata" else dotted(change.path)
+    return change.path[1] if change.path[0] == "metadata" else format_path(change.path)
 
 
 def short_name(name: ObjectName) -> ObjectName:
@@ -145,7 +152,7 @@ def deletion_doubts(write: Write, cluster: Snapshot) -> Iterator[Doubt]:
 def _may_own_objects(write: Write) -> bool:
     """Return whether a custom resource makes a Secret, or is not known to make nothing."""
     kind, _, group = write.name.kind.partition(".")
-    return bool(group) and purpose_of(group, kind) is not Purpose.RUNS_NO_PODS
+    return bool(group) and purpose_of(group, kind) is not ResourcePurpose.RUNS_NO_PODS
 
 
 def _code_of_kind(name: ObjectName) -> DoubtCode:

@@ -4,13 +4,13 @@ from collections.abc import Iterator
 from itertools import dropwhile
 
 from kschedx.base.record import Record
-from kschedx.base.words import agree, format_count
+from kschedx.base.words import format_count, inflect
 from kschedx.changes.deploy.commands import DeleteObjects, EditObjects
 from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.deploy.steps import CommandEnd
 from kschedx.changes.deploy.waits import why_in_vain
-from kschedx.changes.verdicts.risk import would
 from kschedx.changes.scenarios.summary import Summary
+from kschedx.changes.verdicts.risk import certainty_verb
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import Owner, owner_of
@@ -55,7 +55,7 @@ class CommandResult(Record):
         change = next(changes, None) if end.request.interruption else None
         if change is None or any(other.whole is change for other in run.ends):
             return ""
-        verb = would(is_certain=not end.request.may_interrupt)
+        verb = certainty_verb(is_certain=not end.request.may_interrupt)
         return f"{end.command.name} {verb} stop the script before line {change.line}"
 
     def endless_wait(self) -> tuple[ObjectName | None, Summary] | None:
@@ -79,4 +79,4 @@ def flow_of(run: SimulatedScript) -> Iterator[str]:
     if any(end.whole is not run.ends[-1].whole for end in failed):
         yield "The script goes on after a command has failed."
     if left := len(run.commands) - len({id(end.whole) for end in run.ends}):
-        yield f"{format_count(left, 'command')} {agree(left, 'is', 'are')} not reached."
+        yield f"{format_count(left, 'command')} {inflect(left, 'is', 'are')} not reached."

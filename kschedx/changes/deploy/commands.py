@@ -13,9 +13,9 @@ from kschedx.changes.deploy.kubectl.edits import Edit
 from kschedx.changes.deploy.request import DeletedOwner, Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.selection import Selection
-from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.missing_input import saving_rows
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.core import Service, ServiceAccount
 from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object
 from kschedx.model.api.node import Node
@@ -192,7 +192,7 @@ class Runner:
         raise NotImplementedError
 
 
-class Report(Command, kw_only=True):
+class KnownResult(Command, kw_only=True):
     """A command or a part of one whose result is known already. It changes nothing."""
 
     request: Request

@@ -5,15 +5,15 @@ from enum import Enum, auto
 from typing import Final
 
 from kschedx.base.caching import cached_for_last
-from kschedx.base.words import spellings
+from kschedx.base.words import kind_spellings
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object
 from kschedx.model.api.optional import QUEUE_LABEL, VOLCANO_JOB
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.workload import PodOwner
-from kschedx.model.ecosystem.custom_resources import Purpose, makes_pods, purpose_of
-from kschedx.model.snapshot.custom_resources import mappings, value_at
+from kschedx.model.ecosystem.custom_resources import ResourcePurpose, makes_pods, purpose_of
+from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 from kschedx.model.snapshot.files.other_resources import OtherResource, ReplicaRange
 from kschedx.model.snapshot.kinds import BY_TYPE, OPERATED, POD_OWNERS, WORKLOADS, Kind
 from kschedx.model.snapshot.snapshot import Snapshot, Source
@@ -68,10 +68,10 @@ _BY_GROUP: Final = {
     "networking.k8s.io": KindRole.OTHER,
 }
 """Any other group may change pods."""
-_OF_CUSTOM: Final[Mapping[Purpose | None, KindRole]] = {
-    Purpose.ROUTE: KindRole.ROUTES,
-    Purpose.MAKES_SECRET: KindRole.OTHER,
-    Purpose.RUNS_NO_PODS: KindRole.OTHER,
+_OF_CUSTOM: Final[Mapping[ResourcePurpose | None, KindRole]] = {
+    ResourcePurpose.ROUTE: KindRole.ROUTES,
+    ResourcePurpose.MAKES_SECRET: KindRole.OTHER,
+    ResourcePurpose.RUNS_NO_PODS: KindRole.OTHER,
 }
 _OF_PODS: Final = frozenset(
     {"*", "cronjobs", "daemonsets", "deployments", "jobs", "nodes", "persistentvolumeclaims"}
@@ -125,10 +125,10 @@ def may_admit_pods(document: Value) -> bool:
 
 def admitted_resources(configuration: Value) -> set[str] | None:
     """Return the resources that webhooks or a policy see; None if the document does not show it."""
-    hooks = mappings(configuration.get("webhooks"))
-    rules = [rule for hook in hooks for rule in mappings(hook.get("rules"))]
+    hooks = mappings_in_list(configuration.get("webhooks"))
+    rules = [rule for hook in hooks for rule in mappings_in_list(hook.get("rules"))]
     for match in ("matchConstraints", "matchResources"):
-        rules += mappings(value_at(configuration, f"spec.{match}.resourceRules"))
+        rules += mappings_in_list(value_at(configuration, f"spec.{match}.resourceRules"))
     found = {str(each).partition("/")[0] for rule in rules for each in rule.get("resources") or ()}
     groups = {str(each) for rule in rules for each in rule.get("apiGroups") or ()}
     is_for_others = groups and groups.isdisjoint(_GROUPS_OF_PODS)
@@ -146,7 +146,7 @@ def _owner_kinds(objects: Mapping[type[Object], Mapping[str, Object]]) -> set[tu
     items = (item for kind in kinds for item in objects.get(kind, {}).values())
     references = (each for item in items for each in item.metadata.owner_references)
     owners = {(each.api_version or "", each.kind) for each in references}
-    return {(v.rpartition("/")[0], word) for v, kind in owners for word in spellings(kind)}
+    return {(v.rpartition("/")[0], word) for v, kind in owners for word in kind_spellings(kind)}
 
 
 def _is_in_force(limits: ReplicaRange, cluster: Snapshot) -> bool:

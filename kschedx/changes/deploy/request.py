@@ -2,7 +2,7 @@
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, field
-from kschedx.base.words import spellings
+from kschedx.base.words import kind_spellings
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.workload import Workload
@@ -23,7 +23,7 @@ class DeletedOwner(Record):
 
     def is_kind(self, api_version: str, kind: str) -> bool:
         word, _, group = self.kind.lower().partition(".")
-        return group == api_version.rpartition("/")[0] and word in spellings(kind)
+        return group == api_version.rpartition("/")[0] and word in kind_spellings(kind)
 
     def owns(self, item: Object) -> bool:
         return self.namespace in ("", item.namespace) and any(

@@ -8,9 +8,9 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.release import Release
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.required_objects import required_by_ready_pods
-from kschedx.model.snapshot.admission.requirements import Requirement
+from kschedx.model.snapshot.admission.requirements import RequiredObject
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.corrections import Correction, corrected
+from kschedx.replay.apiserver.corrections import FieldCorrection, corrected
 from kschedx.replay.apiserver.server import Server
 
 
@@ -27,7 +27,7 @@ class ScriptServer(Server):
         """The objects of which kubectl now owns some fields."""
         self.written: set[tuple[str, str]] = set()
         """The kind and the name in each write, also of unread kinds. A selector has no name."""
-        self.corrections: Sequence[Correction] = ()
+        self.corrections: Sequence[FieldCorrection] = ()
         """What an option makes of the requests of the current line."""
         self.helm_arguments: Mapping[int, Sequence[str]] = {}
         """What an option adds to the Helm commands, by their lines."""
@@ -62,4 +62,4 @@ class ScriptServer(Server):
             return True
         if kind == "ConfigMap" and f"{namespace}/{name}" in first.other_config_maps:
             return True
-        return Requirement(kind, name) in required_by_ready_pods(first, namespace)
+        return RequiredObject(kind, name) in required_by_ready_pods(first, namespace)

@@ -9,9 +9,9 @@ from typing import Any, Final
 
 from kschedx.base.record import Record
 from kschedx.base.similar import closest_names, did_you_mean
-from kschedx.base.words import spellings
+from kschedx.base.words import kind_spellings
 from kschedx.changes.deploy.errors import NoObjectError, UnreadableError
-from kschedx.changes.deploy.kubectl.flags import Call, shown
+from kschedx.changes.deploy.kubectl.flags import KubectlCall, shown
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.selectors import EVERYTHING, Selector, parse_selector_text
@@ -69,7 +69,7 @@ class Selection(Record):
 
 
 def selection_of(
-    call: Call, words: Sequence[str], manifests: Sequence[Named], *, needs_all: bool = True
+    call: KubectlCall, words: Sequence[str], manifests: Sequence[Named], *, needs_all: bool = True
 ) -> Selection:
     """Return what the arguments `words`, the manifests and the flags of a command select.
 
@@ -123,7 +123,7 @@ def _built_in_kinds() -> dict[str, str]:
     """Return Kubernetes' own kinds by each word that kubectl takes for them."""
     words = dict(_SHORT_NAMES)
     for _, kind in served_kinds():
-        words |= dict.fromkeys(spellings(kind), kind)
+        words |= dict.fromkeys(kind_spellings(kind), kind)
     return words
 
 

@@ -295,7 +295,7 @@ class RolloutInScript(Rollout, kw_only=True):
     def _run(self, choices: Choices | None) -> Result:
         result = self._script.simulate(choices).result
         if self.owner not in result.world.store.workloads:  # the script has taken another way
-            return result.then(Apply((self.steps[-1],)), Settle())
+            return result.continue_with(Apply((self.steps[-1],)), Settle())
         return result
 
     def whole(self, part: Simulated) -> Simulated:

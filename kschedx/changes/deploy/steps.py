@@ -37,7 +37,7 @@ from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.replay.apiserver.corrections import Correction
+from kschedx.replay.apiserver.corrections import FieldCorrection
 from kschedx.replay.apiserver.errors import RefusedError
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.change import RemoveNode, Settle, Step, Wait
@@ -115,7 +115,7 @@ class RunScript(Step):
     amend_drain: Callable[[Maintenance], Maintenance] | None = None
     afterwards: tuple[Command, ...] = ()
     """The commands that an option adds at the end."""
-    corrections: Sequence[Correction] = ()
+    corrections: Sequence[FieldCorrection] = ()
     helm_arguments: Mapping[int, Sequence[str]] = field(default_factory=dict)
     """What an option adds to the Helm commands, by their lines."""
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, Literal, Self
 from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod, PodTemplate
-from kschedx.model.api.quantity import nano
+from kschedx.model.api.quantity import to_nano
 from kschedx.model.api.workloads.workload import Rollable, Workload, as_rollable, strategy_of
 from kschedx.model.cluster.ownership import (
     Owner,
@@ -181,7 +181,7 @@ def only_grows(target: Target) -> bool:
         return False
     containers = template_of(target.before).spec.containers, target.template.spec.containers
     return all(
-        nano(quantity) <= nano((new.resources.limits | new.resources.requests).get(name, 0))
+        to_nano(quantity) <= to_nano((new.resources.limits | new.resources.requests).get(name, 0))
         for old, new in zip(*containers, strict=True)
         for name, quantity in (old.resources.limits | old.resources.requests).items()
     )

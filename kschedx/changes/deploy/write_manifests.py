@@ -12,7 +12,7 @@ from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.policy import ResourceQuota
-from kschedx.model.api.quantity import whole
+from kschedx.model.api.quantity import to_whole_units
 from kschedx.model.api.schema import Value
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.references import ObjectName
@@ -129,7 +129,7 @@ def _full_quotas(name: ObjectName, cluster: Snapshot) -> Iterator[str]:
     for quota in cluster.in_namespace(ResourceQuota, name.namespace).values():
         for key in filter(quota.spec.hard.__contains__, (plural, f"count/{plural}")):
             used, limit = quota.status.used.get(key), quota.spec.hard[key]
-            if used is None or whole(used) + written >= whole(limit):
+            if used is None or to_whole_units(used) + written >= to_whole_units(limit):
                 yield f"ResourceQuota {quota.name} may refuse {name}: it allows {limit} {plural}"
 
 
@@ -139,7 +139,7 @@ def _node_ports(service: Value | None) -> set[int]:
     return {number for number in numbers if number and isinstance(number, int)}
 
 
-class Diff(Command, kw_only=True):
+class DiffCommand(Command, kw_only=True):
     """`kubectl diff`, which exits with 1 if an apply would change anything."""
 
     apply: WriteManifests | None

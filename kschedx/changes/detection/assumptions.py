@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from typing import Final
 
-from kschedx.base.words import agree, format_count
+from kschedx.base.words import format_count, inflect
 from kschedx.changes.deploy.accounting import WriteAccount, short_name
 from kschedx.changes.deploy.treatments import Treatment
 from kschedx.changes.verdicts.assumption import STAYS_DOWN, Assumption
@@ -94,7 +94,8 @@ def _if_never_ready(old: Object, new: Object, before: Snapshot) -> str:
     if not kept:
         return STAYS_DOWN
     serving = (
-        f"the rollout stops, and {format_count(kept, 'pod')} {agree(kept, 'keeps', 'keep')} serving"
+        f"the rollout stops, and {format_count(kept, 'pod')} "
+        f"{inflect(kept, 'keeps', 'keep')} serving"
     )
     settings = start_settings_of(new, before)
     if settings is None:

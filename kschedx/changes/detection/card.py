@@ -4,15 +4,15 @@ from collections.abc import Iterator
 
 from kschedx.base.record import replace
 from kschedx.base.words import as_sentence, format_count
-from kschedx.changes.verdicts.risk import DRAIN, RiskCode, Verdict
 from kschedx.changes.detection.detectors.namespaces import namespace_notes
 from kschedx.changes.detection.grace_periods import grace_rows
 from kschedx.changes.detection.other_times import OTHER_TIMES
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.maintenance import ailing_workloads
 from kschedx.changes.scenarios.summary import ONE_ORDER, Summary, ailing_rows
+from kschedx.changes.verdicts.risk import DRAIN, RiskCode, Verdict
 from kschedx.diagnosis.rows.effects import dip_clause
-from kschedx.diagnosis.rows.row import Label, Row, within_card
+from kschedx.diagnosis.rows.row import Label, Row, fit_rows_to_card
 
 
 def main_summary(result: ChangeResult) -> Summary | None:
@@ -44,7 +44,7 @@ def card_rows(result: ChangeResult, *more: Row) -> tuple[Row, ...]:
         rows.append(OTHER_TIMES)
     if result.is_one_of_many:
         rows.append(ONE_ORDER)
-    return within_card(rows, keep=[Label.PREEMPTION])
+    return fit_rows_to_card(rows, keep=[Label.PREEMPTION])
 
 
 def answer_rows(result: ChangeResult, *more: Row) -> tuple[Row, ...]:

@@ -7,7 +7,7 @@ or Volcano. Their pods are placed all at once, in the cluster as the script leav
 from collections.abc import Collection
 
 from kschedx.base.record import replace
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.manifests.plan import (
     delete_objects,
     plan_writes,
@@ -15,10 +15,10 @@ from kschedx.changes.deploy.manifests.plan import (
 )
 from kschedx.changes.deploy.manifests.simulated import ManifestApply
 from kschedx.changes.deploy.simulated import SimulatedScript
-from kschedx.changes.verdicts.risk import origin_of
 from kschedx.changes.detection.manifests import with_workloads
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.risk import origin_of
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.workload import jobs_of
@@ -49,7 +49,7 @@ def with_deferred(result: ChangeResult, script: SimulatedScript) -> ChangeResult
     notes = plan.limits(failing)
     refused = result.next_runs.refused_anyway if result.next_runs else ()
     if waiting := list(dict.fromkeys((*analysis.without_room_anyway, *refused))):
-        names = few_names(list(map(str, waiting)))
+        names = join_few_names(list(map(str, waiting)))
         notes = (f"a run of {names} has no room now, with or without this change", *notes)
     return replace(result, of_parts=issues, notes=notes, without_room_anyway=waiting)
 

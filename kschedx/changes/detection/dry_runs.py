@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 from typing import Final
 
-from kschedx.base.words import agree, few_names, spellings
+from kschedx.base.words import inflect, join_few_names, kind_spellings
 from kschedx.changes.deploy.accounting import short_name
 from kschedx.model.api.webhooks import ValidatingAdmissionPolicy, ValidatingWebhookConfiguration
 from kschedx.model.api.workloads.workload import PodOwner
@@ -45,7 +45,7 @@ def dry_run_notes(writes: Sequence[Write], cluster: Snapshot, *, deletes: bool) 
     )
     pods = (f"the pods of {short_name(w.name)}" for w in writes if w.dry_run.is_pod_untested)
     if names := [*dict.fromkeys((*unasked, *pods)), *(["deletions"] if deletes else [])]:
-        yield f"no dry run has tested {few_names(names)}, so a policy may still refuse that"
+        yield f"no dry run has tested {join_few_names(names)}, so a policy may still refuse that"
 
 
 def _repeats_refusal(warning: str, write: Write) -> bool:
@@ -72,7 +72,7 @@ def unasked_policies(writes: Iterable[Write], cluster: Snapshot) -> Iterator[str
         )
     )
     if names:
-        who = agree(len(names), f"policy {names[0]}", f"{len(names)} policies or webhooks")
+        who = inflect(len(names), f"policy {names[0]}", f"{len(names)} policies or webhooks")
         yield f"{who} may refuse this: --dry-run=server on the live cluster would tell"
 
 
@@ -83,7 +83,7 @@ def _requests(
         return
     named = write.named or Named.of(write.item)
     name, labels = write.name, metadata_of(write.after or {}).metadata.labels
-    resource = named.group, spellings(name.kind.partition(".")[0])
+    resource = named.group, kind_spellings(name.kind.partition(".")[0])
     operations = (
         ["UPDATE"]
         if write.old or write.before

@@ -12,8 +12,8 @@ from typing import Final, NamedTuple
 
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.changes.deploy.target import Target
-from kschedx.changes.verdicts.risk import Risk, RiskCode
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.risk import Risk, RiskCode
 from kschedx.model.api.core import Service, ServicePort
 from kschedx.model.api.pod import Pod, PodSpec
 from kschedx.model.api.selectors import may_match
@@ -22,7 +22,7 @@ from kschedx.model.cluster.mutations.example import stored_workload
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.ownership import (
     Owner,
-    controllers,
+    controller_chain,
     owner_of,
     pods_in_namespace,
     template_of,
@@ -216,7 +216,7 @@ class Endpoints(Record, dict=True):
 
     def injected_ports(self, pod: Pod) -> Set[str]:
         """Return the keys of a real pod's ports that are in containers which its template lacks."""
-        item = next(iter(controllers(pod, self.change.before)), None)
+        item = next(iter(controller_chain(pod, self.change.before)), None)
         if item is None:
             return frozenset()
         own = {container.name for container in containers_of(item.template.spec)}

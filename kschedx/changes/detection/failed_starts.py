@@ -5,10 +5,10 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.target import SAME, Target
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import DoubtCode, RiskTopic, would
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import MissingKey, MistypedValue
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import DoubtCode, RiskTopic, certainty_verb
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.ownership import templates_of
 from kschedx.model.cluster.references import ObjectName
@@ -48,7 +48,7 @@ def start_origin(name: ObjectName, obstacle: StartObstacle) -> RiskOrigin:
     what = "become Ready" if obstacle.only_unready else "start"
     origin = RiskOrigin(
         name,
-        f"{who} {would(is_certain=obstacle.is_certain)} not {what}",
+        f"{who} {certainty_verb(is_certain=obstacle.is_certain)} not {what}",
         obstacle.clause,
         (_READ_KEYS,) if obstacle.is_unread else (),
         suspects=suspects.of_obstacle(obstacle),

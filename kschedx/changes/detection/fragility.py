@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
+from kschedx.changes.scenarios.missing_pods import failure_of, has_unknown_roles
 from kschedx.changes.verdicts.fragility import Fragility
 from kschedx.changes.verdicts.risk import Risk, RiskCode
-from kschedx.changes.scenarios.missing_pods import failure_of, has_unknown_roles
 from kschedx.model.cluster.claims import bound_volumes
 from kschedx.model.cluster.majority import lacks_majority
 from kschedx.model.cluster.ownership import workload_kind
 from kschedx.replay.simulate.effect import BARE_POD, Effect
-from kschedx.replay.simulate.effect_reader import budgets_left_broken, pods_under
+from kschedx.replay.simulate.effect_reader import active_pods_of, budgets_left_broken
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
@@ -44,7 +44,7 @@ def _of_loss(effect: Effect, world: World) -> Fragility:
     is_member = item is not None and item.has_ordinals and world.failed_nodes
     if (
         is_member
-        and not any(_lacks_room(live, world) for live in pods_under(effect.owner, world.store))
+        and not any(_lacks_room(live, world) for live in active_pods_of(effect.owner, world.store))
         and not budgets_left_broken(world, effect.owner)
     ):
         return Fragility.LOSES_MEMBER

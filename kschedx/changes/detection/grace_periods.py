@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.clock import DEFAULT_GRACE_SECONDS, format_duration, grace_period
 from kschedx.model.cluster.ownership import Owner

@@ -1,11 +1,11 @@
 """What a change with a doubt would do, if the unknown does no harm."""
 
 from kschedx.base.record import replace
-from kschedx.changes.verdicts.assessment import IF_HARMLESS
-from kschedx.changes.verdicts.risk import Verdict
 from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.card import outlook_of
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.assessment import IF_HARMLESS
+from kschedx.changes.verdicts.risk import Verdict
 from kschedx.replay.simulate.undecided_pods import passing_unchecked_rules, undecided_pod
 
 

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from kschedx.base.words import agree, few_names, join_names, noun_and_names
+from kschedx.base.words import inflect, join_few_names, join_names, noun_and_names
 from kschedx.changes.deploy.accounting import short_name
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.api.core import Namespace, ServiceAccount
@@ -58,8 +58,8 @@ def _reference_notes(
     users = {user: names for user, names in references.items() if not names.isdisjoint(routed)}
     if users:
         used = [name for name in routed if any(name in names for names in users.values())]
-        subject = few_names(list(map(str, users)))
-        yield f"{subject} still {agree(len(users), 'refers', 'refer')} to {_named(used)}"
+        subject = join_few_names(list(map(str, users)))
+        yield f"{subject} still {inflect(len(users), 'refers', 'refer')} to {_named(used)}"
     elif routed and all(result.before.has_listed(_INGRESS, name.namespace) for name in routed):
         unused.append(f"no remaining Ingress refers to {_named(routed)}")
     if unused:
@@ -71,7 +71,7 @@ def _named(names: Sequence[ObjectName]) -> str:
     if len(names) == 1:
         return str(short_name(names[0]))
     kinds = Counter(name.kind for name in names)
-    return f"the deleted {join_names([agree(n, kind, f'{kind}s') for kind, n in kinds.items()])}"
+    return f"the deleted {join_names([inflect(n, kind, f'{kind}s') for kind, n in kinds.items()])}"
 
 
 def _claim_notes(deleted: Sequence[Workload], result: ChangeResult) -> Iterator[str]:
@@ -86,10 +86,10 @@ def _claim_notes(deleted: Sequence[Workload], result: ChangeResult) -> Iterator[
             unread.append(str(ObjectName.of(item)))
     claims = filter(None, (now.get(PersistentVolumeClaim, key) for key in dict.fromkeys(keys)))
     if kept := [key_of(claim) for claim in claims if not claim.metadata.deletion_timestamp]:
-        verb = agree(len(kept), "stays, with its", "stay, with their")
+        verb = inflect(len(kept), "stays, with its", "stay, with their")
         yield f"the {noun_and_names('claim', kept)} {verb} data"
     if unread:
-        yield f"any claims from the templates of {few_names(unread)} stay, with their data"
+        yield f"any claims from the templates of {join_few_names(unread)} stay, with their data"
 
 
 def _is_needless(name: ObjectName, result: ChangeResult) -> bool:

@@ -9,7 +9,6 @@ from collections.abc import Sequence
 from kschedx.base.record import replace
 from kschedx.changes.deploy.target import CHANGED
 from kschedx.changes.deploy.writes import put_node
-from kschedx.changes.verdicts.risk import Issue
 from kschedx.changes.detection.detectors.table import find_issues
 from kschedx.changes.detection.new_pods.already_failing import already_failing
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
@@ -26,6 +25,7 @@ from kschedx.changes.detection.refusals.origins import possible_refusals, refusa
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.changes.scenarios.drain.maintenance import SettleNewPods
 from kschedx.changes.scenarios.missing_pods import failure_of
+from kschedx.changes.verdicts.risk import Issue
 from kschedx.model.api.node import Node
 from kschedx.replay.simulate.change import Change
 from kschedx.replay.simulate.scenario import PlainChange

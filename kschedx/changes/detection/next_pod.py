@@ -8,17 +8,17 @@ from collections.abc import Collection
 from typing import Final
 
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.changes.scenarios.pending_pod import pending_summary, with_autoscaler
 from kschedx.changes.scenarios.summary import Summary
-from kschedx.diagnosis.explain.evidence import Evidence, plain_evidence
+from kschedx.diagnosis.explain.evidence import Evidence, evidence_without_autoscaler
 from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.cluster.claims import ephemeral_claims, named_claims
-from kschedx.model.cluster.pod_creation import CreationRefusal, refusals
+from kschedx.model.cluster.pod_creation import CreationRefusal, creation_refusals
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.quotas import QuotaRefusal, ephemeral_claim_refusals, quota_refusals
 from kschedx.model.cluster.start_obstacles import StartObstacle
@@ -28,8 +28,8 @@ from kschedx.replay.engine.scheduler import Ability
 from kschedx.replay.simulate.autoscaler import model_now, scale_up
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.persistent_volumes import bind_immediate_claims
-from kschedx.replay.simulate.other_pods import may_get
-from kschedx.replay.simulate.placing import ample_node
+from kschedx.replay.simulate.other_pods import may_run_on
+from kschedx.replay.simulate.placing import find_ample_node
 from kschedx.replay.simulate.world import World
 
 _MAX_NODES_ASKED_ABOUT: Final = 30_000
@@ -54,7 +54,7 @@ class ScaleUps:
             return False
         key = pod.namespace, pod.metadata.controller or pod.name, tuple(named_claims(pod.spec))
         if key not in self._answers:
-            charge(Units.NODE_IN_SCALE_UP * len(self._world.cluster.nodes))
+            charge_work(Units.NODE_IN_SCALE_UP * len(self._world.cluster.nodes))
             answer = scale_up(self._world, pod, self._model)
             is_known = answer is not None and not answer.undecided
             adds = bool(answer and answer.adds and not answer.trouble)
@@ -119,7 +119,7 @@ class NextPod(Record, dict=True):
         """Why the API server would not create the pod; None if it would."""
         world = self.world
         pod = self.pod
-        found = list(refusals(pod.pod, world.admission.rules, self.source))
+        found = list(creation_refusals(pod.pod, world.admission.rules, self.source))
         if quotas := world.snapshot.in_namespace(ResourceQuota, pod.namespace):
             pods = world.store.pods.in_namespace(pod.namespace)
             left = [live for live in pods if not (live.terminating or live.key in self.deleted)]
@@ -153,11 +153,15 @@ class NextPod(Record, dict=True):
         scheduler = self.plane.scheduler_for(pod.pod)
         usual_node = cluster.nodes.get(self.usual_node)
         if not scheduler.serves(pod) or Ability.FILTER_NODE not in scheduler.abilities:
-            if usual_node and may_get(pod, usual_node) and not usual_node.node.spec.unschedulable:
+            if (
+                usual_node
+                and may_run_on(pod, usual_node)
+                and not usual_node.node.spec.unschedulable
+            ):
                 return True
             return None
         if usual_node is None:
-            if ample_node(pod, cluster, scheduler, others=0):
+            if find_ample_node(pod, cluster, scheduler, others=0):
                 return True
         elif (rules := scheduler.rules_if_tried(pod, cluster)) and rules.fits(usual_node):
             return True
@@ -183,7 +187,7 @@ class NextPod(Record, dict=True):
         # Diagnoses compare the pod with its template, and blame admission for any difference.
         snapshot = self.cluster.snapshot.with_objects([self.source, pod])
         cluster = self.cluster.with_snapshot(snapshot).with_waiting(self.pod)
-        evidence = plain_evidence(self.plane.scheduler_for(pod), pod, cluster)
+        evidence = evidence_without_autoscaler(self.plane.scheduler_for(pod), pod, cluster)
         return replace(with_autoscaler(evidence, self.world), planned=True)
 
     def why(self) -> Summary:

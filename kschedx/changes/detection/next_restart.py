@@ -8,11 +8,11 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.base.work import stop_if_out_of_work
-from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.changes.detection.failed_starts import doubt_code
 from kschedx.changes.detection.next_pod import NextPod, ScaleUps
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.core import Namespace, ServiceAccount
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.node import Node, Taint
@@ -36,9 +36,9 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.persistent_volumes import bind_immediate_claims
 from kschedx.replay.simulate.controllers.statefulset_claims import claims_of
-from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.live_pod import LivePod
-from kschedx.replay.simulate.other_pods import may_get
+from kschedx.replay.simulate.other_pods import may_run_on
 from kschedx.replay.simulate.world import World
 
 _OF_NAMESPACE: Final = (LimitRange, Namespace, ResourceQuota, ServiceAccount)
@@ -149,7 +149,9 @@ class NextRestarts(Record, dict=True):
                 code = doubt_code(restart.lack) if restart.lack else DoubtCode.NOT_READ
                 names.setdefault((why, code), {})[ObjectName(*owner)] = None
         for (why, code), owners in names.items():
-            message = f"{few_names(list(map(str, owners)))} may be unable to start a new pod: {why}"
+            message = (
+                f"{join_few_names(list(map(str, owners)))} may be unable to start a new pod: {why}"
+            )
             yield Doubt(message, is_about_outcome=False, code=code, objects=tuple(owners))
 
     def _why_unknown(self, owner: Owner, restart: Restart) -> str:
@@ -170,7 +172,7 @@ class NextRestarts(Record, dict=True):
         if restart.gets_node is None:
             earlier = self._before(owner, restart)
             node = self.world.cluster.nodes[restart.old.node]
-            is_closed = node.node.spec.unschedulable or not may_get(restart.pod, node)
+            is_closed = node.node.spec.unschedulable or not may_run_on(restart.pod, node)
             if (earlier and earlier.gets_node) or (is_closed and node.name in self._node_changes):
                 return "it is not known whether one gets a node"
         return ""
@@ -179,7 +181,7 @@ class NextRestarts(Record, dict=True):
         """Return the same restart before the change; None if the workload had no running pod."""
         world = self._first_world
         same = world.store.pods.get(restart.old.key)
-        pods = [same] if same else pods_under(owner, world.store)
+        pods = [same] if same else active_pods_of(owner, world.store)
         running = (live for live in pods if live.node in world.cluster.nodes)
         return next((Restart(world, self.plane, ScaleUps(world), live) for live in running), None)
 

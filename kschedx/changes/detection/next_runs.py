@@ -9,16 +9,16 @@ from typing import Final
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.work import stop_if_out_of_work
 from kschedx.changes.deploy.target import CHANGED, NEW, SAME, Target, changes_only_images
-from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.changes.detection.kept_jobs import is_kept, jobs_in
 from kschedx.changes.detection.next_pod import NextPod, ScaleUps
 from kschedx.changes.scenarios.summary import Summary
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
 from kschedx.model.api.core import Namespace, ServiceAccount
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.policy import LimitRange, ResourceQuota
-from kschedx.model.api.quantity import whole
+from kschedx.model.api.quantity import to_whole_units
 from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim
 from kschedx.model.api.workloads.job import CronJob, Job
@@ -110,7 +110,7 @@ class NextRun(NextPod):
         if self.keeps_all_jobs:
             # A quota also counts the Jobs that the input lacks.
             first = self.world.initial.snapshot
-            reported = max(whole(quota.status.used.get(JOBS, 0)) for quota in quotas)
+            reported = max(to_whole_units(quota.status.used.get(JOBS, 0)) for quota in quotas)
             existing += max(0, reported - len(first.in_namespace(Job, namespace)))
         return job_refusal(quotas, existing)
 

@@ -54,7 +54,7 @@ class OnDeleteReplacements(Record, dict=True):
         """The simulation of the change, followed by the replacements."""
         # Further steps change a simulation, so the one that the verdict rests on is run again.
         again = self.run.scenario.simulate(self.run.world.choices.repeat())
-        return again.result.then(ReplaceOldPods(self.owners))
+        return again.result.continue_with(ReplaceOldPods(self.owners))
 
     @cached_property
     def failing(self) -> list[Owner]:

@@ -10,18 +10,18 @@ from kschedx.changes.deploy.target import MAX_ROLLOUTS_WITH_ARRIVALS, Target, st
 from kschedx.changes.detection.failed_starts import new_start_obstacles
 from kschedx.changes.detection.other_times import with_other_times
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult, Detector
-from kschedx.changes.detection.runs import drain_in, rollouts_in, script_in
+from kschedx.changes.detection.runs import as_script_run, drain_in, rollouts_in
 from kschedx.changes.scenarios.drain.maintenance import MAX_NODES_OF_SMALL_DRAIN
 from kschedx.changes.scenarios.failure import SimulatedFailure
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome, Search
 from kschedx.model.api.node import Node
 from kschedx.model.cluster.ownership import Owner, is_one_per_node
 from kschedx.replay.simulate import chance
-from kschedx.replay.simulate.effect import Effect, across_orders
+from kschedx.replay.simulate.effect import Effect, combine_across_orders
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import MAX_RUNS, Choices, explore, share_for
-from kschedx.replay.simulate.other_pods import may_get
-from kschedx.replay.simulate.placing import ample_node, any_node
+from kschedx.replay.simulate.other_pods import may_run_on
+from kschedx.replay.simulate.placing import find_ample_node, find_fitting_node
 from kschedx.replay.simulate.pod_limit import exceeds_any_cluster
 from kschedx.replay.simulate.sampling import may_vary, sample_effects
 from kschedx.replay.simulate.scenario import Scenario, Simulated
@@ -69,7 +69,7 @@ def with_writes(result: ChangeResult) -> ChangeResult:
         found = start_obstacles(targets, world, before_pods_start=False)
         obstacles = tuple(new_start_obstacles(targets, found, as_it_stands=False))
         result = replace(result, targets=targets, start_obstacles=obstacles)
-    if (script := script_in(result.worst)) is None:
+    if (script := as_script_run(result.worst)) is None:
         return result
     from kschedx.changes.deploy.command_results import CommandResult, flow_of
 
@@ -153,7 +153,7 @@ def _effects(runs: list[Simulated], *, samples: bool) -> tuple[tuple[Effect, ...
         return first.effects, may_vary(first.effects)
     is_costly = _is_in_large_cluster(first) or isinstance(first, SimulatedFailure)
     if is_costly and may_vary(first.effects) and not pods_compete(first.world):
-        return across_orders([run.effects for run in runs]), False
+        return combine_across_orders([run.effects for run in runs]), False
     endings = {run.succeeds for run in runs}
     is_analysed = bool(rollouts_in(first) or drain_in(first))
 
@@ -183,15 +183,15 @@ def pods_compete(world: World) -> bool:
 
     def has_rival(live: LivePod) -> bool:
         if live.key not in nodes:
-            return any(may_get(live.view, node) for node in nodes.values())
+            return any(may_run_on(live.view, node) for node in nodes.values())
         if nodes[live.key].name in world.scaled_up:
             return world.scale_up_varies
         others = (other for other in new.values() if other is not live)
-        if not any(may_get(other.view, nodes[live.key]) for other in others):
+        if not any(may_run_on(other.view, nodes[live.key]) for other in others):
             return False
         problem = live.view, world.cluster, world.scheduler
         # The first stops at the first node that fits, but not every scheduler can do that.
-        return not (ample_node(*problem, others=0) or any_node(*problem))
+        return not (find_ample_node(*problem, others=0) or find_fitting_node(*problem))
 
     one_of_each = {live.owner if live.ordinal is None else key: live for key, live in new.items()}
     return any(map(has_rival, one_of_each.values()))

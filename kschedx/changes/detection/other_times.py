@@ -3,7 +3,7 @@
 from typing import Final
 
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.replay.simulate.effect import Effect, across_orders, worst_first
+from kschedx.replay.simulate.effect import Effect, combine_across_orders, worst_first
 from kschedx.replay.simulate.sampling import Effects
 from kschedx.replay.simulate.scenario import Simulated
 
@@ -22,7 +22,7 @@ def with_other_times(run: Simulated, effects: Effects) -> tuple[Simulated, Effec
         return None
     other, known = scenario.simulate(), {each.owner: each for each in effects}
     worse = {
-        each.owner: across_orders([[known[each.owner]], [each]])[0]
+        each.owner: combine_across_orders([[known[each.owner]], [each]])[0]
         for each in (other.effects if other.succeeds else ())
         if each.is_serious and each.owner in known and not known[each.owner].is_serious
     }

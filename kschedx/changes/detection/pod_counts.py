@@ -1,12 +1,12 @@
 """The clauses that count the pods of a workload in the manifests."""
 
-from kschedx.base.words import agree
+from kschedx.base.words import inflect
 from kschedx.model.cluster.references import ObjectName
 
 
 def part_of(count: int, total: int, noun: str) -> str:
     """Format a part of a total, such as "2 of 5 pods", or "its only pod" if the total is 1."""
-    return agree(total, f"its only {noun}", f"{count} of {total} {noun}s")
+    return inflect(total, f"its only {noun}", f"{count} of {total} {noun}s")
 
 
 def pods_would_not(count: int, total: int, name: ObjectName, verb: str, noun: str = "pod") -> str:

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.maintenance import SettleNewPods
@@ -27,7 +27,7 @@ def at_raised_maximum(result: ChangeResult, run: SimulatedScript) -> str:
     wanted = {Owner.of(item): item for item in _at_maximum(result)}
     if not wanted or result.assessment.issues:
         return ""
-    limit = f"the new {agree(len(wanted), 'maximum', 'maximums')}"
+    limit = f"the new {inflect(len(wanted), 'maximum', 'maximums')}"
     unknown, now = f"Whether the pods fit at {limit} is not checked.", run.world.store.workloads
     if sum(item.replicas - now[owner].replicas for owner, item in wanted.items()) > _MAX_PODS:
         return unknown
@@ -38,8 +38,8 @@ def at_raised_maximum(result: ChangeResult, run: SimulatedScript) -> str:
     ready = {owner: full.result.reader.effect(owner).after.min for owner in wanted}
     if short := [owner for owner, item in wanted.items() if ready[owner] < item.replicas]:
         counts = [f"{o} would get only {ready[o]} of {wanted[o].replicas} pods" for o in short]
-        return f"At {limit}, {few_names(counts)}."
-    pods = few_names([f"{item.replicas} pods of {owner}" for owner, item in wanted.items()])
+        return f"At {limit}, {join_few_names(counts)}."
+    pods = join_few_names([f"{item.replicas} pods of {owner}" for owner, item in wanted.items()])
     condition = ""
     if any(event.code == "preempts" for event in full.world.events[full.world.events_at_start :]):
         condition = ", but other pods would be preempted"

@@ -7,9 +7,6 @@ from typing import TYPE_CHECKING
 
 from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.changes.deploy.target import SAME, Target
-from kschedx.changes.verdicts.assessment import Assessment
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import DRAIN, Doubt, Issue, Obstacle, Risk, Verdict
 from kschedx.changes.detection.next_restart import NextRestarts
 from kschedx.changes.detection.next_runs import NextRuns
 from kschedx.changes.detection.on_delete import OnDeleteReplacements
@@ -17,6 +14,9 @@ from kschedx.changes.detection.runs import rollouts_in
 from kschedx.changes.scenarios.drain.report import DrainSummary
 from kschedx.changes.scenarios.rollout.report import Search
 from kschedx.changes.scenarios.summary import Summary
+from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import DRAIN, Doubt, Issue, Obstacle, Risk, Verdict
 from kschedx.model.api.meta import Object
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName

@@ -3,8 +3,6 @@
 from typing import Self
 
 from kschedx.base.record import Record, replace
-from kschedx.changes.verdicts.origin import RiskFacts, Suspect
-from kschedx.changes.verdicts.risk import Risk
 from kschedx.changes.detection.card import card_rows
 from kschedx.changes.detection.orders import simulate_orders
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult, Detector
@@ -12,6 +10,8 @@ from kschedx.changes.detection.suspects import STRATEGY, of_diagnosis
 from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome, RolloutRun
 from kschedx.changes.scenarios.summary import Summary
+from kschedx.changes.verdicts.origin import RiskFacts, SuspectField
+from kschedx.changes.verdicts.risk import Risk
 from kschedx.diagnosis.rows.row import Row, in_label_order
 from kschedx.model.api.meta import Object
 from kschedx.model.cluster.ownership import template_source_of
@@ -27,7 +27,7 @@ class RolloutResult(Record):
     result: ChangeResult
 
     @classmethod
-    def alone(
+    def assess_alone(
         cls,
         rollout: Rollout,
         detect: Detector,
@@ -88,7 +88,7 @@ class RolloutResult(Record):
     def rows(self) -> tuple[Row, ...]:
         return in_label_order(card_rows(self.result))
 
-    def suspects(self, item: Object) -> tuple[Suspect, ...]:
+    def suspects(self, item: Object) -> tuple[SuspectField, ...]:
         """Return the fields of the written workload that may be at fault if it gets stuck."""
         stuck = self.analysis.stuck
         found = None if stuck.run.thieves else stuck.pending  # another pod is at fault then

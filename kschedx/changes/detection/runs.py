@@ -21,20 +21,20 @@ _SCRIPT: DeferredClass[SimulatedScript] = DeferredClass(
 )
 
 
-def script_in(run: Simulated) -> SimulatedScript | None:
+def as_script_run(run: Simulated) -> SimulatedScript | None:
     """Return the run if it is that of a script."""
     return run if isinstance(run, _SCRIPT.if_loaded) else None
 
 
 def rollouts_in(run: Simulated) -> Mapping[Owner, SimulatedRollout]:
     """Return the rollouts of a run, by workload."""
-    if (script := script_in(run)) is not None:
+    if (script := as_script_run(run)) is not None:
         return script.rollouts
     return {run.owner: run} if isinstance(run, SimulatedRollout) else {}
 
 
 def drain_in(run: Simulated) -> SimulatedMaintenance | None:
     """Return the drain of a run; None if it has none."""
-    if (script := script_in(run)) is not None:
+    if (script := as_script_run(run)) is not None:
         return script.drain
     return run if isinstance(run, SimulatedMaintenance) else None

@@ -10,10 +10,10 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Final
 
-from kschedx.changes.verdicts.origin import Suspect
+from kschedx.changes.verdicts.origin import SuspectField
 from kschedx.model.api.pod import PodSpec
-from kschedx.model.api.quantity import PODS, nano
-from kschedx.model.api.validation import Fault, InvalidField
+from kschedx.model.api.quantity import PODS, to_nano
+from kschedx.model.api.validation import InvalidField, ValidationFault
 from kschedx.model.cluster.claims import named_claims
 from kschedx.model.cluster.pod_creation import CreationRefusal, ResourceRefusal
 from kschedx.model.cluster.references import ObjectName
@@ -30,14 +30,14 @@ _NODE_AFFINITY: Final = ("affinity", "nodeAffinity", _REQUIRED, "nodeSelectorTer
 _SPREAD: Final = ("topologySpreadConstraints", Where(("whenUnsatisfiable",), "DoNotSchedule"))
 
 
-def in_pod(*path: str | int | Where) -> Suspect:
+def in_pod(*path: str | int | Where) -> SuspectField:
     """Name a field of the pod spec, such as "priorityClassName", as a possible cause."""
-    return Suspect(path, in_pod=True)
+    return SuspectField(path, in_pod=True)
 
 
-def at(*paths: str) -> tuple[Suspect, ...]:
+def at(*paths: str) -> tuple[SuspectField, ...]:
     """Name manifest fields, such as "spec.strategy.type", as possible causes."""
-    return tuple(Suspect(tuple(re.sub(r"\[[^]]*\]", "", path).split("."))) for path in paths)
+    return tuple(SuspectField(tuple(re.sub(r"\[[^]]*\]", "", path).split("."))) for path in paths)
 
 
 STRATEGY: Final = at(
@@ -64,48 +64,49 @@ _FREE_TEXT: Final = frozenset(
 """The fields that can hold anything, such as credentials."""
 
 
-def of_invalid(refused: InvalidField) -> tuple[Suspect, ...]:
+def of_invalid(refused: InvalidField) -> tuple[SuspectField, ...]:
     """Return a refused field and then its parents, since a manifest lacks a value that it drops."""
     path = tuple(
         Where(("metadata", "name"), str(key)[1:-1]) if str(key).startswith("[") else key
         for key in refused.path or refused.field.split(".")
     )
-    is_private = refused.fault is Fault.UNKNOWN_FIELD or (
-        refused.fault is Fault.VALUE and not _FREE_TEXT.isdisjoint(path)
+    is_private = refused.fault is ValidationFault.UNKNOWN_FIELD or (
+        refused.fault is ValidationFault.VALUE and not _FREE_TEXT.isdisjoint(path)
     )
     ends = (n for n in range(len(path), 0, -1) if isinstance(path[n - 1], str))
-    return tuple(Suspect(path[:n], hides_value=is_private) for n in ends)
+    return tuple(SuspectField(path[:n], hides_value=is_private) for n in ends)
 
 
-def replicas(count: int) -> tuple[Suspect, ...]:
+def replicas(count: int) -> tuple[SuspectField, ...]:
     """Return `spec.replicas` and `spec.parallelism` as fields to blame for the number of pods.
 
     A field is blamed only if its value is `count`. If it differs, an autoscaler has overridden it.
     """
     return tuple(
-        Suspect(("spec", Where((key,), str(count)), key)) for key in ("replicas", "parallelism")
+        SuspectField(("spec", Where((key,), str(count)), key))
+        for key in ("replicas", "parallelism")
     )
 
 
-def request(spec: PodSpec, resource: str, side: str = "requests") -> Iterator[Suspect]:
+def request(spec: PodSpec, resource: str, side: str = "requests") -> Iterator[SuspectField]:
     """Yield the fields that set the pod's largest request or limit for a resource."""
     yield in_pod("resources", side, resource)
     amounts = {
-        each.name: nano(getattr(each.resources, side).get(resource, 0))
+        each.name: to_nano(getattr(each.resources, side).get(resource, 0))
         for each in (*spec.containers, *spec.init_containers)
     }
     if any(amounts.values()):
         yield from of_container(max(amounts, key=amounts.__getitem__), resource, side)
 
 
-def of_container(name: str, resource: str, side: str) -> Iterator[Suspect]:
+def of_container(name: str, resource: str, side: str) -> Iterator[SuspectField]:
     """Yield the fields that set a container's request or limit for a resource."""
     for key in (side, "limits"):  # a limit is also the default of its request
         for group in ("containers", "initContainers"):
             yield in_pod(group, Where(("name",), name), "resources", key, resource)
 
 
-def of_obstacle(obstacle: StartObstacle) -> tuple[Suspect, ...]:
+def of_obstacle(obstacle: StartObstacle) -> tuple[SuspectField, ...]:
     """Return the field that keeps a pod from starting."""
     if wanted := obstacle.requirement:
         word = wanted.kind[0].lower() + wanted.kind[1:]
@@ -126,13 +127,13 @@ def of_obstacle(obstacle: StartObstacle) -> tuple[Suspect, ...]:
     return tuple(in_pod(key, which, *obstacle.path) for key in ("containers", "initContainers"))
 
 
-def claim_name(claim: str) -> Iterator[Suspect]:
+def claim_name(claim: str) -> Iterator[SuspectField]:
     """Yield the field with which a pod uses the claim "namespace/name"."""
     name = claim.rpartition("/")[2]
     yield in_pod("volumes", "persistentVolumeClaim", Where(("claimName",), name), "claimName")
 
 
-def of_refusal(refusal: CreationRefusal) -> tuple[Suspect, ...]:
+def of_refusal(refusal: CreationRefusal) -> tuple[SuspectField, ...]:
     """Return the fields that make the API server reject a pod for a reason other than a quota."""
     if isinstance(refusal, ResourceRefusal):
         return tuple(of_container(refusal.container, refusal.resource, refusal.side))
@@ -146,19 +147,19 @@ _OF_REFUSAL: Final = {
 }
 
 
-def of_quota(spec: PodSpec, resource: str) -> tuple[Suspect, ...]:
+def of_quota(spec: PodSpec, resource: str) -> tuple[SuspectField, ...]:
     """Return the fields that use a resource of a quota, such as "limits.cpu"."""
     side = "limits" if resource.startswith("limits.") else "requests"
     return tuple(request(spec, resource.removeprefix(f"{side}."), side))
 
 
-def of_diagnosis(diagnosis: Diagnosis, evidence: Evidence) -> tuple[Suspect, ...]:
+def of_diagnosis(diagnosis: Diagnosis, evidence: Evidence) -> tuple[SuspectField, ...]:
     """Return the manifest fields that keep a pod from getting a node; empty if none is to blame."""
     find = BY_DIAGNOSIS.get(diagnosis.code)
     return (*dict.fromkeys(find(evidence) if find else ()), *oversized_requests(evidence))
 
 
-def oversized_requests(evidence: Evidence) -> Iterator[Suspect]:
+def oversized_requests(evidence: Evidence) -> Iterator[SuspectField]:
     """Yield the fields of the requests that exceed the allocatable amount of every node."""
     causes = evidence.causes.all(room.InsufficientResource)
     too_small = Counter(each.resource for each in causes if each.requested > each.allocatable)
@@ -167,7 +168,7 @@ def oversized_requests(evidence: Evidence) -> Iterator[Suspect]:
             yield from request(evidence.pod.spec, resource)
 
 
-def of_gang(codes: Iterable[str]) -> tuple[Suspect, ...]:
+def of_gang(codes: Iterable[str]) -> tuple[SuspectField, ...]:
     """Return the fields that keep a Volcano job waiting. `codes` are the reasons why it waits."""
     return at(*(_OF_GANG[code] for code in codes if code in _OF_GANG))
 
@@ -178,7 +179,7 @@ _OF_GANG: Final = {
 }
 
 
-def _request(evidence: Evidence) -> Iterator[Suspect]:
+def _request(evidence: Evidence) -> Iterator[SuspectField]:
     """Yield the resource requests to blame when the pod's nodes lack a resource, such as CPU.
 
     Only nodes that the pod may run on count. Nothing is yielded if some of them reject the pod for
@@ -189,7 +190,7 @@ def _request(evidence: Evidence) -> Iterator[Suspect]:
         yield from request(evidence.pod.spec, shortage.resource)
 
 
-def _node_rule(evidence: Evidence) -> Iterator[Suspect]:
+def _node_rule(evidence: Evidence) -> Iterator[SuspectField]:
     selector = evidence.pod.spec.node_selector
     causes = evidence.causes.all(placement.NodeAffinityMismatch)
     failed = Counter((each.key, each.values) for cause in causes for each in cause.failed)
@@ -200,7 +201,7 @@ def _node_rule(evidence: Evidence) -> Iterator[Suspect]:
     yield from (in_pod("affinity", "nodeAffinity"), in_pod("nodeSelector"))
 
 
-def _near_tolerations(evidence: Evidence) -> Iterator[Suspect]:
+def _near_tolerations(evidence: Evidence) -> Iterator[SuspectField]:
     """Yield the fields that keep a toleration from matching a taint."""
     from kschedx.diagnosis.explain.diagnoses.nodes.taints import near_tolerations
 
@@ -209,20 +210,20 @@ def _near_tolerations(evidence: Evidence) -> Iterator[Suspect]:
         yield in_pod("tolerations", Where(("key",), key), field)
 
 
-def _selected_taints(evidence: Evidence) -> Iterator[Suspect]:
+def _selected_taints(evidence: Evidence) -> Iterator[SuspectField]:
     yield from (*_near_tolerations(evidence), *_node_rule(evidence))
 
 
-def _tolerations(evidence: Evidence) -> Iterator[Suspect]:
+def _tolerations(evidence: Evidence) -> Iterator[SuspectField]:
     yield from (*_near_tolerations(evidence), in_pod("tolerations"))
 
 
-def _spread(evidence: Evidence, field: str = "maxSkew") -> Iterator[Suspect]:
+def _spread(evidence: Evidence, field: str = "maxSkew") -> Iterator[SuspectField]:
     for key in dict.fromkeys(c.topology_key for c in evidence.causes.all(neighbours.SkewTooLarge)):
         yield in_pod(*_SPREAD, Where(("topologyKey",), key), field)
 
 
-def _topology_key(evidence: Evidence) -> Iterator[Suspect]:
+def _topology_key(evidence: Evidence) -> Iterator[SuspectField]:
     for spread in evidence.causes.all(neighbours.SpreadLabelMissing):
         yield in_pod(*_SPREAD, Where(("topologyKey",), spread.topology_key), "topologyKey")
     for term in evidence.causes.all(neighbours.AffinityLabelMissing):
@@ -230,7 +231,7 @@ def _topology_key(evidence: Evidence) -> Iterator[Suspect]:
         yield in_pod("affinity", "podAffinity", _REQUIRED, key, "topologyKey")
 
 
-def _host_port(evidence: Evidence) -> Iterator[Suspect]:
+def _host_port(evidence: Evidence) -> Iterator[SuspectField]:
     for port in dict.fromkeys(str(cause.port) for cause in evidence.causes.all(room.HostPortTaken)):
         for key in ("hostPort", "containerPort"):  # with hostNetwork, they are the same
             for group in ("containers", "initContainers"):
@@ -249,7 +250,7 @@ def _claims_at_fault(evidence: Evidence) -> list[str]:
     return list(dict.fromkeys(named)) or (claim_keys if len(claim_keys) == 1 else [])
 
 
-def _claim(evidence: Evidence, *field: str) -> Iterator[Suspect]:
+def _claim(evidence: Evidence, *field: str) -> Iterator[SuspectField]:
     """Yield the manifest fields to blame for a volume claim that blocks the pod.
 
     First comes `field` in the claim's spec, which may be in a PersistentVolumeClaim, a
@@ -262,30 +263,30 @@ def _claim(evidence: Evidence, *field: str) -> Iterator[Suspect]:
         ephemeral = (Where(("name",), name.removeprefix(f"{pod.name}-")), "ephemeral")
         if field:
             item = ObjectName("PersistentVolumeClaim", pod.namespace, name)
-            yield Suspect(("spec", *field), object=item)
-            yield Suspect(("spec", "volumeClaimTemplates", named, "spec", *field))
+            yield SuspectField(("spec", *field), object=item)
+            yield SuspectField(("spec", "volumeClaimTemplates", named, "spec", *field))
             yield in_pod("volumes", *ephemeral, "volumeClaimTemplate", "spec", *field)
         yield from claim_name(claim)
-        yield Suspect(("spec", "volumeClaimTemplates", named, "metadata", "name"))
+        yield SuspectField(("spec", "volumeClaimTemplates", named, "metadata", "name"))
         yield in_pod("volumes", *ephemeral)
 
 
-def _devices(evidence: Evidence) -> Iterator[Suspect]:
+def _devices(evidence: Evidence) -> Iterator[SuspectField]:
     """Yield the pod's device claims, and its extended resources, which devices may provide."""
     yield in_pod("resourceClaims")
     for resource in sorted(name for name in evidence.attempt.pod.spec_requests if "/" in name):
         yield from request(evidence.pod.spec, resource)
 
 
-def _group(_: Evidence) -> Iterator[Suspect]:
+def _group(_: Evidence) -> Iterator[SuspectField]:
     yield from (in_pod("schedulingGroup"), in_pod("workloadRef"))
 
 
-def _always(*path: str) -> Callable[[Evidence], Iterator[Suspect]]:
+def _always(*path: str) -> Callable[[Evidence], Iterator[SuspectField]]:
     return lambda _: iter([in_pod(*path)])
 
 
-_FINDERS: Final[Mapping[Callable[[Evidence], Iterator[Suspect]], tuple[str, ...]]] = {
+_FINDERS: Final[Mapping[Callable[[Evidence], Iterator[SuspectField]], tuple[str, ...]]] = {
     _request: (
         "nodes-full",
         "pod-too-large",

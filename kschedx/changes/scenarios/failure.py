@@ -10,14 +10,14 @@ from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.ownership import Owner, is_one_per_node
 from kschedx.replay.simulate.change import Change
 from kschedx.replay.simulate.conditions import Conditions
-from kschedx.replay.simulate.effect import Effect, Range, harmed_in, worst_first
-from kschedx.replay.simulate.effect_reader import budgets_left_broken, owner_in, pods_under
+from kschedx.replay.simulate.effect import Effect, Range, harmed_effects, worst_first
+from kschedx.replay.simulate.effect_reader import active_pods_of, budgets_left_broken, owner_in
 from kschedx.replay.simulate.failure import FailNodes
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.new_pod_doubts import doubt_new_pods
 from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.other_pods import set_aside_undecided
-from kschedx.replay.simulate.placing import any_node
+from kschedx.replay.simulate.placing import find_fitting_node
 from kschedx.replay.simulate.run import Result, run
 from kschedx.replay.simulate.scenario import Scenario
 from kschedx.replay.simulate.world import World
@@ -74,14 +74,14 @@ class SimulatedFailure(Record, dict=True):
             return effect
         pods = [
             live
-            for live in pods_under(effect.owner, world.store)
+            for live in active_pods_of(effect.owner, world.store)
             if live.owner and live.ordinal is None
         ]
         if not (
             pods
             and (
                 world.autoscaling
-                or any_node(*world.cluster.with_replacement(pods[0].pod), world.scheduler)
+                or find_fitting_node(*world.cluster.with_replacement(pods[0].pod), world.scheduler)
             )
         ):
             return effect
@@ -99,7 +99,7 @@ class SimulatedFailure(Record, dict=True):
     @cached_property
     def below_budget(self) -> dict[Owner, str]:
         """The workloads that end with fewer pods than a budget wants, each with that budget."""
-        harmed = (each.owner for each in harmed_in(self.effects))
+        harmed = (each.owner for each in harmed_effects(self.effects))
         return {owner: key for owner in harmed for key in budgets_left_broken(self.world, owner)}
 
     @property
@@ -113,7 +113,7 @@ class SimulatedFailure(Record, dict=True):
         """Whether a workload fails that has no Pending pod, so that no placement could help it."""
         failing = *(each.owner for each in self.down), *self.below_budget
         return any(
-            all(live.node for live in pods_under(owner, self.world.store)) for owner in failing
+            all(live.node for live in active_pods_of(owner, self.world.store)) for owner in failing
         )
 
     @property
@@ -123,7 +123,9 @@ class SimulatedFailure(Record, dict=True):
         unready = [live for live in world.store.pods.unsettled() if live.node and not live.terminal]
         new = (live for live in unready if not world.is_dead(live.node))
         disks = (
-            disk for live in new for disk in world.attachments.elsewhere(live.pod, world.snapshot)
+            disk
+            for live in new
+            for disk in world.attachments.attached_elsewhere(live.pod, world.snapshot)
         )
         holders = {key for disk in disks for key in disk.pods}
         lost = (live for live in unready if live.node in world.failed_nodes and live.terminating)

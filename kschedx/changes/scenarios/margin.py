@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.base.words import agree, format_count, join_all, noun_and_names
+from kschedx.base.words import format_count, inflect, join_all, noun_and_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod, PodStatus
 from kschedx.model.api.policy import ResourceQuota
@@ -99,10 +99,10 @@ def _room_beside_daemons(world: World, live: LivePod) -> Iterator[Row]:
     names = [name for name in (CPU, MEMORY) if nodes and live.view.requests.get(name)]
     least = {name: max(0, min(node.free(name) for node in nodes)) for name in names}
     if full := [name for name, free in least.items() if not free]:
-        where = agree(len(nodes), "its node", "at least one of its nodes")
+        where = inflect(len(nodes), "its node", "at least one of its nodes")
         yield Row(Label.ROOM, f"no free {' or '.join(full)} on {where}", is_replayed=True)
     elif amounts := [f"{show(name, free)} {name}" for name, free in least.items()]:
-        where = agree(len(nodes), "its node", "each of its nodes")
+        where = inflect(len(nodes), "its node", "each of its nodes")
         yield Row(Label.ROOM, f"at least {join_all(amounts)} free on {where}", is_replayed=True)
 
 

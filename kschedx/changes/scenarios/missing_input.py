@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.missing_facts import unseen_pods
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -25,7 +25,7 @@ def saving_rows(snapshot: Snapshot, *kinds: str) -> tuple[Row, ...]:
     from kschedx.model.cluster.printed_commands import saving_command
 
     if forbidden := sorted(snapshot.unread.intersection(kinds)):
-        ask = f"ask for the right to list {few_names(forbidden)} objects, if you lack it"
+        ask = f"ask for the right to list {join_few_names(forbidden)} objects, if you lack it"
         return (Row(Label.CHECK, ask),)
     if not (resources := resources_to_save(kinds)):
         return ()

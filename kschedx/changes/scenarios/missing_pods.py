@@ -8,12 +8,16 @@ from kschedx.changes.scenarios.pods import state_on_node, why_not_removed
 from kschedx.changes.scenarios.summary import ENDLESS, Summary
 from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.claims import affinity_of, bound_volumes, reaches
+from kschedx.model.cluster.claims import (
+    bound_volumes,
+    satisfies_volume_affinity,
+    volume_node_affinity,
+)
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.placement import HOSTNAME, ZONE
 from kschedx.replay.simulate.controllers.facts import Basis
 from kschedx.replay.simulate.controllers.kinds import controller_of
-from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.pod_limit import room_if_too_small
 from kschedx.replay.simulate.world import World
@@ -27,7 +31,7 @@ def why_missing(world: World, owner: Owner, new_pod: str = "") -> Summary:
     name = partial(pod_name, world, generated=new_pod)
     if failure := world.stopped_because or failure_of(world, owner):
         return Summary(failure)
-    pods = pods_under(owner, world.store)
+    pods = active_pods_of(owner, world.store)
     for why in filter(None, (world.never_tainted.get(live.node) for live in pods)):
         return Summary(why)
     if waiting := _waiting(world, owner):
@@ -42,7 +46,7 @@ def why_missing(world: World, owner: Owner, new_pod: str = "") -> Summary:
     for live in (live for live in pods if not live.ready and not world.initial.has(live)):
         if obstacle := world.cannot_start.get(live.uid):
             return Summary(obstacle.clause, symptom=f"{name(live)} {obstacle.predicate}")
-        if held := world.attachments.elsewhere(live.pod, world.snapshot):
+        if held := world.attachments.attached_elsewhere(live.pod, world.snapshot):
             why = held[0].sentence(live.pod.namespace)
             return Summary(why, symptom=f"{name(live)} cannot start")
     for live in world.store.pods_of_workload(owner):
@@ -68,10 +72,10 @@ def _why_too_many(world: World, owner: Owner) -> Summary:
 def unreachable_volume(world: World, owner: Owner) -> str:
     """Return a clause on a workload's volume that no working node can reach; else ""."""
     alive = [node.labels for name, node in world.cluster.nodes.items() if not world.is_dead(name)]
-    for live in pods_under(owner, world.initial.store):
+    for live in active_pods_of(owner, world.initial.store):
         for claim, volume in bound_volumes(live.pod, world.snapshot):
-            terms = affinity_of(volume)
-            if terms and not any(reaches(terms, labels) for labels in alive):
+            terms = volume_node_affinity(volume)
+            if terms and not any(satisfies_volume_affinity(terms, labels) for labels in alive):
                 node = world.cluster.nodes.get(live.node)
                 is_local = any(rule.key == HOSTNAME for term in terms for rule in term.labels)
                 zone = node.labels.get(ZONE) if node and not is_local else None
@@ -94,7 +98,7 @@ def why_undecided(world: World, owner: Owner) -> str:
     """Return why it is not known whether a workload gets its missing pods; empty if it is known."""
     if not world.settled:
         return ENDLESS.cause
-    missing = [live for live in pods_under(owner, world.store) if not live.ready]
+    missing = [live for live in active_pods_of(owner, world.store) if not live.ready]
     if not missing and world.count_unsimulated_pods(owner):
         if room_if_too_small(world, owner) is not None:
             return ""
@@ -109,7 +113,9 @@ def too_little_room_clause(room: int, wanted: int) -> str:
 
 def _waiting(world: World, owner: Owner) -> list[LivePod]:
     """Return the workload's pods without a node, the new ones first."""
-    return sorted((p for p in pods_under(owner, world.store) if not p.node), key=world.initial.has)
+    return sorted(
+        (p for p in active_pods_of(owner, world.store) if not p.node), key=world.initial.has
+    )
 
 
 def pod_name(world: World, live: LivePod, generated: str = "") -> str:

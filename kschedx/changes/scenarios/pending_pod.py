@@ -6,7 +6,7 @@ from typing import Final
 from kschedx.base.overlay import changed_keys
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.summary import Summary
-from kschedx.diagnosis.explain.evidence import Evidence, plain_evidence
+from kschedx.diagnosis.explain.evidence import Evidence, evidence_without_autoscaler
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import deadlock_of
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
@@ -29,7 +29,7 @@ def evidence_of(world: World, live: LivePod) -> Evidence:
     cluster = cluster.with_snapshot(cluster.snapshot.with_objects(workloads.values()))
     others = {} if world.scheduler.serves(live.view) else world.batch_schedulers
     scheduler = others.get(live.pod.spec.scheduler_name, world.scheduler)
-    return plain_evidence(scheduler, live.view.pod, cluster)
+    return evidence_without_autoscaler(scheduler, live.view.pod, cluster)
 
 
 def with_old_pods(evidence: Evidence, world: World) -> Evidence:

@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from typing import Final
 
-from kschedx.base.words import agree, few_names
+from kschedx.base.words import inflect, join_few_names
 from kschedx.model.cluster.health import fault_of
 from kschedx.model.cluster.names import name_owner, relative_name
 from kschedx.model.ecosystem.kubelet import IMAGE_ERRORS, IN_PROGRESS
@@ -29,7 +29,7 @@ def name_pods(pods: Iterable[LivePod], world: World, namespace: str = "") -> str
             return f"{first} and {count - 1} other pods"
         return f"{count} pods of {first} and {len(by_workload) - 1} other workloads"
     return " and ".join(
-        name if keys == {""} else f"{agree(len(keys), 'a pod', f'{len(keys)} pods')} of {name}"
+        name if keys == {""} else f"{inflect(len(keys), 'a pod', f'{len(keys)} pods')} of {name}"
         for name, keys in by_workload.items()
     )
 
@@ -43,7 +43,7 @@ def why_not_removed(world: World, live: LivePod) -> str:
     if live.node in world.initial.dead_nodes or live.node in world.failed_nodes:
         return f"is deleted, but {world.initial.why_dead(live.node)}"
     if finalizers := live.pod.holding_finalizers:
-        return f"is deleted, but held by the finalizer {few_names(finalizers)}"
+        return f"is deleted, but held by the finalizer {join_few_names(finalizers)}"
     return "is deleted, but has not stopped long after its grace period"
 
 

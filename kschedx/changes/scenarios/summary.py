@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final, Self
 
 from kschedx.base.record import Record, replace
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.changes.scenarios.missing_input import input_rows, saving_rows
 from kschedx.changes.scenarios.pods import name_pods
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
@@ -52,7 +52,7 @@ ENDLESS: Final = Summary(
 )
 
 
-def undecided(world: World, namespace: str = "") -> Summary:
+def undecided_summary(world: World, namespace: str = "") -> Summary:
     """Return the summary of a simulation that cannot predict the fate of a pod or workload."""
     key, why = min(world.not_checked.items())
     live = world.store.pods.get(key)
@@ -71,7 +71,7 @@ def assumption_row(clause: str) -> Row:
 
 def ailing_rows(workloads: Iterable[str]) -> Iterator[Row]:
     """Yield the assumption about the workloads that get new pods, but lack some already."""
-    if names := few_names(sorted(workloads)):
+    if names := join_few_names(sorted(workloads)):
         now = "although some are refused, Pending or not Ready even before the change"
         yield assumption_row(f"the new pods of {names} start, {now}")
 

@@ -6,7 +6,7 @@ from typing import Final, Self
 
 from kschedx.base.published import published
 from kschedx.base.record import Record, replace
-from kschedx.base.words import agree, as_sentence, begin_sentence, format_count, join_all
+from kschedx.base.words import as_sentence, begin_sentence, format_count, inflect, join_all
 from kschedx.changes.verdicts.assumption import Assumption, assumption_rows
 from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, Verdict
 from kschedx.changes.verdicts.same_risk import (
@@ -129,7 +129,7 @@ class Assessment(Record):
             return f"{same_risk_clause(worst, same)}."
         if count := len(self._other_workloads):
             others = format_count(count, "more workload" if worst.workload else "workload")
-            return f"{others} {agree(count, 'is', 'are')} affected."
+            return f"{others} {inflect(count, 'is', 'are')} affected."
         return ""
 
     @property
@@ -276,7 +276,7 @@ def counted_verdicts(verdicts: Iterable[Verdict], noun: str) -> str:
     """Return a clause such as "of 5 drains, 1 is stuck and 4 are OK"."""
     counts = Counter(verdicts)
     total = counts.total()
-    states = {each: agree(counts[each], *_STATES[each]) for each in Verdict if counts[each]}
+    states = {each: inflect(counts[each], *_STATES[each]) for each in Verdict if counts[each]}
     if len(states) == 1:
         which = {1: f"the only {noun}", 2: f"both {noun}s"}.get(total, f"all {total} {noun}s")
         return f"{which} {''.join(states.values())}"
@@ -286,7 +286,7 @@ def counted_verdicts(verdicts: Iterable[Verdict], noun: str) -> str:
 
 def if_doubts_are_harmless(count: int, noun: str) -> str:
     """Return a sentence on the items of a list that only doubts keep from being OK, if any."""
-    which = f"{format_count(count, noun)} that {agree(count, 'is', 'are')} not checked"
+    which = f"{format_count(count, noun)} that {inflect(count, 'is', 'are')} not checked"
     return f"{IF_HARMLESS}, {which} would have no risk." if count else ""
 
 

@@ -5,7 +5,7 @@ from typing import Final
 
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
-from kschedx.base.words import agree, few_names
+from kschedx.base.words import inflect, join_few_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.references import ObjectName
 
@@ -63,11 +63,14 @@ def _clauses(assumptions: Sequence[Assumption]) -> Iterator[str]:
     changed = [each for each in assumptions if each.fields]
     if not changed:
         return
-    names, verb = few_names([str(e.object) for e in changed]), agree(len(changed), "works", "work")
+    names, verb = (
+        join_few_names([str(e.object) for e in changed]),
+        inflect(len(changed), "works", "work"),
+    )
     if all(each.has_pods for each in changed):
         subject = "it" if len(images) == len(changed) == 1 and changed[0].images else names
         fields = list(dict.fromkeys(field for each in changed for field in each.fields))
-        yield f"{subject} {verb} with the new {few_names(fields)}"
+        yield f"{subject} {verb} with the new {join_few_names(fields)}"
     else:
         yield f"{names} {verb} as written"
 

@@ -5,7 +5,7 @@ from typing import Final, Self
 
 from kschedx.base.published import Hidden
 from kschedx.base.record import Record, replace
-from kschedx.diagnosis.rows.row import Label, Row, within_card
+from kschedx.diagnosis.rows.row import Label, Row, fit_rows_to_card
 from kschedx.model.cluster.ownership import workload_kind
 from kschedx.model.cluster.pod_creation import CreationRefusal
 from kschedx.model.cluster.references import ObjectName
@@ -25,7 +25,7 @@ OF_INPUT: Final = "input"
 """Its value for new pods that need a fact which the input lacks."""
 
 
-class Suspect(Record):
+class SuspectField(Record):
     """A field that may be the cause of a risk.
 
     It is reported only if the manifest contains it.
@@ -73,7 +73,7 @@ class RiskOrigin(Record):
     outlook: Hidden[str] = ""
     """Sentences on the state in which it ends, such as "The 3 old pods keep serving."."""
     facts: Hidden[RiskFacts | None] = None
-    suspects: Hidden[tuple[Suspect, ...]] = ()
+    suspects: Hidden[tuple[SuspectField, ...]] = ()
     """The fields that may be at fault. The first that the manifests contain is reported."""
     about: str = ""
     """The subject of the finding, such as a claim, a quota or a disruption budget.
@@ -105,4 +105,4 @@ class RiskOrigin(Record):
 
     def with_rows(self, *rows: Row) -> Self:
         """Return it with these rows too, in the order and the number of a card."""
-        return replace(self, rows=within_card((*self.rows, *rows), keep=[Label.PREEMPTION]))
+        return replace(self, rows=fit_rows_to_card((*self.rows, *rows), keep=[Label.PREEMPTION]))

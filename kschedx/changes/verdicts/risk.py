@@ -362,6 +362,6 @@ def restated(issue: Issue, **changes: Any) -> Issue:
     return issue.with_origin(replace(origin_of(issue), **changes))
 
 
-def would(*, is_certain: bool) -> str:
+def certainty_verb(*, is_certain: bool) -> str:
     """Return the verb for what happens in every order of events, or only in some."""
     return "would" if is_certain else "may"

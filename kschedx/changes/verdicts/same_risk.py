@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from kschedx.base.words import agree, join_names
+from kschedx.base.words import inflect, join_names
 from kschedx.changes.verdicts.risk import DRAIN, Risk, RiskCode
 from kschedx.model.cluster.names import relative_name
 
@@ -67,10 +67,10 @@ def names_beside(named: Risk, others: Sequence[Risk]) -> str:
     names = [relative_name(f"{each.namespace}/{each.name}", namespace) for each in workloads]
     kinds = [workload.kind for workload in workloads]
     if len(set(kinds)) == 1:
-        return f"{agree(len(names), kinds[0], f'{kinds[0]}s')} {join_names(names)}"
+        return f"{inflect(len(names), kinds[0], f'{kinds[0]}s')} {join_names(names)}"
     return join_names([f"{kind} {name}" for kind, name in zip(kinds, names, strict=True)])
 
 
 def same_risk_clause(named: Risk, others: Sequence[Risk]) -> str:
     """Return words such as "Deployments api and web have the same risk"."""
-    return f"{names_beside(named, others)} {agree(len(others), 'has', 'have')} the same risk"
+    return f"{names_beside(named, others)} {inflect(len(others), 'has', 'have')} the same risk"

@@ -6,12 +6,12 @@ the repair here, and asks `gets_further`.
 
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.rejections.funnel import Stage, stage_of
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, stage_of
 from kschedx.diagnosis.explain.resources.requests import RequestOrigin
 from kschedx.diagnosis.explain.second_cause import Repair
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Container, Pod, PodSpec, PodTemplate
-from kschedx.model.api.quantity import exact
+from kschedx.model.api.quantity import format_exact
 from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
@@ -29,12 +29,12 @@ def gets_further(repair: Repair | None, evidence: Evidence) -> bool:
     after = repair.replay(evidence) if repair is not None and evidence.left else None
     if after is None or _last_stage(after) > _last_stage(evidence):
         return True
-    nodes = evidence.funnel.left_nodes
+    nodes = evidence.funnel.remaining_nodes
     return min(_obstacles(n, after) for n in nodes) < min(_obstacles(n, evidence) for n in nodes)
 
 
-def _last_stage(evidence: Evidence) -> Stage:
-    return max((group.stage for group in evidence.left), default=Stage.PINNED)
+def _last_stage(evidence: Evidence) -> FunnelStage:
+    return max((group.stage for group in evidence.left), default=FunnelStage.PINNED)
 
 
 def _obstacles(node: str, evidence: Evidence) -> tuple[int, int]:
@@ -43,7 +43,7 @@ def _obstacles(node: str, evidence: Evidence) -> tuple[int, int]:
     rules = sum(
         len(cause.failed) if isinstance(cause, NodeAffinityMismatch) else 1
         for cause in causes
-        if stage_of(cause) < Stage.CAPACITY
+        if stage_of(cause) < FunnelStage.CAPACITY
     )
     return rules, 0 if rules else len(causes)
 
@@ -63,7 +63,7 @@ def _served(node: Node, need: Need, evidence: Evidence) -> Node:
     if need.kind is NeedKind.RESOURCE:
         pods = evidence.attempt.pod, *evidence.cluster.nodes[node.name].pods
         enough = sum(pod.spec_requests.get(need.name, 0) for pod in pods)
-        return node.with_capacity(need.name, exact(need.name, enough))
+        return node.with_capacity(need.name, format_exact(need.name, enough))
     causes = evidence.causes.by_node.get(node.name, ())
     rules = (r for cause in causes if isinstance(cause, NodeAffinityMismatch) for r in cause.failed)
     wanted = (value for rule in rules if rule.key == need.name for value in rule.values)
@@ -76,7 +76,10 @@ def without_raise(origin: RequestOrigin, resource: str) -> Repair:
     def as_written(container: Container) -> Container:
         if container.name != origin.container:
             return container
-        requests = {**container.resources.requests, resource: exact(resource, origin.before or 0)}
+        requests = {
+            **container.resources.requests,
+            resource: format_exact(resource, origin.before or 0),
+        }
         return replace(container, resources=replace(container.resources, requests=requests))
 
     return Repair(change_pod=lambda pod: pod.with_containers(as_written))

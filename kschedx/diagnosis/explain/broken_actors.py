@@ -18,7 +18,12 @@ from kschedx.model.api.vertical_autoscaler import VpaUpdates
 from kschedx.model.api.workloads.workload import Rollable
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.needs import Need, NeedKind
-from kschedx.model.cluster.ownership import Owner, controllers, pods_by_owner, top_controller_of
+from kschedx.model.cluster.ownership import (
+    Owner,
+    controller_chain,
+    pods_by_owner,
+    top_controller_of,
+)
 from kschedx.model.cluster.placement import is_hard
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.start_progress import StartProgress
@@ -27,12 +32,12 @@ from kschedx.model.cluster.template_differences import (
     placement_rules,
 )
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.cluster.workload_progress import is_behind, is_overdue, living
+from kschedx.model.cluster.workload_progress import active_pods, is_behind, is_overdue
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.attempt import Attempt
-from kschedx.replay.simulate.actors import Actors, Failure
+from kschedx.replay.simulate.actors import ActorFailure, Actors
 from kschedx.replay.simulate.control_plane import ControlPlane
 
 _MAX_WORKLOADS: Final = 10
@@ -53,7 +58,7 @@ class BrokenActors(Actors):
         self._actors = cache(self._find_actor)
         self._networks = cache(self._investigate_network)
 
-    def failure(self, need: Need, pod: Pod) -> Failure | None:
+    def failure(self, need: Need, pod: Pod) -> ActorFailure | None:
         family = self._alike(pod)
         found = (
             failure._replace(is_certain=whose in (None, family))
@@ -73,10 +78,10 @@ class BrokenActors(Actors):
     def _find_actor(self, need: Need) -> Actor:
         return find_actor(need, Pod(), self._cluster)
 
-    def network_failure(self, node: str) -> Failure | None:
+    def network_failure(self, node: str) -> ActorFailure | None:
         return self._networks(node)
 
-    def _investigate_network(self, name: str) -> Failure | None:
+    def _investigate_network(self, name: str) -> ActorFailure | None:
         """Investigate the pods on a node that are newer than the last one to become Ready."""
         cluster = self._cluster
         views = cluster.nodes[name].pods if name in cluster.nodes else ()
@@ -95,8 +100,8 @@ class BrokenActors(Actors):
             for need in (n for n in diagnosis.needs(evidence) if n.kind is NeedKind.NETWORK):
                 for lead in leads_for(need, evidence):
                     if lead.code == "actor-broken" and lead.certainty is Certainty.SEEN:
-                        return Failure(lead.message, lead.state)
-                return Failure(f"pod {view.key} gets none there", "", is_certain=False)
+                        return ActorFailure(lead.message, lead.state)
+                return ActorFailure(f"pod {view.key} gets none there", "", is_certain=False)
         return None
 
     def doubt(self, owner: Owner) -> str:
@@ -107,7 +112,7 @@ class BrokenActors(Actors):
         pods = self._pods.get(owner, ())
         if is_behind(item, pods, snapshot) and is_overdue(item, self._cluster):
             return "its controller has not seen its latest change"
-        waiting = (pod for pod in living(pods) if not pod.spec.node_name)
+        waiting = (pod for pod in active_pods(pods) if not pod.spec.node_name)
         newest = max(waiting, key=lambda pod: pod.metadata.creation_timestamp or "", default=None)
         if newest is not None and (added := next(self._added_to(newest), "")):
             return f"its Pending pod {newest.name} has {added}, unlike its template"
@@ -115,7 +120,7 @@ class BrokenActors(Actors):
 
     def _added_to(self, pod: Pod) -> Iterator[str]:
         """Yield what a webhook or the like has added to a pod, and no simulated pod would get."""
-        cluster, owners = self._cluster, controllers(pod, self._snapshot)
+        cluster, owners = self._cluster, controller_chain(pod, self._snapshot)
         if not owners or not owners[0].template.spec.containers:
             return
         # After a rollback, a StatefulSet keeps its stuck pod, and reports no rollout.
@@ -175,20 +180,20 @@ class BrokenActors(Actors):
             found.append(Evidence(attempt, cluster, replay_autoscaler=replay))
         return found
 
-    def _investigate(self, need: Need) -> list[tuple[object, Failure]]:
+    def _investigate(self, need: Need) -> list[tuple[object, ActorFailure]]:
         """Return pairs of a workload that the actor fails and the reason. None stands for all."""
         from kschedx.diagnosis.explain.diagnoses.table import diagnose
         from kschedx.diagnosis.explain.investigation import leads_for
 
-        def failures_of(need: Need, evidence: Evidence) -> list[Failure]:
+        def failures_of(need: Need, evidence: Evidence) -> list[ActorFailure]:
             leads = leads_for(need, evidence)
-            return [Failure(lead.message, lead.state) for lead in leads if lead.in_headline]
+            return [ActorFailure(lead.message, lead.state) for lead in leads if lead.in_headline]
 
         cluster = self._cluster
         anybody = Evidence(Attempt(cluster.view(Pod()), ""), cluster, replayed=False)
         if broken := failures_of(need, anybody):
             return [(None, failure) for failure in broken]
-        found: list[tuple[object, Failure]] = []
+        found: list[tuple[object, ActorFailure]] = []
         for evidence in self._waiting:
             needs = (*diagnose(evidence).needs(evidence), *general_needs(evidence))
             same = (other for other in needs if (other.kind, other.name) == (need.kind, need.name))
@@ -202,7 +207,7 @@ class BrokenActors(Actors):
                     forecast and forecast.adds and forecast.node and not forecast.node.starting
                 )
                 if answer.retries or is_refused:
-                    failures.append(Failure(answer.headline, answer.event.message))
+                    failures.append(ActorFailure(answer.headline, answer.event.message))
             found += [(self._alike(evidence.pod), failure) for failure in failures]
         return found
 

@@ -7,7 +7,7 @@ from functools import cache, partial
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.diagnosis.explain.autoscaling.events import with_events
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import (
@@ -17,10 +17,15 @@ from kschedx.diagnosis.explain.forecasts.if_pods_leave import (
     fits_once_recovered,
     summarize,
 )
-from kschedx.diagnosis.explain.forecasts.waiting import Waiting
+from kschedx.diagnosis.explain.forecasts.waiting import WaitingSimulations
 from kschedx.diagnosis.explain.leads.actors import Actor, find_actor
 from kschedx.diagnosis.explain.rejections.also_blocked import AlsoBlocked
-from kschedx.diagnosis.explain.rejections.funnel import Funnel, NodeGroup, changes_funnel, funnel_of
+from kschedx.diagnosis.explain.rejections.funnel import (
+    Funnel,
+    RejectionGroup,
+    changes_funnel,
+    funnel_of,
+)
 from kschedx.diagnosis.explain.remark import Causes
 from kschedx.diagnosis.explain.reported.agreement import Agreement, Replayed, compare
 from kschedx.diagnosis.explain.reported.gaps import Gap
@@ -51,7 +56,7 @@ from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.template_differences import TemplateDifferences
 from kschedx.model.cluster.units import Unit
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.cluster.workload import WorkloadState, state_of
+from kschedx.model.cluster.workload import WorkloadState, workload_state
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.unknown_fields import UNNAMED
 from kschedx.replay.autoscalers.scale_up import ReplayAutoscaler
@@ -101,7 +106,7 @@ class Evidence(Record, dict=True):
     """The function that simulates the cluster's autoscaler for a pod; None if there is none."""
     autoscaler: Autoscaler | None = None
     """The autoscaler behind `replay_autoscaler`; None unless the answer is about this pod."""
-    waiting: Waiting | None = None
+    waiting: WaitingSimulations | None = None
     """What simulates waiting for the pod's workload; None if nothing does."""
     is_featured: bool = False
     """Whether the answer is about this pod, which then gets simulations of its own."""
@@ -158,7 +163,7 @@ class Evidence(Record, dict=True):
         return found or classify_unschedulable(attempt, cluster, self.preemption, self.what_if)
 
     @property
-    def never_met(self) -> frozenset[str]:
+    def oversized_resources(self) -> frozenset[str]:
         """The resources, such as memory, of which the pod requests more than any eligible node has.
 
         Empty if an autoscaler would add a node for the pod.
@@ -166,7 +171,7 @@ class Evidence(Record, dict=True):
         shortage = self.shortage
         if shortage is None or shortage.others or self.gets_new_node:
             return frozenset()
-        return frozenset(filter(shortage.exceeds_all, shortage.common))
+        return frozenset(filter(shortage.exceeds_all, shortage.short_everywhere))
 
     @cached_property
     def target_pools(self) -> TargetPools:
@@ -174,29 +179,29 @@ class Evidence(Record, dict=True):
 
     @cached_property
     def _scope(self) -> tuple[str, bool]:
-        """The `scope`, and whether it names the value of a label."""
+        """The `node_scope_text`, and whether it names the value of a label."""
         funnel, target_pools = self.funnel, self.target_pools
-        nodes = {*funnel.left_nodes, *funnel.unavailable}
-        pools = target_pools.name(nodes)
+        nodes = {*funnel.remaining_nodes, *funnel.unavailable}
+        pools = target_pools.describe_nodes(nodes)
         named = target_pools.all_pools.containing(nodes) if pools else []
         by_label = any("=" in pool.name for pool in named)  # such as dedicated=data
         if pools and nodes == {n for pool in named for n in pool.nodes}:
             return f" of {pools}", by_label
         if (
-            target_pools.speaks_of_pools
+            target_pools.prefers_pool_names
             and funnel.excluded
             and nodes == target_pools.access.selected
         ):
             for key, values in (
                 target_pools.selectors.items() if len(target_pools.selectors) == 1 else ()
             ):
-                label = f"{key}={few_names(values, 'or')}" if any(values) else key
+                label = f"{key}={join_few_names(values, 'or')}" if any(values) else key
                 return f" with {label}", any(values)
         may_use = " that it may use" if funnel.excluded else ""
         return f" of {pools}{may_use}" if pools else may_use, by_label
 
     @property
-    def scope(self) -> str:
+    def node_scope_text(self) -> str:
         """The words after "node" that mean the nodes which the pod may use, with a leading space.
 
         Examples are " of pool general" and " that it may use". They are empty for all nodes.
@@ -205,13 +210,13 @@ class Evidence(Record, dict=True):
 
     @property
     def scope_has_label_value(self) -> bool:
-        """Whether `scope` names a label with its value, as in " with disk=ssd"."""
+        """Whether `node_scope_text` names a label with its value, as in " with disk=ssd"."""
         return self._scope[1]
 
     def nodes_in_words(self, nodes: Sequence[str]) -> str:
         """Return words such as "n1 and n2", or "5 nodes of pool data" in a large cluster."""
-        pools = self.target_pools.name(nodes)
-        return f"{len(nodes)} nodes of {pools}" if pools else few_names(nodes)
+        pools = self.target_pools.describe_nodes(nodes)
+        return f"{len(nodes)} nodes of {pools}" if pools else join_few_names(nodes)
 
     @property
     def funnel(self) -> Funnel:
@@ -219,7 +224,7 @@ class Evidence(Record, dict=True):
         return self._funnel_and_shortage[0]
 
     @property
-    def left(self) -> tuple[NodeGroup, ...]:
+    def left(self) -> tuple[RejectionGroup, ...]:
         """The nodes that reject the pod although it may use them; empty if it gets a node."""
         return () if self.attempt.winners else self.funnel.left
 
@@ -236,7 +241,7 @@ class Evidence(Record, dict=True):
         recoverable = self.what_if.recoverable
         funnel = funnel_of(self.attempt, self.target_pools, recoverable)
         shortage = Shortage.of(self.attempt, funnel, self.cluster)
-        if shortage is None or not shortage.common or len(shortage.resources) == 1:
+        if shortage is None or not shortage.short_everywhere or len(shortage.resources) == 1:
             return funnel, shortage
         if not changes_funnel(self.attempt, self.cluster, recoverable, shortage.resource):
             return funnel, shortage
@@ -282,7 +287,7 @@ class Evidence(Record, dict=True):
         if self.situation is Situation.REJECTED_BEFORE_NODES:
             # It lacks more than a node.
             return ScaleUpReport(forecast) if forecast and forecast.node else None
-        return with_events(forecast, self.target_pools, self.waited)
+        return with_events(forecast, self.target_pools, self.waited_seconds)
 
     @cached_property
     def waiting_outcome(self) -> Outcome | None:
@@ -349,7 +354,7 @@ class Evidence(Record, dict=True):
         allocatable amount of the largest node.
         """
         short = self.attempt.grouped.insufficient.get(resource, {})
-        causes = [short[node] for node in self.funnel.left_nodes if node in short]
+        causes = [short[node] for node in self.funnel.remaining_nodes if node in short]
         causes = causes or [short[node] for node in self.attempt.traces if node in short]
         if not causes:
             return ()
@@ -365,7 +370,7 @@ class Evidence(Record, dict=True):
         return None if seconds is None or seconds > 0 else -seconds
 
     @cached_property
-    def waited(self) -> int | None:
+    def waited_seconds(self) -> int | None:
         """The seconds for which the cluster has had this pod at least; None if that is unknown."""
         is_real = self.exists and not self.snapshot.has_what_if_changes
         return self.seconds_since(self.pod.metadata.creation_timestamp) if is_real else None
@@ -373,7 +378,9 @@ class Evidence(Record, dict=True):
     def lasted(self, objects: Iterable[Object]) -> int | None:
         """Return the seconds for which the pod and all of these objects have existed together."""
         ages = (self.seconds_since(item.metadata.creation_timestamp) for item in objects)
-        return self.waited and min([self.waited, *(age for age in ages if age is not None)])
+        return self.waited_seconds and min(
+            [self.waited_seconds, *(age for age in ages if age is not None)]
+        )
 
     @cached_property
     def actor(self) -> Callable[[Need], Actor]:
@@ -390,7 +397,7 @@ class Evidence(Record, dict=True):
         return relative_name(key, self.pod.namespace)
 
     def names(self, keys: Iterable[str], last: str = "and") -> str:
-        return few_names([self.name(key) for key in keys], last)
+        return join_few_names([self.name(key) for key in keys], last)
 
     @property
     def own_workload(self) -> str:
@@ -403,11 +410,13 @@ class Evidence(Record, dict=True):
         return workload_name(pod, self.snapshot, self.pod.namespace)
 
 
-def plain_evidence(scheduler: Scheduler, pod: Pod, cluster: ClusterView) -> Evidence:
+def evidence_without_autoscaler(scheduler: Scheduler, pod: Pod, cluster: ClusterView) -> Evidence:
     """Replay a pod that exists only in a what-if or a simulation, without any autoscaler."""
     attempt = scheduler.attempt(cluster.view(pod), cluster)
     what_if = WhatIf(fits_on=fits_once_recovered(attempt, cluster, scheduler))
-    return Evidence(attempt, cluster, what_if, replay_in=partial(plain_evidence, scheduler))
+    return Evidence(
+        attempt, cluster, what_if, replay_in=partial(evidence_without_autoscaler, scheduler)
+    )
 
 
 def workload_evidence(
@@ -420,7 +429,7 @@ def workload_evidence(
     snapshot = cluster.snapshot
     if subject is None:
         assert isinstance(item, Workload)
-        subject = Subject(item, pods_of(snapshot, item), state_of(snapshot, item, Release()))
+        subject = Subject(item, pods_of(snapshot, item), workload_state(snapshot, item, Release()))
     template = template_of(item)
     metadata = replace(template.metadata, name=subject.state.name, namespace=item.namespace)
     attempt = Attempt(cluster.view(Pod(metadata=metadata, spec=template.spec)), "")

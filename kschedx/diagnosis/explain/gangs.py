@@ -9,17 +9,17 @@ from typing import Final
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import (
-    agree,
-    few_names,
     format_count,
+    inflect,
+    join_few_names,
     join_names,
     noun_and_names,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waits_until
+from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waiting_outlook
 from kschedx.diagnosis.explain.gang_wording import (
     CONSEQUENCES,
-    Wording,
+    GangReason,
     no_node_wording,
     wording_of,
 )
@@ -162,7 +162,7 @@ class GroupExplanation(Record):
     """A broken scheduler, and what the group's objects report. Empty in a report on a queue."""
     asked: Hidden[str] = ""
     """The job or pod that the user asked about; empty if that was the PodGroup itself."""
-    obstacle: Hidden[Wording | None] = None
+    obstacle: Hidden[GangReason | None] = None
     """The explanation of what blocks the whole PodGroup, or else its first blocked pod."""
     leaving: Hidden[tuple[str, ...]] = ()
     """The terminating pods on the nodes on which the group's pods wait for room."""
@@ -181,7 +181,7 @@ class GroupExplanation(Record):
         if self._deciding is not None:
             return self._deciding.reason
         if self.state is GroupState.STARTS:
-            but = f", but {few_names(self.may_refuse)} may refuse" if self.may_refuse else ""
+            but = f", but {join_few_names(self.may_refuse)} may refuse" if self.may_refuse else ""
             return f"{format_count(len(self.starts), 'pod')} would get a node now{but}"
         if self.state is GroupState.RUNS:
             return f"it has {format_count(self.pod_count, 'pod')}, and needs {self.min_member}"
@@ -197,7 +197,7 @@ class GroupExplanation(Record):
             pods = f"{format_count(len(self.evicted), 'pod')} for it" if self.evicted else "others"
             return f"Volcano {'has yet to' if self.stalled else 'would first'} evict {pods}"
         if self._is_behind:
-            return f"{few_names(self.ahead)} {agree(len(self.ahead), 'comes', 'come')} first"
+            return f"{join_few_names(self.ahead)} {inflect(len(self.ahead), 'comes', 'come')} first"
         return f"only {self.placed_count} of the {self.min_member} pods that it needs would start"
 
     @property
@@ -206,7 +206,7 @@ class GroupExplanation(Record):
         return (self._deciding.reason_in_queue if self._deciding else "") or self.reason
 
     @property
-    def _deciding(self) -> Wording | None:
+    def _deciding(self) -> GangReason | None:
         """The obstacle, if it is the reason."""
         is_blocked = self.state.finding and not self._is_behind
         return self.obstacle if is_blocked or self.is_refused else None
@@ -223,12 +223,12 @@ class GroupExplanation(Record):
 
     def _rows_of_state(self) -> Iterator[Row]:
         if self.state is GroupState.STARTS:
-            nodes = few_names(sorted(set(self.starts)))
+            nodes = join_few_names(sorted(set(self.starts)))
             yield Row(Label.NODES, f"Volcano would choose {nodes}, without an eviction")
         elif self.evicted:
             yield Row(Label.NEEDS, f"the room of {self.name_pods(self.evicted)}")
         elif self.leaving:
-            nodes = few_names(sorted({member.node for member in self.waiting}))
+            nodes = join_few_names(sorted({member.node for member in self.waiting}))
             yield Row(Label.NEEDS, f"the room of {self.name_pods(self.leaving)} on {nodes}")
         elif self.state.waits:
             yield from self._rows_of_obstacle()
@@ -271,9 +271,9 @@ class GroupExplanation(Record):
         if self.stalled:  # Volcano does not do what the replay does
             return None
         if self.state is GroupState.MAKES_ROOM:
-            return waits_until("those pods have terminated")
+            return waiting_outlook("those pods have terminated")
         if self.state is GroupState.STARTS and not self.may_refuse:
-            return waits_until("Volcano's next try, which is normally within a second")
+            return waiting_outlook("Volcano's next try, which is normally within a second")
         return self.obstacle.outlook if self.obstacle and self.state.finding else None
 
     def name_pods(self, keys: Iterable[str]) -> str:
@@ -305,7 +305,7 @@ class GroupExplanation(Record):
         if self.phase == "Unknown":
             running = self.pod_count - len(self.waiting)
             needed = f"{running} of the {self.min_member} pods that it needs"
-            yield Topic.PHASE, f"Unknown: {needed} {agree(running, 'runs', 'run')}"
+            yield Topic.PHASE, f"Unknown: {needed} {inflect(running, 'runs', 'run')}"
         if self.ahead:
             yield Topic.FIRST, f"{join_names(self.ahead)} of the same queue"
         if self.could_go and self.state is not GroupState.MAKES_ROOM:
@@ -397,7 +397,7 @@ def _stalled(group: Group, evicted: Sequence[str], cluster: ClusterView) -> Iter
 
 def _member_obstacle(
     waiting: Iterable[GroupMember], group: Group, cluster: ClusterView
-) -> Wording | None:
+) -> GangReason | None:
     """Describe why the first blocked pod of the PodGroup cannot start; None if there is none."""
     for member in waiting:
         name = member.pod.rpartition("/")[2] if group.members[1:] else "the pod"

@@ -52,7 +52,7 @@ from kschedx.diagnosis.explain.shared_cause import shared_cause
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.naming import Naming
 from kschedx.diagnosis.rows.outcomes import what_stops_the_rest
-from kschedx.diagnosis.rows.row import Label, Row, within_card
+from kschedx.diagnosis.rows.row import Label, Row, fit_rows_to_card
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Scalable, Workload
 from kschedx.model.cluster.accounting import is_extended
@@ -106,7 +106,7 @@ class Investigation(TracedDiagnosis):
     @cached_property
     def culprit(self) -> "Culprit | None":
         """The recent changes that are to blame. A broken component leaves no need for one."""
-        if self.decisive is not None and self.decisive.deepest.code == "actor-broken":
+        if self.decisive_lead is not None and self.decisive_lead.deepest.code == "actor-broken":
             return None
         from kschedx.diagnosis.explain.history.culprit import culprit_of
 
@@ -163,7 +163,7 @@ class Investigation(TracedDiagnosis):
         second = self.diagnosis.autoscaler_clause(self.evidence) or second
         is_declared, differ = self._is_lead_declared, len(self.evidence.left) > 1
         return headline(
-            self.cause, self.decisive, second, is_declared=is_declared, nodes_differ=differ
+            self.cause, self.decisive_lead, second, is_declared=is_declared, nodes_differ=differ
         )
 
     @property
@@ -171,7 +171,7 @@ class Investigation(TracedDiagnosis):
         """The cause as a clause for the headline."""
         found, after = self._preemptions, ""
         if found and self.evidence.left and found.are_of_predecessor:
-            after = f"after {found.by or 'another pod'} preempted {found.victims}"
+            after = f"after {found.preemptor_workloads or 'another pod'} preempted {found.victims}"
         elif self.evidence.situation is Situation.ROLLOUT_DEADLOCK:
             after = self._after_devices_were_taken()
         return ", ".join(filter(None, (after, ", and ".join(each.text for each in self.clauses))))
@@ -201,7 +201,7 @@ class Investigation(TracedDiagnosis):
             return self.reason
         others = (
             self.clauses[1:]
-            if self.decisive or self.diagnosis.autoscaler_clause(self.evidence)
+            if self.decisive_lead or self.diagnosis.autoscaler_clause(self.evidence)
             else ()
         )
         return ", and ".join((shared, *(clause.text for clause in others)))
@@ -210,7 +210,7 @@ class Investigation(TracedDiagnosis):
     def shared_cause(self) -> Hashable:
         """The value that is equal for all pods of which `shared_reason` is said."""
         only_lead = self.clauses[0] is not self.cause
-        return shared_cause(self.diagnosis, self.evidence, self.decisive, only_lead=only_lead)
+        return shared_cause(self.diagnosis, self.evidence, self.decisive_lead, only_lead=only_lead)
 
     @cached_property
     def rows(self) -> tuple[Row, ...]:
@@ -236,7 +236,7 @@ class Investigation(TracedDiagnosis):
         rows += self.culprit.rows(evidence) if self.culprit else ()
         if self.second is not None:
             rows.append(self.second.row)
-        return within_card(map(self._as_shown, rows), keep=(Label.PREEMPTION,))
+        return fit_rows_to_card(map(self._as_shown, rows), keep=(Label.PREEMPTION,))
 
     def _as_shown(self, row: Row) -> Row:
         """Return the row as a detail if it is about a preemption that nobody would think of."""
@@ -246,21 +246,21 @@ class Investigation(TracedDiagnosis):
     @property
     def _is_lead_declared(self) -> bool:
         """Whether the headline's lead is about the very need that the diagnosis describes."""
-        lead = self.decisive
+        lead = self.decisive_lead
         return lead is not None and any(need.kind is lead.need for need in self.needs)
 
     def _lead_rows(self, lead: Lead) -> Iterable[Row]:
         """Return the rows of a lead. What the headline says of it is a detail."""
-        if lead is self.decisive and lead.chain[-1] is not lead.deepest:
+        if lead is self.decisive_lead and lead.chain[-1] is not lead.deepest:
             return (row.as_detail() if row in lead.deepest.rows else row for row in lead.rows)
-        if lead is not self.decisive and lead.in_headline and lead.code == "actor-broken":
+        if lead is not self.decisive_lead and lead.in_headline and lead.code == "actor-broken":
             return Row.of(Label.FOUND, lead.statement), *(row.as_detail() for row in lead.rows)
         return lead.rows
 
     @property
     def outlook(self) -> Outlook | None:
         """What happens if nobody acts. A broken actor overrules the diagnosis."""
-        lead = self.decisive or next((o for o in self.leads if o.outlook and o.rows), None)
+        lead = self.decisive_lead or next((o for o in self.leads if o.outlook and o.rows), None)
         return (lead and lead.outlook) or self.diagnosis.outlook(self.evidence)
 
 
@@ -364,7 +364,7 @@ def _follow(
     lead = replace(lead, source=diagnosis.origin(inner), in_headline=True, key=object_key(item))
     is_off = isinstance(item, Scalable) and not item.replicas
     is_stuck = isinstance(item, Pod) and (diagnosis.code != "fits-now" or item.spec.node_name)
-    is_sure = diagnosis.is_fault or found.decisive or is_off or is_stuck
+    is_sure = diagnosis.is_fault or found.decisive_lead or is_off or is_stuck
     return Followed(lead, found, bool(is_sure))
 
 

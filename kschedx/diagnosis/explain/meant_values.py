@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from typing import Any, Self
 
 from kschedx.base.record import Record, replace
-from kschedx.base.similar import meant_name
+from kschedx.base.similar import likely_intended_name
 from kschedx.model.api.json_patch import Operation, apply_patch, as_document, escape_key
 from kschedx.model.api.node import Taint
 from kschedx.model.api.pod import Pod, PodSpec
@@ -101,7 +101,7 @@ class MeantTaint(Record):
             replace(taint, **{name: getattr(toleration, name)})
             for toleration in spec.tolerations
             for name in ("key", "value")
-            if meant_name(getattr(taint, name), [getattr(toleration, name)])
+            if likely_intended_name(getattr(taint, name), [getattr(toleration, name)])
         )
         right = next((candidate for candidate in meant if _names(spec, candidate)), None)
         if right is None or purpose_of(taint.key, taint.value):

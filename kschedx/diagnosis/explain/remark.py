@@ -30,7 +30,7 @@ class Remark(Record):
     """The objects that the message mentions, as far as the snapshot has them."""
 
 
-def remark(code: str, message: str, *objects: Object | None, **facts: Any) -> Remark:
+def make_remark(code: str, message: str, *objects: Object | None, **facts: Any) -> Remark:
     """Create a remark about the given objects, with the keyword arguments as its facts."""
     existing = islice((item for item in objects if item is not None), NAMED_OBJECTS)
     return Remark(code, message, facts, tuple(dict.fromkeys(map(ObjectIdentity.of, existing))))

@@ -6,9 +6,9 @@ from functools import partial
 from kschedx.base.caching import cached_for_last
 from kschedx.base.record import Record, replace
 from kschedx.diagnosis.explain.diagnoses.table import diagnose
-from kschedx.diagnosis.explain.evidence import Evidence, plain_evidence
+from kschedx.diagnosis.explain.evidence import Evidence, evidence_without_autoscaler
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import outdated, what_if
-from kschedx.diagnosis.explain.forecasts.waiting import Waiting
+from kschedx.diagnosis.explain.forecasts.waiting import WaitingSimulations
 from kschedx.diagnosis.explain.rejections.also_blocked import also_blocked
 from kschedx.diagnosis.explain.rejections.blockers import causes_of
 from kschedx.diagnosis.explain.rejections.node_report import PodOnNode, evictions_on, node_report
@@ -39,7 +39,7 @@ class Helpers(Record):
     """What the replays of one cluster share."""
 
     other_pod: Callable[[Pod], Evidence]
-    waiting: Waiting | None
+    waiting: WaitingSimulations | None
     autoscaler: ReplayAutoscaler | None
     ignores_autoscaler: bool
 
@@ -88,7 +88,9 @@ def replay_pod(  # noqa: PLR0913 - two are options
     scenarios = what_if(attempt, cluster, scheduler)
     if helpers.waiting is not None:
         scenarios = replace(scenarios, outdated=outdated(attempt, helpers.waiting))
-    found = replace(found, what_if=scenarios, replay_in=partial(plain_evidence, scheduler))
+    found = replace(
+        found, what_if=scenarios, replay_in=partial(evidence_without_autoscaler, scheduler)
+    )
     if attempt.held is None or pod.terminating or not has_nodes:
         return found
     # What would happen if the scheduler tried a pod that is gated, or names another scheduler.

@@ -3,7 +3,7 @@
 from kschedx.base.record import Record, replace
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.pod_fields import RuleKind
-from kschedx.model.cluster.operated.places import Place, places_of
+from kschedx.model.cluster.operated.places import ResourcePart, places_of
 from kschedx.model.cluster.operated.pod_sets import (
     NODE_TERMS,
     pod_set,
@@ -11,7 +11,7 @@ from kschedx.model.cluster.operated.pod_sets import (
     zone_requirement,
 )
 from kschedx.model.cluster.operators import Operated, operator_of_pod, part_of, whole_resource
-from kschedx.model.cluster.ownership import controllers
+from kschedx.model.cluster.ownership import controller_chain
 from kschedx.model.cluster.template_differences import (
     PlacementRule,
     TemplateDifferences,
@@ -19,7 +19,7 @@ from kschedx.model.cluster.template_differences import (
 )
 from kschedx.model.ecosystem.operator_pods import COMPARED_PODS, OWN_SELECTORS, POD_RULES, PodRules
 from kschedx.model.ecosystem.operators import NODE_AFFINITY, POD_SPEC, SELECTOR
-from kschedx.model.snapshot.custom_resources import CustomResource, steps_of
+from kschedx.model.snapshot.custom_resources import CustomResource, split_path
 from kschedx.model.snapshot.files.convert import convert
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -85,7 +85,7 @@ def with_resource(
         generated={**differences.generated, **generated},
         not_in_resource=dict.fromkeys(missing, str(stated.source if stated else top)),
         resource_may_be_newer=stated is not None and stated.may_have_changed,
-        operator_writes_template=bool(controllers(pod, snapshot)),
+        operator_writes_template=bool(controller_chain(pod, snapshot)),
     )
 
 
@@ -94,7 +94,7 @@ def _resource(name: Operated, pod: Pod, snapshot: Snapshot) -> CustomResource | 
     return None if item is None or item.unreadable_paths() else item
 
 
-def _places(resource: CustomResource, part: str) -> list[Place]:
+def _places(resource: CustomResource, part: str) -> list[ResourcePart]:
     return [place for place in places_of(resource) if part in ("", place.name)]
 
 
@@ -104,7 +104,7 @@ def _paths(resource: CustomResource, part: str) -> dict[PlacementRule, str]:
     for place in _places(resource, part):
         pods = pod_set(place, resource.name, None)
         for setting in (SELECTOR, NODE_AFFINITY):
-            for field in (*pods.fields(POD_SPEC, steps_of(setting)), *pods.fields(setting)):
+            for field in (*pods.fields(POD_SPEC, split_path(setting)), *pods.fields(setting)):
                 if all(field != required for required, _ in zone_requirement(place, place.rules)):
                     pod = convert(with_value({}, f"spec.{setting}", field.value), Pod)
                     paths |= dict.fromkeys(node_rules(pod), str(field))

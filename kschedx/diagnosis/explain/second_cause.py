@@ -4,17 +4,17 @@ from collections.abc import Callable, Collection
 from typing import Final
 
 from kschedx.base.record import Record, replace
-from kschedx.base.words import agree, few_names
+from kschedx.base.words import inflect, join_few_names
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import may_recover
 from kschedx.diagnosis.explain.rejections.blockers import is_cordon
-from kschedx.diagnosis.explain.rejections.funnel import Stage, stage_of
-from kschedx.diagnosis.explain.rejections.funnel_rows import obstacle
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, stage_of
+from kschedx.diagnosis.explain.rejections.funnel_rows import describe_obstacle
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod, Toleration
 from kschedx.model.cluster.claims import claim_name
-from kschedx.model.cluster.new_nodes import lasting_taints
+from kschedx.model.cluster.new_nodes import permanent_taints
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.taints import UNREACHABLE
 from kschedx.replay.engine.causes.placement import UntoleratedTaint
@@ -63,15 +63,15 @@ def repair_by(correct: Callable[[Pod], Pod]) -> Repair:
 
 def repair_of_nodes(evidence: Evidence) -> Repair | None:
     """Return the repair if the pod's nodes are all tainted or unavailable, and have more causes."""
-    stages, nodes = {group.stage for group in evidence.left}, evidence.funnel.left_nodes
-    if stages not in ({Stage.TAINTS}, {Stage.STATE}):
+    stages, nodes = {group.stage for group in evidence.left}, evidence.funnel.remaining_nodes
+    if stages not in ({FunnelStage.TAINTS}, {FunnelStage.STATE}):
         return None
     by_node, stage = evidence.causes.by_node, min(stages)
     if not all(any(stage_of(cause) > stage for cause in by_node[name]) for name in nodes):
         return None
     causes = [cause for name in nodes for cause in by_node[name] if stage_of(cause) is stage]
     keys = sorted({cause.key for cause in causes if isinstance(cause, UntoleratedTaint)})
-    if stage is Stage.TAINTS:
+    if stage is FunnelStage.TAINTS:
         more = tuple(Toleration(key, "Exists") for key in keys)
         return Repair(
             "even with a toleration",
@@ -81,11 +81,13 @@ def repair_of_nodes(evidence: Evidence) -> Repair | None:
         return None  # what such a node will hold afterwards is not known
     state = "uncordoned" if all(map(is_cordon, causes)) else "available"
     healthy = (_healthy(evidence.cluster.nodes[name].node) for name in nodes)
-    return Repair(f"even with {few_names(nodes)} {state}", nodes=tuple(healthy))
+    return Repair(f"even with {join_few_names(nodes)} {state}", nodes=tuple(healthy))
 
 
 def _healthy(node: Node) -> Node:
-    return replace(node, spec=replace(node.spec, unschedulable=False, taints=lasting_taints(node)))
+    return replace(
+        node, spec=replace(node.spec, unschedulable=False, taints=permanent_taints(node))
+    )
 
 
 def repair_of_claims(evidence: Evidence) -> Repair | None:
@@ -114,6 +116,6 @@ def short_clause(evidence: Evidence) -> str:
     if isinstance(first, InsufficientResource) and first.allocatable:
         unit = evidence.unit(first.resource)
         return f"it requests too {'many' if unit.is_gpu else 'much'} {unit.noun}"
-    why, count = obstacle(groups, evidence), len(causes)
-    nodes = agree(count, next(iter(evidence.funnel.left_nodes), ""), "the nodes")
+    why, count = describe_obstacle(groups, evidence), len(causes)
+    nodes = inflect(count, next(iter(evidence.funnel.remaining_nodes), ""), "the nodes")
     return f"{nodes} also {why}" if why else ""

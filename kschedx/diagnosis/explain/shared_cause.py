@@ -152,7 +152,10 @@ def _shown_by_text(evidence: Evidence, _: Any) -> Hashable:
 
 def _lacking_resources(evidence: Evidence, _: Any) -> Hashable:
     shortage = evidence.shortage
-    return shortage and (frozenset(shortage.common or shortage.resources), bool(shortage.common))
+    return shortage and (
+        frozenset(shortage.short_everywhere or shortage.resources),
+        bool(shortage.short_everywhere),
+    )
 
 
 def _last_obstacle(evidence: Evidence, _: Any) -> Hashable:

@@ -5,10 +5,10 @@ from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from typing import Final
 
 from kschedx.base.record import Record
-from kschedx.base.words import agree, few_names, format_count, format_range, join_all
+from kschedx.base.words import format_count, format_range, inflect, join_all, join_few_names
 from kschedx.model.cluster.clock import format_rounded
 from kschedx.model.cluster.ownership import Owner
-from kschedx.replay.simulate.effect import BARE_POD, Effect, Range, harmed_in
+from kschedx.replay.simulate.effect import BARE_POD, Effect, Range, harmed_effects
 from kschedx.replay.simulate.events import Disruption
 
 HEADINGS: Final = ("READY PODS", "NOW", "LOWEST", "AT THE END")
@@ -84,7 +84,7 @@ def table_of(
     lines = []
     for each in (*shown, *rest):
         needs_kind = names[_name(each)] > 1 or each.workload.kind == BARE_POD
-        name = workload_name(each) if needs_kind else _name(each)
+        name = effect_workload_name(each) if needs_kind else _name(each)
         cells = name, str(each.before), _cell(each.lowest), _cell(each.after)
         note = _note(each, risks.get(each.owner, ()))
         lines.append(EffectLine(cells, note, each.owner in risks, each not in shown))
@@ -120,7 +120,9 @@ def _counted(rest: Sequence[Effect], at_risk: Container[Owner]) -> Iterator[str]
     for words in filter(by_harm.__contains__, (*_HARMS, _DIPS)):
         found = by_harm[words]
         down, dip = (max(getattr(e, f"{name}_seconds") for e in found) for name in ("down", "dip"))
-        harm = agree(len(found), *words).format(down=format_rounded(down), dip=format_rounded(dip))
+        harm = inflect(len(found), *words).format(
+            down=format_rounded(down), dip=format_rounded(dip)
+        )
         yield f"{len(found)} more {harm}: {_few(found)}."
 
 
@@ -133,7 +135,7 @@ def _fewer_pods(effects: Sequence[Effect]) -> str:
     return f"fewer Ready pods for up to {format_rounded(longest)}"
 
 
-def workload_name(effect: Effect) -> str:
+def effect_workload_name(effect: Effect) -> str:
     """Return words such as "Deployment shop/web", or "pod shop/debug"."""
     is_bare = effect.workload.kind == BARE_POD
     return f"pod {_name(effect)}" if is_bare else str(effect.workload)
@@ -142,19 +144,22 @@ def workload_name(effect: Effect) -> str:
 def effect_sentence(effect: Effect) -> str:
     """Return a line of the table as a sentence, for formats that have no tables."""
     lowest, after = (format_range(each.min, each.max) for each in (effect.lowest, effect.after))
-    now = f"{workload_name(effect)} has {format_count(effect.before, 'Ready pod')} now"
+    now = f"{effect_workload_name(effect)} has {format_count(effect.before, 'Ready pod')} now"
     note = f" ({note})" if (note := _note(effect)) else ""
     return f"{now}, {lowest} at its lowest, and {after} at the end{note}"
 
 
 def loss_clause(effects: Sequence[Effect]) -> str:
     """Return who ends with fewer Ready pods; empty if nobody does."""
-    harmed = harmed_in(effects)
+    harmed = harmed_effects(effects)
     is_preempted = all(each.disruptions == (Disruption.PREEMPTED,) for each in harmed)
     if is_preempted and [(e.workload.kind, e.is_surely_short) for e in harmed] == [
         (BARE_POD, True)
     ]:
-        return f"it preempts {workload_name(harmed[0])}, which has no controller to bring it back"
+        return (
+            f"it preempts {effect_workload_name(harmed[0])}, "
+            "which has no controller to bring it back"
+        )
     if len(harmed) <= 1:
         because = ", because of preemption" if is_preempted else ""
         return "".join(f"{ends_with(each)}{because}" for each in harmed)
@@ -170,12 +175,12 @@ def loss_clause(effects: Sequence[Effect]) -> str:
 
 
 def _few(effects: Sequence[Effect]) -> str:
-    return few_names([_name(each) for each in effects])
+    return join_few_names([_name(each) for each in effects])
 
 
 def ends_with(effect: Effect) -> str:
     """Return a clause such as "Deployment shop/web ends with 2 of 3 pods Ready"."""
-    name, after = workload_name(effect), effect.after
+    name, after = effect_workload_name(effect), effect.after
     if effect.workload.kind == BARE_POD:
         fate = "has no controller and does not" if effect.is_surely_short else "may not"
         return f"{name} {fate} come back"
@@ -194,4 +199,6 @@ def dip_clause(effects: Sequence[Effect]) -> str:
     (only,) = mild
     verb = "drops" if only.lowest.min == only.lowest.max else "may drop"
     pods = f"from {only.before} to {format_count(only.lowest.min, 'Ready pod')}"
-    return f"{workload_name(only)} {verb} {pods} for about {format_rounded(only.dip_seconds)}"
+    return (
+        f"{effect_workload_name(only)} {verb} {pods} for about {format_rounded(only.dip_seconds)}"
+    )

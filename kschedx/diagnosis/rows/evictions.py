@@ -6,11 +6,11 @@ from typing import Final
 from kschedx.base.record import replace
 from kschedx.base.words import (
     MAX_NAMES_LISTED,
-    agree,
-    few_names,
     format_count,
     format_range,
+    inflect,
     join_all,
+    join_few_names,
     join_names,
     noun_and_names,
 )
@@ -69,8 +69,8 @@ def _doubts(outcome: Outcome, naming: Naming) -> Iterator[Row]:
 def priority_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
     """Yield the priority of the preempted pods, if it is known."""
     harm = outcome.harm
-    if harm.losses and PRIORITY not in naming.cluster.snapshot.unknown_in(Pod):
-        have = agree(harm.most, "pod has", "pods have")
+    if harm.losses and PRIORITY not in naming.cluster.snapshot.unknown_fields_in(Pod):
+        have = inflect(harm.most, "pod has", "pods have")
         at_most = " at most" if harm.priorities[1:] else ""
         text = f"the evicted {have} priority {harm.priorities[-1]}{at_most}"
         yield Row(Label.PREEMPTION, text, is_replayed=True)
@@ -78,14 +78,14 @@ def priority_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
 
 def all_victims(outcome: Outcome, naming: Naming) -> str:
     """Return who is preempted in one phrase, such as "evicts 5 pods of a, b and c"."""
-    return f"evicts {victims_in_words(outcome.named_harm, naming, varies=outcome.has_range)}"
+    return f"evicts {describe_victims(outcome.named_harm, naming, varies=outcome.has_range)}"
 
 
-def victims_in_words(harm: Harm, naming: Naming, *, varies: bool = False) -> str:
+def describe_victims(harm: Harm, naming: Naming, *, varies: bool = False) -> str:
     """Return words such as "5 pods of a, b and c"."""
     if len(harm.losses) == 1:
         return _pods_lost(harm.losses[0], naming)
-    workloads = workloads_in_words([each.workload for each in harm.losses], naming)
+    workloads = describe_workloads([each.workload for each in harm.losses], naming)
     if varies:  # each run evicts pods of only some of these workloads
         return f"{_count(harm)}, which timing chooses among those of {workloads}"
     return f"{_count(harm)} of {workloads}"
@@ -112,7 +112,7 @@ def _victims(outcome: Outcome, naming: Naming) -> Iterator[str]:
     returns = _of_others(outcome.named_returns, outcome)
     if len(harm.losses) > MAX_NAMES_LISTED or returns != harm:
         if harm.losses:
-            yield f"evicts {victims_in_words(harm, naming, varies=outcome.has_range)}"
+            yield f"evicts {describe_victims(harm, naming, varies=outcome.has_range)}"
         yield from _fates(returns, harm, naming)
     else:
         yield from (f"evicts {_pods_lost(each, naming)}{_fate(each)}" for each in harm.losses)
@@ -128,7 +128,9 @@ def _victims(outcome: Outcome, naming: Naming) -> Iterator[str]:
     if outcome.has_range and harm.may_hit_any:
         yield "may evict any pod of lower priority instead"
     elif others := outcome.also_at_risk:
-        yield f"may evict {few_names([_pods_of(each, naming) for each in others], 'or')} instead"
+        yield (
+            f"may evict {join_few_names([_pods_of(each, naming) for each in others], 'or')} instead"
+        )
     if clause := group_clause(outcome.victims, naming.cluster.snapshot, naming.namespace):
         yield clause
 
@@ -138,7 +140,7 @@ def _fate(lost: Loss) -> str:
     if lost.workload.kind == BARE_POD:
         return ", which has no controller and would not come back"
     if lost.were_pending:
-        return f" after {agree(lost.most, 'it has', 'they have')} started"
+        return f" after {inflect(lost.most, 'it has', 'they have')} started"
     if lost.fewest_pending >= lost.of:
         return ", which ends with no running pod"
     if lost.most_pending and lost.of == 1:
@@ -152,13 +154,13 @@ def _fate(lost: Loss) -> str:
 def _fates(harm: Harm, named: Harm, naming: Naming) -> Iterator[str]:
     """Yield who does not come back, for evictions that one row has summed up."""
     if bare := harm.bare_pods:
-        have = agree(len(bare), "has", "have")
+        have = inflect(len(bare), "has", "have")
         yield f"{naming.names(bare)} {have} no controller, and would not come back"
     owned = [each for each in harm.losses if each.workload.kind != BARE_POD and each.most_pending]
     owned = [each for each in owned if not each.were_pending]
     if down := [each.workload for each in owned if each.fewest_pending >= each.of]:
-        names = workloads_in_words(down, naming)
-        yield f"{names} {agree(len(down), 'ends', 'end')} with no running pod"
+        names = describe_workloads(down, naming)
+        yield f"{names} {inflect(len(down), 'ends', 'end')} with no running pod"
     others = [each for each in owned if each.workload not in down]
     if len(others) <= MAX_NAMES_LISTED:
         yield from (_stays_pending(each, naming) for each in others)
@@ -167,14 +169,14 @@ def _fates(harm: Harm, named: Harm, naming: Naming) -> Iterator[str]:
         only = [
             each.workload for each in named.losses if each.most_pending and not named.losses[1:]
         ]
-        such_as = f", such as one of {workloads_in_words(only, naming)}" if only else ""
+        such_as = f", such as one of {describe_workloads(only, naming)}" if only else ""
         yield f"leaves up to {format_count(most, 'evicted pod')} without a node{such_as}"
 
 
 def _new_node_waits(harm: Harm, outcome: Outcome) -> Iterator[str]:
     """Yield that the evicted pods do not come back on the present nodes."""
     if harm.losses and (autoscalers := join_all(outcome.awaited_autoscalers)):
-        wait = agree(harm.most, "the evicted pod waits", "evicted pods wait")
+        wait = inflect(harm.most, "the evicted pod waits", "evicted pods wait")
         yield f"{wait} until {autoscalers} has added a node"
 
 
@@ -182,7 +184,7 @@ def _lost_work(harm: Harm, naming: Naming) -> Iterator[str]:
     """Yield how long the oldest evicted pod of a Job has run."""
     pods = (naming.cluster.snapshot.get(Pod, key) for each in harm.losses for key in each.pods)
     if work := max((work_seconds(pod, naming.cluster) for pod in pods if pod), default=0):
-        loses = agree(harm.most, "the evicted pod loses", "evicted pods lose up to")
+        loses = inflect(harm.most, "the evicted pod loses", "evicted pods lose up to")
         yield f"{loses} {format_roughly(work)} of work"
 
 
@@ -214,7 +216,7 @@ def _pods_lost(lost: Loss, naming: Naming) -> str:
     if lost.of == 1:
         return f"{perhaps}the only pod of {workload}"
     if lost.fewest == lost.of:
-        return f"{agree(lost.of - 1, 'both', f'all {lost.of}')} pods of {workload}"
+        return f"{inflect(lost.of - 1, 'both', f'all {lost.of}')} pods of {workload}"
     return f"{format_range(lost.fewest, lost.most)} of the {lost.of} pods of {workload}"
 
 
@@ -224,7 +226,7 @@ def workload_in_words(name: ObjectName, naming: Naming) -> str:
     return f"{kind} {naming.name(f'{name.namespace}/{name.name}')}"
 
 
-def workloads_in_words(names: Sequence[ObjectName], naming: Naming) -> str:
+def describe_workloads(names: Sequence[ObjectName], naming: Naming) -> str:
     """Name up to eight workloads. Only a single one has its kind."""
     if len(names) == 1:
         return workload_in_words(names[0], naming)

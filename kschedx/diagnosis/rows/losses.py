@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator, Sequence
 
-from kschedx.base.words import MAX_NAMES_LISTED, agree, noun_and_names
+from kschedx.base.words import MAX_NAMES_LISTED, inflect, noun_and_names
 from kschedx.diagnosis.rows.effects import ends_with
-from kschedx.diagnosis.rows.evictions import workloads_in_words
+from kschedx.diagnosis.rows.evictions import describe_workloads
 from kschedx.diagnosis.rows.naming import Naming
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.clock import format_rounded
@@ -33,7 +33,7 @@ def loss_rows(
         yield from _listed(unknown, naming, prefix, "may end", "may end", "with fewer Ready pods")
     down = [each for each in effects if each.goes_down and each.is_serious and not each.ends_down]
     longest = format_rounded(max((each.down_seconds for each in down), default=0))
-    time = agree(len(down), f"about {longest}", f"up to {longest}")
+    time = inflect(len(down), f"about {longest}", f"up to {longest}")
     yield from _listed(down, naming, prefix, "is", "are", f"down for {time}")
 
 
@@ -41,7 +41,7 @@ def lost_claim_rows(end_state: DrainEndState, anyway: DrainEndState | None = Non
     """Yield the claims whose data goes with the replaced nodes, apart from those lost `anyway`."""
     known = anyway.lost_claims if anyway else ()
     if claims := [key for key in end_state.lost_claims if key not in known]:
-        nodes = agree(len(claims), "its node", "the old nodes")
+        nodes = inflect(len(claims), "its node", "the old nodes")
         yield harm_row(f"the data of {noun_and_names('claim', claims)} is lost with {nodes}")
 
 
@@ -71,7 +71,7 @@ def _listed(effects: Sequence[Effect], naming: Naming, prefix: str, *clause: str
 
 
 def _names(effects: Sequence[Effect], naming: Naming) -> str:
-    return workloads_in_words([each.workload for each in effects], naming)
+    return describe_workloads([each.workload for each in effects], naming)
 
 
 def harm_row(text: str) -> Row:

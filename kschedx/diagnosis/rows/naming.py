@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Iterable
 
 from kschedx.base.record import Record
-from kschedx.base.words import agree, few_names
+from kschedx.base.words import inflect, join_few_names
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.names import relative_name, workload_name
 from kschedx.model.cluster.ownership import workload_kind
@@ -24,7 +24,7 @@ class Naming(Record):
 
     def names(self, keys: Iterable[str]) -> str:
         """Join the short names of some objects, such as "a, b and 2 more"."""
-        return few_names([self.name(key) for key in keys])
+        return join_few_names([self.name(key) for key in keys])
 
     def pods(self, keys: Iterable[str]) -> str:
         """List pods in words. Anonymous ones are counted, as in "2 pods of Deployment web"."""
@@ -35,5 +35,5 @@ class Naming(Record):
                 counts[workload_name(pod, self.cluster.snapshot, self.namespace)] += 1
             else:
                 named.append(self.name(key))
-        groups = (f"{agree(n, 'a pod', f'{n} pods')} of {name}" for name, n in counts.items())
-        return few_names([*named, *groups])
+        groups = (f"{inflect(n, 'a pod', f'{n} pods')} of {name}" for name, n in counts.items())
+        return join_few_names([*named, *groups])

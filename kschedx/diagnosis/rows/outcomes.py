@@ -4,7 +4,7 @@ from typing import Self
 
 from kschedx.base.published import Hidden
 from kschedx.base.record import Record
-from kschedx.base.words import agree, format_count, format_range, join_names
+from kschedx.base.words import format_count, format_range, inflect, join_names
 from kschedx.diagnosis.rows.naming import Naming
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.ownership import workload_kind
@@ -13,7 +13,7 @@ from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
 
 def both_or_all(count: int) -> str:
     """Return "both", or words such as "all 3"."""
-    return agree(count - 1, "both", f"all {count}")
+    return inflect(count - 1, "both", f"all {count}")
 
 
 def scheduled_pods(outcome: Outcome) -> str:
@@ -24,7 +24,7 @@ def scheduled_pods(outcome: Outcome) -> str:
     if fewest == waiting:
         return f"{both_or_all(waiting)} waiting pods are scheduled"
     count = f"only {most}" if fewest == most else format_range(fewest, most)
-    return f"{count} of the {waiting} waiting pods {agree(most, 'is', 'are')} scheduled"
+    return f"{count} of the {waiting} waiting pods {inflect(most, 'is', 'are')} scheduled"
 
 
 def growth(outcome: Outcome) -> str:
@@ -38,7 +38,7 @@ def why_uncertain(outcome: Outcome, naming: Naming) -> str:
     """Return what keeps a workload from its goal in the worst order of events."""
     if outcome.others_placed or outcome.stop is None:
         return f"{naming.pods(outcome.others_placed) or 'another pod'} may take the room first"
-    return f"depends on timing: at worst, {stop_in_words(outcome.stop, 'a pod')}"
+    return f"depends on timing: at worst, {describe_stop(outcome.stop, 'a pod')}"
 
 
 def what_stops_the_rest(outcome: Outcome, naming: Naming) -> str:
@@ -47,15 +47,15 @@ def what_stops_the_rest(outcome: Outcome, naming: Naming) -> str:
     if stop is None or outcome.reaches_goal:
         return ""
     if stop.pod and workload_kind(outcome.workload.kind).has_ordinals:
-        return stop_in_words(stop, naming.name(stop.pod))
+        return describe_stop(stop, naming.name(stop.pod))
     if stop.code is StopCode.NO_NODE and not outcome.nodes:
         return "the pod still fits no node"
     if stop.code is not StopCode.NO_NODE or outcome.replaces_pods:
-        return stop_in_words(stop, "the next pod")
+        return describe_stop(stop, "the next pod")
     return ""
 
 
-def stop_in_words(stop: Stop, pod: str) -> str:
+def describe_stop(stop: Stop, pod: str) -> str:
     """Return what stops a workload. `pod` names the pod, such as "the next pod"."""
     return {
         StopCode.NO_NODE: f"{pod} fits no node",
@@ -96,10 +96,10 @@ class Dip(Record):
     def clause(self) -> str:
         """The drop in words, such as "web drops from 3 to 2 Ready pods until it recovers"."""
         if self.lowest:
-            drop = drop_in_words(self.before, self.lowest, is_certain=self.is_certain)
+            drop = describe_drop(self.before, self.lowest, is_certain=self.is_certain)
             return f"{self.workload} {drop} {self._when}"
         pod = "Ready pod" if self.has_more else "pod"
-        pods = agree(self.before, f"only {pod} restarts", f"{self.before} {pod}s restart")
+        pods = inflect(self.before, f"only {pod} restarts", f"{self.before} {pod}s restart")
         return f"{self.workload} {'is' if self.is_certain else 'may be'} down while its {pods}"
 
     @property
@@ -115,7 +115,7 @@ class Dip(Record):
         return "during the rollout" if self.in_rollout else "until it recovers"
 
 
-def drop_in_words(before: int, lowest: int, *, is_certain: bool = True) -> str:
+def describe_drop(before: int, lowest: int, *, is_certain: bool = True) -> str:
     """Return words such as "drops from 3 to 2 Ready pods"."""
     verb = "drops" if is_certain else "may drop"
     return f"{verb} from {before} to {format_count(lowest, 'Ready pod')}"

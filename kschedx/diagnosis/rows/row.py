@@ -99,7 +99,7 @@ class Row(Record):
         return replace(self, is_detail=True)
 
 
-def simulated(text: str) -> Row:
+def result_row(text: str) -> Row:
     """Return the Result row of a simulation."""
     return Row(Label.RESULT, f"{text} (simulated)", is_replayed=True)
 
@@ -120,7 +120,7 @@ _MAX_WHY_ROWS: Final = 2
 _LEAST_DECIDING: Final = (Label.USED_BY, Label.PREEMPTION, Label.NODES, Label.FOUND)
 
 
-def within_card(rows: Iterable[Row], keep: Collection[Label] = ()) -> tuple[Row, ...]:
+def fit_rows_to_card(rows: Iterable[Row], keep: Collection[Label] = ()) -> tuple[Row, ...]:
     """Order the rows of a card, and make details of those beyond six labels and two Why rows."""
     ordered = in_label_order(rows)
     shown = [row for row in ordered if not row.is_detail]

@@ -1,8 +1,8 @@
 """Parsing and formatting of Kubernetes quantities ("1500m", "2Gi", "1e3") as exact integers.
 
 Upstream: apimachinery pkg/api/resource/quantity.go (v0.35.4), ParseQuantity, Value, MilliValue.
-Differences: the functions `nano`, `milli` and `whole` are not limited to 64 bits. The function
-`amount` has that limit, as the scheduler does.
+Differences: the functions `to_nano`, `to_milli` and `to_whole_units` are not limited to 64 bits.
+The function `scheduler_amount` has that limit, as the scheduler does.
 """
 
 import re
@@ -82,7 +82,7 @@ def with_number(value: Any) -> Any:
 
 
 @lru_cache(maxsize=65536)
-def nano(quantity: Quantity) -> int:
+def to_nano(quantity: Quantity) -> int:
     """Convert a quantity to billionths: "1m" gives 1000000.
 
     The result is rounded away from zero. Raises QuantityError if the text is not a quantity.
@@ -127,14 +127,14 @@ def _truncate_digits(integer: str, fraction: str, exponent: int) -> tuple[str, s
 
 
 @lru_cache(maxsize=65536)
-def canonical(quantity: Quantity) -> str:
+def canonical_quantity(quantity: Quantity) -> str:
     """Return a quantity as an API server stores it: "3000m" as "3", "1024Mi" as "1Gi".
 
     Upstream: Quantity.CanonicalizeBytes.
     Differences: upstream leaves some quantities unchanged if they are written with three decimals
     or with an exponent.
     """
-    return format_as_stored(milli(quantity), suffix_of(quantity))
+    return format_as_stored(to_milli(quantity), suffix_of(quantity))
 
 
 def suffix_of(quantity: Quantity) -> str:
@@ -163,24 +163,24 @@ def _away_from_zero(value: int, unit: int) -> int:
 
 
 @lru_cache(maxsize=65536)
-def milli(quantity: Quantity) -> int:
+def to_milli(quantity: Quantity) -> int:
     """Return the quantity in thousandths, rounded away from zero: "100m" is 100."""
-    return _away_from_zero(nano(quantity), 10**6)
+    return _away_from_zero(to_nano(quantity), 10**6)
 
 
 @lru_cache(maxsize=65536)
-def whole(quantity: Quantity) -> int:
+def to_whole_units(quantity: Quantity) -> int:
     """Return the quantity in whole units, rounded away from zero: "1500m" is 2."""
-    return _away_from_zero(nano(quantity), 10**9)
+    return _away_from_zero(to_nano(quantity), 10**9)
 
 
 def full_amount(resource: str, quantity: Quantity) -> int:
-    """Like `amount`, but without an overflow, as a ResourceQuota compares quantities."""
-    return milli(quantity) if resource == CPU else whole(quantity)
+    """Like `scheduler_amount`, but without an overflow, as a ResourceQuota compares quantities."""
+    return to_milli(quantity) if resource == CPU else to_whole_units(quantity)
 
 
 @lru_cache(maxsize=65536)
-def amount(resource: str, quantity: Quantity) -> int:
+def scheduler_amount(resource: str, quantity: Quantity) -> int:
     """Convert a quantity to the scheduler's integer: millicores for cpu, otherwise whole units.
 
     A value that is too large for 64 bits overflows as in Kubernetes. The result is 0 if Kubernetes
@@ -221,10 +221,10 @@ def unit(resource: str) -> str:
 
 def show(resource: str, value: int) -> str:
     """Format an amount for display: 1500 cpu as "1500m", 2147483648 memory as "2Gi"."""
-    return show_bytes(value) if _in_bytes(resource) else exact(resource, value)
+    return show_bytes(value) if _in_bytes(resource) else format_exact(resource, value)
 
 
-def exact(resource: str, value: int) -> str:
+def format_exact(resource: str, value: int) -> str:
     """Format an amount without rounding, for use in a manifest."""
     if _in_bytes(resource):
         decimal = (
@@ -236,7 +236,7 @@ def exact(resource: str, value: int) -> str:
     return str(value)
 
 
-def show_each(resource: str, *values: int) -> list[str]:
+def format_amounts(resource: str, *values: int) -> list[str]:
     """Format amounts for display, exactly if rounding would make different ones look equal."""
     shown = [show(resource, value) for value in values]
     if len(set(shown)) < len(set(values)):

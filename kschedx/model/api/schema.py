@@ -81,11 +81,11 @@ def _parsed(text: str) -> Schema:
 
 @cache
 def _types() -> dict[str, str]:
-    return {row[0]: row[1] for row in rows_of(__name__, "api_fields.tsv")}
+    return {row[0]: row[1] for row in read_generated_table(__name__, "api_fields.tsv")}
 
 
 @cache
-def rows_of(module: str, table: str) -> list[list[str]]:
+def read_generated_table(module: str, table: str) -> list[list[str]]:
     """Return the rows of a generated table that lies beside a module."""
     import pkgutil  # importlib.resources takes longer to import than a table to read
 

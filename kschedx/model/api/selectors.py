@@ -322,7 +322,7 @@ def node_terms(selector: NodeSelector) -> tuple[NodeTerm, ...]:
     return tuple(NodeTerm(term) for term in selector.node_selector_terms)
 
 
-def any_term(terms: tuple[NodeTerm, ...], name: str, labels: Mapping[str, str]) -> bool:
+def matches_any_term(terms: tuple[NodeTerm, ...], name: str, labels: Mapping[str, str]) -> bool:
     """Return whether a node satisfies at least one of the node selector terms."""
     return any(term.matches(name, labels) for term in terms)
 

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Final
 
-from kschedx.model.api.schema import rows_of
+from kschedx.model.api.schema import read_generated_table
 
 SERVED: Final = "served_kinds.tsv"
 """The table with the columns apiVersion, kind, scope and releases."""
@@ -18,7 +18,7 @@ def served_kinds(minor: int | None = None) -> Mapping[tuple[str, str], bool]:
     """
     return {
         (version, kind): scope == "Namespaced"
-        for version, kind, scope, minors in rows_of(__name__, SERVED)
+        for version, kind, scope, minors in read_generated_table(__name__, SERVED)
         if minor is None or str(minor) in minors.split(",")
     }
 

@@ -17,7 +17,7 @@ _FREE_TEXT: Final = frozenset(
 _SECRET_PARAMETER: Final = lazy_compile(r"(?i)secret|passw|token|key|credential|url")
 
 
-class Remedy(Record):
+class RefusalAdvice(Record):
     """Advice on how to make the API server accept a manifest."""
 
     action: str
@@ -32,10 +32,10 @@ class Remedy(Record):
     """Whether keeping the field's old value is the other way out."""
 
 
-RECREATE_IT: Final = Remedy("Recreate the object", or_keep=True)
+RECREATE_IT: Final = RefusalAdvice("Recreate the object", or_keep=True)
 
 
-class Fault(Enum):
+class ValidationFault(Enum):
     """The kind of reason for which the API server refuses a manifest."""
 
     COMBINATION = auto()
@@ -62,7 +62,7 @@ class InvalidField(Record):
 
     field: str
     why: str
-    remedy: Remedy | None = None
+    remedy: RefusalAdvice | None = None
     """Advice on how to correct the field; None if that is obvious."""
     path: tuple[str | int, ...] = ()
     """The steps to the value at fault, in or below `field`. An item is its index or "[NAME]"."""
@@ -70,7 +70,7 @@ class InvalidField(Record):
     """Whether the refusal is known. If not, `why` says what it depends on."""
     needs_recreation: bool = False
     """Whether the value is valid, but only for a new object."""
-    fault: Fault = Fault.COMBINATION
+    fault: ValidationFault = ValidationFault.COMBINATION
     meant: tuple[str | int, ...] = ()
     """Where the value belongs. If that is where it is, it only needs other quotes."""
     is_superfluous: bool = False
@@ -89,7 +89,7 @@ class InvalidField(Record):
 
     @property
     def message(self) -> str:
-        return f"{dotted(self.path) or self.field} {self.why}".lstrip()
+        return f"{format_path(self.path) or self.field} {self.why}".lstrip()
 
     @classmethod
     def immutable(cls, field: str) -> Self:
@@ -97,7 +97,7 @@ class InvalidField(Record):
 
     @classmethod
     def changed(
-        cls, path: tuple[str, ...], old: Any, new: Any, remedy: Remedy | None = None
+        cls, path: tuple[str, ...], old: Any, new: Any, remedy: RefusalAdvice | None = None
     ) -> Self:
         """Return the refusal of an immutable value. None stands for no value.
 
@@ -110,7 +110,7 @@ class InvalidField(Record):
         return cls(".".join(path[:2]), IMMUTABLE + values, remedy, path, needs_recreation=True)
 
 
-def dotted(path: Iterable[str | int]) -> str:
+def format_path(path: Iterable[str | int]) -> str:
     """Return a path as messages show it, such as "spec.ports[0].name"."""
     steps = (f"[{step}]" if isinstance(step, int) else step for step in path)
     return ".".join(steps).replace(".[", "[")

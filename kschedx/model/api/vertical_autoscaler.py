@@ -13,7 +13,7 @@ from kschedx.model.api.horizontal_autoscaler import ScaleTarget
 from kschedx.model.api.meta import Object, Struct
 from kschedx.model.api.numbers import Int32
 from kschedx.model.api.pod import Pod, ResourceList
-from kschedx.model.api.quantity import CPU, MEMORY, Quantity, amount, nano
+from kschedx.model.api.quantity import CPU, MEMORY, Quantity, scheduler_amount, to_nano
 
 VPA_UPDATES: Final = "vpaUpdates"
 """The annotation that lists what a VerticalPodAutoscaler has set in a pod."""
@@ -61,7 +61,7 @@ class ContainerPolicy(Struct, frozen=True):
     def bounds(self, resource: str) -> tuple[int, int]:
         """Return `minAllowed` and `maxAllowed` in whole units. One that is not set is 0."""
         least, most = self.min_allowed.get(resource, 0), self.max_allowed.get(resource, 0)
-        return amount(resource, least), amount(resource, most)
+        return scheduler_amount(resource, least), scheduler_amount(resource, most)
 
     def capped(self, resource: str, wanted: int) -> int:
         """Return the nearest amount within the bounds."""
@@ -139,7 +139,7 @@ class VerticalPodAutoscaler(Object, frozen=True, kw_only=True):
         new = replace(
             old, container_name=container, max_allowed=old.max_allowed | {resource: maximum}
         )
-        if nano(old.min_allowed.get(resource, 0)) > nano(maximum):
+        if to_nano(old.min_allowed.get(resource, 0)) > to_nano(maximum):
             new = replace(new, min_allowed=old.min_allowed | {resource: maximum})
         policies = [new if each.container_name == container else each for each in self.policies]
         policy = ResourcePolicy(tuple(policies if new in policies else (*policies, new)))

@@ -21,7 +21,7 @@ from typing import Final
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
 from kschedx.model.api.label_syntax import go_quote
-from kschedx.model.api.quantity import QuantityError, nano
+from kschedx.model.api.quantity import QuantityError, to_nano
 from kschedx.model.cel.errors import EvaluationError, NotEvaluatedError
 
 NO_OVERLOAD: Final = "no such overload"
@@ -135,7 +135,7 @@ class Quantity(Record):
                 raise EvaluationError("unable to parse quantity's suffix")
             power = int(exponent) if len(exponent) < _SMALL_DIGITS else 0
         try:
-            amount = nano(f"{sign}{integer}.{fraction}{suffix}")
+            amount = to_nano(f"{sign}{integer}.{fraction}{suffix}")
         except QuantityError:
             raise NotEvaluatedError(
                 f"the exponent of quantity {text[:60]!r} is too large"

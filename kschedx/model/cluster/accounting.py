@@ -21,9 +21,9 @@ from kschedx.model.api.quantity import (
     HUGEPAGES,
     MEMORY,
     Quantity,
-    amount,
-    milli,
-    whole,
+    scheduler_amount,
+    to_milli,
+    to_whole_units,
     wrap_int64,
 )
 from kschedx.model.api.release import Release
@@ -133,9 +133,9 @@ def supported_at_pod_level(resource: str) -> bool:
     return resource in (CPU, MEMORY) or resource.startswith(HUGEPAGES)
 
 
-def thousandths(amounts: ResourceList) -> dict[str, int]:
+def to_thousandths(amounts: ResourceList) -> dict[str, int]:
     """Convert each quantity to thousandths of its unit. For example, cpu "2" becomes 2000."""
-    return {name: milli(quantity) for name, quantity in amounts.items()}
+    return {name: to_milli(quantity) for name, quantity in amounts.items()}
 
 
 def _add(total: dict[str, int], more: Amounts) -> None:
@@ -170,7 +170,7 @@ def in_units(
         if not MIN_INT64 <= value <= MAX_INT64:
             parts = list(written(name))
             alone = len(parts) == 1
-            units[name] = amount(name, parts[0]) if alone else wrap_int64(value)
+            units[name] = scheduler_amount(name, parts[0]) if alone else wrap_int64(value)
     return units
 
 
@@ -196,7 +196,7 @@ class _ContainerWithStatus(Record):
 
 
 def _spec(seen: _ContainerWithStatus) -> dict[str, int]:
-    return thousandths(seen.container.resources.requests)
+    return to_thousandths(seen.container.resources.requests)
 
 
 def _largest(seen: _ContainerWithStatus) -> dict[str, int]:
@@ -209,21 +209,21 @@ def _largest(seen: _ContainerWithStatus) -> dict[str, int]:
     if status is None or status.resources is None:
         return _spec(seen)
     requests = {} if seen.infeasible else _spec(seen)
-    _take_maximum(requests, thousandths(status.resources.requests))
-    _take_maximum(requests, thousandths(status.allocated_resources))
+    _take_maximum(requests, to_thousandths(status.resources.requests))
+    _take_maximum(requests, to_thousandths(status.allocated_resources))
     return requests
 
 
 def _allocated_requests(seen: _ContainerWithStatus) -> dict[str, int]:
     if seen.status is not None and seen.status.allocated_resources:
-        return thousandths(seen.status.allocated_resources)
+        return to_thousandths(seen.status.allocated_resources)
     return {} if seen.infeasible else _spec(seen)
 
 
 def _actuated_requests(seen: _ContainerWithStatus) -> dict[str, int]:
     resources = seen.status.resources if seen.status is not None else None
     if resources is not None and resources.requests:
-        return thousandths(resources.requests)
+        return to_thousandths(resources.requests)
     return _allocated_requests(seen)
 
 
@@ -310,11 +310,11 @@ def _differs(report: ContainerStatus, containers: Iterable[Container]) -> bool:
 def _reported_for_pod(pod: Pod, accounting: Accounting) -> dict[str, int]:
     """Return the larger of the pod's actuated and allocated requests, in thousandths."""
     status = pod.status
-    total = thousandths(status.resources.requests) if status.resources is not None else {}
-    _take_maximum(total, thousandths(status.allocated_resources))
+    total = to_thousandths(status.resources.requests) if status.resources is not None else {}
+    _take_maximum(total, to_thousandths(status.allocated_resources))
     if accounting.status_includes_overhead:
         for name in total.keys() & pod.spec.overhead.keys():
-            total[name] = max(0, total[name] - milli(pod.spec.overhead[name]))
+            total[name] = max(0, total[name] - to_milli(pod.spec.overhead[name]))
     return total
 
 
@@ -353,7 +353,7 @@ def _at_pod_level(pod: Pod, accounting: Accounting, *, use_status: bool) -> dict
     wanted = pod.spec.resources.requests if pod.spec.resources is not None else {}
     if not any(supported_at_pod_level(name) for name in wanted):
         return {}
-    effective = thousandths(wanted)
+    effective = to_thousandths(wanted)
     allocated = accounting.allocated_counts_alone and pod.status.allocated_resources
     reported = pod.status.resources is not None or allocated
     names: Iterable[str] = wanted
@@ -388,18 +388,18 @@ def pod_requests(
     if accounting.pod_level if pod_level is None else pod_level:
         total.update(_at_pod_level(pod, accounting, use_status=use_status))
     if pod.spec.overhead:
-        _add(total, thousandths(pod.spec.overhead))
+        _add(total, to_thousandths(pod.spec.overhead))
     return total
 
 
 def pod_limits(pod: Pod, accounting: Accounting) -> dict[str, int]:
     """Return the pod's limits in thousandths of a unit, such as millicores. Upstream: PodLimits."""
-    total = _Sum({}).of(pod, lambda seen: thousandths(seen.container.resources.limits))
+    total = _Sum({}).of(pod, lambda seen: to_thousandths(seen.container.resources.limits))
     whole_pod = pod.spec.resources
     if accounting.pod_level and whole_pod is not None:
-        limits = thousandths(whole_pod.limits)
+        limits = to_thousandths(whole_pod.limits)
         total |= {name: limits[name] for name in limits if supported_at_pod_level(name)}
-    for name, value in thousandths(pod.spec.overhead).items():
+    for name, value in to_thousandths(pod.spec.overhead).items():
         if total.get(name):
             total[name] += value
     return total
@@ -480,7 +480,7 @@ def _count_requests_1_11(pod: Pod, *, with_init_containers: bool) -> Amounts:
         total = {**total}
         for container in pod.spec.init_containers:
             for name, quantity in container.resources.requests.items():
-                value = amount(name, quantity) if is_tracked(name) else 0
+                value = scheduler_amount(name, quantity) if is_tracked(name) else 0
                 if value > total.get(name, 0):
                     total[name] = value
     return total
@@ -496,7 +496,11 @@ def _sum_rounded(shape: tuple[tuple[tuple[str, Quantity], ...], ...]) -> Amounts
     for container in shape:
         _add(
             total,
-            {name: amount(name, quantity) for name, quantity in container if is_tracked(name)},
+            {
+                name: scheduler_amount(name, quantity)
+                for name, quantity in container
+                if is_tracked(name)
+            },
         )
     return total
 
@@ -530,8 +534,8 @@ def _nonzero_of_containers(pod: Pod) -> tuple[int, int]:
     cpu = memory = 0
     for container in pod.spec.containers:
         requests = container.resources.requests
-        cpu += milli(requests[CPU]) if CPU in requests else DEFAULT_MILLI_CPU
-        memory += whole(requests[MEMORY]) if MEMORY in requests else DEFAULT_MEMORY
+        cpu += to_milli(requests[CPU]) if CPU in requests else DEFAULT_MILLI_CPU
+        memory += to_whole_units(requests[MEMORY]) if MEMORY in requests else DEFAULT_MEMORY
     return cpu, memory
 
 
@@ -544,7 +548,7 @@ def _nonzero_until_1_31(pod: Pod) -> tuple[int, int]:
     cpu, memory = _nonzero_of_containers(pod)
     sidecars: dict[str, int] = {}
     for container in pod.spec.init_containers:
-        need = thousandths(container.resources.requests)
+        need = to_thousandths(container.resources.requests)
         if container.restartable:
             _add(sidecars, need)
             need = sidecars
@@ -554,6 +558,6 @@ def _nonzero_until_1_31(pod: Pod) -> tuple[int, int]:
         memory = max(memory, -(-need.get(MEMORY, SCORING_DEFAULTS[MEMORY]) // 1000))
     overhead = pod.spec.overhead
     return (
-        cpu + (milli(overhead[CPU]) if CPU in overhead else 0),
-        memory + (whole(overhead[MEMORY]) if MEMORY in overhead else 0),
+        cpu + (to_milli(overhead[CPU]) if CPU in overhead else 0),
+        memory + (to_whole_units(overhead[MEMORY]) if MEMORY in overhead else 0),
     )

@@ -16,7 +16,7 @@ from typing import Final
 
 from kschedx.base.published import published
 from kschedx.base.record import Record
-from kschedx.base.words import MAX_NAMES_LISTED, agree, join_names
+from kschedx.base.words import MAX_NAMES_LISTED, inflect, join_names
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import (
     SHARED_MODES,
@@ -123,7 +123,7 @@ class AttachedElsewhere(Record):
         text = f"the volume of claim {claim} is attached to {self.node}"
         if pods:
             users = join_names(pods) if self.pod_count == len(pods) else f"{self.pod_count} pods"
-            text += f", where {users} {agree(self.pod_count, 'uses', 'use')} it"
+            text += f", where {users} {inflect(self.pod_count, 'uses', 'use')} it"
         if self.driver:
             return f"{text}, and it is not known whether {self.driver} allows two nodes"
         return f"{text}, and only one node can use it at a time (Multi-Attach error)"

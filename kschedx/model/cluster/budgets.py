@@ -82,7 +82,7 @@ class Health(Record):
         return max(self.healthy - self.desired, 0) if self.expected > 0 else 0
 
 
-def health(spec: PodDisruptionBudgetSpec, healthy: int, expected: int) -> Health:
+def budget_health(spec: PodDisruptionBudgetSpec, healthy: int, expected: int) -> Health:
     """Compute a budget's status from its spec and its pod counts.
 
     Percentages are rounded up. A budget without minAvailable or maxUnavailable allows no eviction.
@@ -98,7 +98,7 @@ def health(spec: PodDisruptionBudgetSpec, healthy: int, expected: int) -> Health
 
 def never_allows(spec: PodDisruptionBudgetSpec, pods: int) -> bool:
     """Return whether the budget allows no eviction even if all its pods are healthy."""
-    return health(spec, pods, pods).allowed == 0
+    return budget_health(spec, pods, pods).allowed == 0
 
 
 def format_budget_limit(spec: PodDisruptionBudgetSpec) -> str:

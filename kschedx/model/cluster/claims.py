@@ -14,7 +14,7 @@ from typing import Final
 from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.model.api.pod import Pod, PodSpec, Volume
-from kschedx.model.api.quantity import STORAGE, Quantity, nano, whole
+from kschedx.model.api.quantity import STORAGE, Quantity, to_nano, to_whole_units
 from kschedx.model.api.selectors import IN, NodeSelectorTerm, NodeTerm, SelectorError, parse
 from kschedx.model.api.storage import (
     BETA_CLASS,
@@ -84,13 +84,13 @@ def bound_volumes(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, Persisten
                 yield claim, bound
 
 
-def made_for(claim: Object, pod: Pod) -> bool:
+def is_claim_made_for(claim: Object, pod: Pod) -> bool:
     """Return whether the claim of an ephemeral volume, or of devices, was created for this pod."""
     owner = claim.metadata.controller
     return owner is not None and owner.uid == pod.metadata.uid
 
 
-def class_of(claim: PersistentVolumeClaim) -> str:
+def storage_class_name(claim: PersistentVolumeClaim) -> str:
     """Return the name of the claim's StorageClass, or "" if it has none."""
     return claim.metadata.annotations.get(BETA_CLASS, claim.spec.storage_class_name or "")
 
@@ -102,12 +102,12 @@ def volume_class(volume: PersistentVolume) -> str:
 
 def storage_nano(amounts: Mapping[str, Quantity]) -> int:
     """Return the "storage" amount in billionths of a byte, which keeps comparisons exact."""
-    return nano(amounts.get(STORAGE, 0))
+    return to_nano(amounts.get(STORAGE, 0))
 
 
 def storage_bytes(amounts: Mapping[str, Quantity]) -> int:
     """Return the "storage" amount in bytes, or 0 if it is not set."""
-    return whole(amounts.get(STORAGE, 0))
+    return to_whole_units(amounts.get(STORAGE, 0))
 
 
 def parse_terms(terms: tuple[NodeSelectorTerm, ...] | None) -> tuple[NodeTerm, ...] | None:
@@ -115,14 +115,16 @@ def parse_terms(terms: tuple[NodeSelectorTerm, ...] | None) -> tuple[NodeTerm, .
     return None if terms is None else tuple(NodeTerm(term) for term in terms)
 
 
-def affinity_of(volume: PersistentVolume) -> tuple[NodeTerm, ...] | None:
+def volume_node_affinity(volume: PersistentVolume) -> tuple[NodeTerm, ...] | None:
     """Return the volume's required node affinity, or None if any node can use the volume."""
     affinity = volume.spec.node_affinity
     required = affinity.required if affinity is not None else None
     return parse_terms(None if required is None else required.node_selector_terms)
 
 
-def reaches(terms: tuple[NodeTerm, ...] | None, labels: Mapping[str, str]) -> bool:
+def satisfies_volume_affinity(
+    terms: tuple[NodeTerm, ...] | None, labels: Mapping[str, str]
+) -> bool:
     """Return whether a node with these labels satisfies a volume's node affinity.
 
     `matchFields` requirements always pass. Kubernetes runs this check without knowing the node's
@@ -169,9 +171,11 @@ class Matches(Record):
         """
         for volume in self.reserved:
             if volume.name not in taken:
-                return volume if reaches(volume.terms, labels) else None
+                return volume if satisfies_volume_affinity(volume.terms, labels) else None
         free = (volume for volume in self.free.candidates(labels) if volume.name not in taken)
-        return next((volume for volume in free if reaches(volume.terms, labels)), None)
+        return next(
+            (volume for volume in free if satisfies_volume_affinity(volume.terms, labels)), None
+        )
 
     def volume_for_any_node(self, taken: Collection[str]) -> StaticVolume | None:
         """Return the volume that the claim would bind to if node affinity is ignored, or None."""
@@ -204,7 +208,7 @@ class MatchFinder:
 
         Raises SelectorError for a claim whose selector cannot be parsed.
         """
-        wanted_class = class_of(claim)
+        wanted_class = storage_class_name(claim)
         of_class = self._by_class.get(wanted_class, [])
         try:
             selector = parse(claim.spec.selector) if claim.spec.selector is not None else None
@@ -260,7 +264,7 @@ def _static(volume: PersistentVolume) -> StaticVolume:
         volume.name,
         volume.spec.storage_class_name,
         storage_bytes(volume.spec.capacity),
-        affinity_of(volume),
+        volume_node_affinity(volume),
     )
 
 

@@ -12,7 +12,7 @@ from collections.abc import Set as AbstractSet
 from typing import Final, Self
 
 from kschedx.base.record import Record, replace
-from kschedx.base.similar import meant_name
+from kschedx.base.similar import likely_intended_name
 from kschedx.model.api.cluster_autoscaler import DAEMON_POD
 from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.model.api.node import NO_EXECUTE, NO_SCHEDULE, TAINT_PREFIX, Node
@@ -98,7 +98,7 @@ def why_excluded(item: Workload, node: NodeView) -> tuple[str, str] | None:
     for key, value in item.template.spec.node_selector.items():
         if (has := node.labels.get(key)) != value:
             remedy = f"Label {node.name} with {key}={value}, or correct the nodeSelector of {name}"
-            if meant_name(value, [has or ""]):
+            if likely_intended_name(value, [has or ""]):
                 remedy = f"Change {value} to {has} in the nodeSelector of {name}"
             found = "no such label" if has is None else f"the value {has}"
             return f"selects {key}={value}, and {node.name} has {found}", remedy
@@ -143,7 +143,7 @@ def misspelled_selector(item: Object, cluster: ClusterView) -> str:
         return ""
     node, key = cluster.nodes[found[0]], found[1]
     has = node.labels.get(key)
-    is_meant = has and meant_name(item.template.spec.node_selector[key], [has])
+    is_meant = has and likely_intended_name(item.template.spec.node_selector[key], [has])
     why = why_excluded(item, node) if is_meant else None
     return f"it {why[0]}" if why else ""
 

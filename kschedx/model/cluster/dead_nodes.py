@@ -6,13 +6,13 @@ from typing import Self
 from kschedx.base.caching import cached_for_last
 from kschedx.base.published import Hidden
 from kschedx.base.record import Record
-from kschedx.base.words import agree, noun_and_names
+from kschedx.base.words import inflect, noun_and_names
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import MIRROR, Pod
 from kschedx.model.cluster.ownership import is_one_per_node, workload_kind
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.pod_workload import top_workload
-from kschedx.model.cluster.workload_progress import living, on_dead_nodes
+from kschedx.model.cluster.workload_progress import active_pods, on_dead_nodes
 from kschedx.model.ecosystem.taints import LEAVING
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -50,7 +50,7 @@ class DeadNodes(Record):
         if all(node.readiness != "Unknown" for node in snapshot.all(Node).values()):
             return None
         hosted = sorted(on_dead_nodes(pods, snapshot), key=lambda p: (_serves_its_node(p), p.key))
-        lost = [pod for pod in living(hosted) if not pod.pending]
+        lost = [pod for pod in active_pods(hosted) if not pod.pending]
         held = [pod for pod in hosted if pod.terminating and not _serves_its_node(pod)]
         if not (lost or held):
             return None
@@ -59,7 +59,7 @@ class DeadNodes(Record):
         namespaces = {pod.namespace for pod in lost}
         serving = {
             top_workload(pod, snapshot)
-            for pod in living(snapshot.all(Pod).values())
+            for pod in active_pods(snapshot.all(Pod).values())
             if pod.namespace in namespaces and pod.ready and pod.spec.node_name not in nodes
         }
         owners = dict.fromkeys(top_workload(pod, snapshot) for pod in lost)
@@ -82,4 +82,4 @@ def _serves_its_node(pod: Pod) -> bool:
 
 def silence_of(nodes: Sequence[str]) -> str:
     """Return a clause such as "node a1 does not respond"."""
-    return f"{noun_and_names('node', nodes)} {agree(len(nodes), 'does', 'do')} not respond"
+    return f"{noun_and_names('node', nodes)} {inflect(len(nodes), 'does', 'do')} not respond"

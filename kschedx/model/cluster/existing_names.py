@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, cached_property
-from kschedx.base.similar import meant_name
+from kschedx.base.similar import likely_intended_name
 from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.field_paths import Path, field_at, leaves_in
 from kschedx.model.api.meta import Object
@@ -14,12 +14,12 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
 from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass
-from kschedx.model.api.validation import dotted
+from kschedx.model.api.validation import format_path
 from kschedx.model.cluster.required_objects import required_by_ready_pods
 from kschedx.model.cluster.start_obstacles import MEDIA, OS_LABEL, is_too_little_memory
 from kschedx.model.cluster.storage_classes import class_in_place_of
-from kschedx.model.ecosystem.kubelet import meant_memory
-from kschedx.model.snapshot.admission.requirements import Requirement, keys_in
+from kschedx.model.ecosystem.kubelet import likely_intended_memory
+from kschedx.model.snapshot.admission.requirements import RequiredObject, keys_in
 from kschedx.model.snapshot.snapshot import Snapshot
 
 MAY_BE_REFUSED: Final = lazy_compile(
@@ -46,7 +46,7 @@ class NamingField(Record, dict=True):
     @cached_property
     def _names(self) -> set[str] | None:
         """What the value may name; None if it is no name."""
-        text = dotted(self.path)
+        text = format_path(self.path)
         found = next((names for pattern, names in _TABLE if re.search(pattern, text)), None)
         return found and set(found(self))
 
@@ -66,7 +66,7 @@ class NamingField(Record, dict=True):
             }
             key = _only_similar(self.path[-1], keys)
             return ((*self.path[:-1], key), self.value) if key else None
-        has_no_choice = len(names) == 1 and re.search(_WITHOUT_CHOICE, dotted(self.path))
+        has_no_choice = len(names) == 1 and re.search(_WITHOUT_CHOICE, format_path(self.path))
         meant = min(names) if has_no_choice else _only_similar(self.value, names)
         if not meant and self.path[-1] == "storageClassName":  # any class that works will do
             meant = class_in_place_of(self.value, self.cluster)
@@ -74,13 +74,17 @@ class NamingField(Record, dict=True):
 
     def _is_other_need(self, name: str) -> bool:
         """Return whether the pod uses that ConfigMap or Secret too, and so needs both."""
-        text = dotted(self.path)
+        text = format_path(self.path)
         pattern = next((each for each in (_SECRET, _CONFIG_MAP) if re.search(each, text)), None)
         # Several variables often read one object, so a typo in one of them is no second object.
-        if pattern is None or (text.endswith("KeyRef.name") and meant_name(self.value, [name])):
+        if pattern is None or (
+            text.endswith("KeyRef.name") and likely_intended_name(self.value, [name])
+        ):
             return False
         leaves = leaves_in(self.document)
-        return any(value == name and re.search(pattern, dotted(path)) for path, value in leaves)
+        return any(
+            value == name and re.search(pattern, format_path(path)) for path, value in leaves
+        )
 
     def beside(self, key: str, levels: int = 1) -> Any:
         """Return a field of the mapping that lies so many steps above the value."""
@@ -98,7 +102,7 @@ def _only_similar(name: str, names: Iterable[str]) -> str:
     """Return the only name of which this is a typo, or else that has a word more or less."""
     words = {each: set(re.split(r"[-_./]", each)) for each in {name, *names}}
     own = words.pop(name)
-    similar = [each for each in words if meant_name(name, [each])]
+    similar = [each for each in words if likely_intended_name(name, [each])]
     similar = similar or [each for each, its in words.items() if own & its and len(own ^ its) == 1]
     return similar[0] if len(similar) == 1 else ""
 
@@ -128,7 +132,7 @@ def _accounts(field: NamingField) -> Iterator[str]:
     yield from (each.name for each in _known(field) if each.kind == ServiceAccount.kind_name)
 
 
-def _known(field: NamingField) -> Iterator[Requirement]:
+def _known(field: NamingField) -> Iterator[RequiredObject]:
     """Yield the objects and keys that were read, that Ready pods need, or that a change writes."""
     cluster, namespace = field.cluster, field.namespace
     found = set(required_by_ready_pods(cluster.as_read or cluster, namespace))
@@ -138,7 +142,7 @@ def _known(field: NamingField) -> Iterator[Requirement]:
         written, read = cluster.rewritten.get(address), cluster.read_keys.get(address)
         if place == namespace and (document or written or read is not None):
             keys = *keys_in(document), *(read or ()), *(written.keys if written else ())
-            found.update(Requirement(kind, name, key) for key in ("", *keys))
+            found.update(RequiredObject(kind, name, key) for key in ("", *keys))
     for each in found:
         written = cluster.contents_of(each.kind, namespace, each.name)
         if written is None or (written.exists and written.keys.get(each.key, True)):
@@ -164,12 +168,12 @@ def _ports(field: NamingField) -> Iterator[str]:
 def _memory_limits(field: NamingField) -> Iterator[str]:
     if not is_too_little_memory(field.value):
         yield field.value
-    elif meant := meant_memory(field.value):
+    elif meant := likely_intended_memory(field.value):
         yield meant.amount
 
 
 def _memory_requests(field: NamingField) -> Iterator[str]:
-    meant = meant_memory(field.value)
+    meant = likely_intended_memory(field.value)
     yield meant.amount if meant else field.value
 
 

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.record import Record
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.model.api.lease import NODE_LEASES, Lease
 from kschedx.model.api.meta import Condition, Object
 from kschedx.model.api.node import Node
@@ -70,7 +70,7 @@ def fault_of(item: Object, cluster: ClusterView) -> Fault | None:
         state = f"is in the phase {phase}"
         return Fault(state, state, Origin.of(item, "status.phase"))
     if item.metadata.deletion_timestamp:
-        held = few_names(item.metadata.finalizers)
+        held = join_few_names(item.metadata.finalizers)
         detail = f"is being deleted, and waits for {held}" if held else "is being deleted"
         return Fault("is being deleted", detail, Origin.of(item, "metadata.deletionTimestamp"))
     if 0 < (seen := seen_generation(item)) < item.metadata.generation:
@@ -208,5 +208,5 @@ def missing_machines(
         count = counts.long_unregistered + (0 if is_growing else counts.unregistered)
         if item and count:
             instances = f"{format_count(count, 'instance')} of node group {group.name}"
-            text = f"Cluster Autoscaler counts {instances} that {agree(count, 'has', 'have')}"
+            text = f"Cluster Autoscaler counts {instances} that {inflect(count, 'has', 'have')}"
             yield "", Statement(f"{text} not registered", Origin.of(item, "data.status"))

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Self
 
 from kschedx.base.record import Record
-from kschedx.base.words import agree, few_names, noun_and_names
+from kschedx.base.words import inflect, join_few_names, noun_and_names
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import MIRROR, Pod
 from kschedx.model.api.policy import PodDisruptionBudget
@@ -37,9 +37,9 @@ class HeldNode(Record):
     def clause(self) -> str:
         """Words such as "PodDisruptionBudget a/b allows no eviction of its last pod, a/b-0"."""
         budgets = noun_and_names(PodDisruptionBudget.kind_name, self.budgets)
-        allows = agree(len(self.budgets), "allows", "allow")
-        last = agree(len(self.pods), "pod", "pods")
-        return f"{budgets} {allows} no eviction of its last {last}, {few_names(self.pods)}"
+        allows = inflect(len(self.budgets), "allows", "allow")
+        last = inflect(len(self.pods), "pod", "pods")
+        return f"{budgets} {allows} no eviction of its last {last}, {join_few_names(self.pods)}"
 
 
 def held_nodes(snapshot: Snapshot) -> Iterator[HeldNode]:

@@ -6,7 +6,7 @@ from typing import Any, Final, TypeVar
 
 from kschedx.base.overlay import Grouping, KeyOrder
 from kschedx.base.record import cached_property
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.model.cluster.affinity import AffinityTerm, labels_that_score
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
@@ -104,7 +104,7 @@ def lowest_priority(node: NodeView) -> tuple[float]:
 
 def has_free(needs: Iterable[tuple[str, int]], node: NodeView) -> tuple[bool, ...]:
     """Put a node into the group True if it has these amounts to spare."""
-    charge(Units.NODE_OR_POD_PASSED)
+    charge_work(Units.NODE_OR_POD_PASSED)
     for name, need in needs:
         if node.free(name) < need:
             return ()

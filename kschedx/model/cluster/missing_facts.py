@@ -16,7 +16,7 @@ from kschedx.model.api.scheduling import RuntimeClass
 from kschedx.model.api.vertical_autoscaler import VPA_WEBHOOK, VerticalPodAutoscaler
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.workload import PodOwner
-from kschedx.model.cluster.mutations.example import workload_of
+from kschedx.model.cluster.mutations.example import example_workload_of
 from kschedx.model.cluster.mutations.examples import examples_in, mutators_of
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.named_objects import NO_SERVICE_ACCOUNT, names_in
@@ -59,7 +59,7 @@ def missing_fact(pod: Pod, source: Object, snapshot: Snapshot) -> MissingFact | 
             return MissingFact(clause, kind.kind_name)
     for kind, effect in _new_needs(pod, source, snapshot):
         return MissingFact(f"no {kind.kind_name} objects were read, {effect}", kind.kind_name)
-    doubt = examples_in(snapshot).doubt_about(pod, workload_of(pod, snapshot), snapshot)
+    doubt = examples_in(snapshot).doubt_about(pod, example_workload_of(pod, snapshot), snapshot)
     return MissingFact(doubt) if doubt else None
 
 

@@ -25,7 +25,7 @@ _DOMAINS: Final = {
 }
 
 
-def domain_word(topology_key: str) -> str:
+def topology_word(topology_key: str) -> str:
     """Return the usual word for a topology key, such as "zone". Any other key stays as it is."""
     return _DOMAINS.get(topology_key, "zone" if is_zone_label(topology_key) else topology_key)
 
@@ -84,7 +84,7 @@ def object_key(item: Object, namespace: str = "") -> str:
     return name if item.namespace in hidden else f"{item.namespace}/{name}"
 
 
-def outranks(other: Pod, pod: Pod) -> str:
+def describe_outranking(other: Pod, pod: Pod) -> str:
     """Return a predicate that says so if another pod's class outranks a pod; otherwise empty."""
     if other.priority <= pod.priority or not (name := other.spec.priority_class_name):
         return ""

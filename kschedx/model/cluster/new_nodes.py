@@ -29,7 +29,7 @@ _MIN_IDENTIFIER_LENGTH: Final = 8
 """A shorter node name or machine ID could occur inside a label value by chance."""
 
 
-def lasting_taints(node: Node) -> tuple[Taint, ...]:
+def permanent_taints(node: Node) -> tuple[Taint, ...]:
     """Return the node's permanent taints.
 
     Temporary taints, such as "not-ready", are left out because a new, healthy node does not have
@@ -87,7 +87,7 @@ def clone_node(node: Node, name: str, per_node: Collection[str] = ()) -> Node:
     return replace(
         node,
         metadata=replace(node.metadata, name=name, uid="", labels=labels),
-        spec=replace(node.spec, unschedulable=False, taints=lasting_taints(node)),
+        spec=replace(node.spec, unschedulable=False, taints=permanent_taints(node)),
         status=replace(node.status, conditions=()),
     )
 

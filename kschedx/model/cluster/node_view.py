@@ -7,7 +7,7 @@ from collections.abc import Iterable
 
 from kschedx.base.record import cached_property
 from kschedx.model.api.node import Node
-from kschedx.model.api.quantity import PODS, amount
+from kschedx.model.api.quantity import PODS, scheduler_amount
 from kschedx.model.api.selectors import Selector
 from kschedx.model.cluster.accounting import Amounts
 from kschedx.model.cluster.affinity import AffinityTerms
@@ -32,7 +32,7 @@ class NodeView:
     @cached_property
     def allocatable(self) -> Amounts:
         """The node's allocatable resources. A resource that is not listed counts as 0."""
-        return {name: amount(name, q) for name, q in self.node.status.allocatable.items()}
+        return {name: scheduler_amount(name, q) for name, q in self.node.status.allocatable.items()}
 
     @cached_property
     def image_names(self) -> frozenset[str]:

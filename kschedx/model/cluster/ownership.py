@@ -291,7 +291,7 @@ def why_unread(kind: str) -> str:
     return f"the cluster's {kind} objects were not read"
 
 
-def controllers(pod: Object, snapshot: Snapshot) -> tuple[Templated, ...]:
+def controller_chain(pod: Object, snapshot: Snapshot) -> tuple[Templated, ...]:
     """Return the pod's chain of controllers, such as (ReplicaSet, Deployment).
 
     Only controllers that are in the snapshot are returned.
@@ -305,7 +305,7 @@ def controllers(pod: Object, snapshot: Snapshot) -> tuple[Templated, ...]:
 
 def template_owner(pod: Pod, snapshot: Snapshot) -> Templated | None:
     """Return the workload whose template defines the pod; None if it is not in the snapshot."""
-    return next(reversed(controllers(pod, snapshot)), None)
+    return next(reversed(controller_chain(pod, snapshot)), None)
 
 
 def top_controller_of(pod: Pod, snapshot: Snapshot) -> OwnerReference | None:
@@ -377,7 +377,7 @@ def replicas_of(item: Object) -> int:
     return item.replicas if isinstance(item, Workload) else int(isinstance(item, Pod))
 
 
-def ordinal(pod: Pod) -> int | None:
+def ordinal_of(pod: Pod) -> int | None:
     """Return the number at the end of a StatefulSet pod's name; None for other pods."""
     owner, digits = pod.metadata.controller, pod.name.rpartition("-")[2]
     if not workload_kind(owner).has_ordinals or not digits.isdecimal():
@@ -390,7 +390,7 @@ def waits_for(pod: Pod, other: Pod, snapshot: Snapshot) -> bool:
 
     This can be true only if both pods belong to the same StatefulSet.
     """
-    owner, pod_ordinal, other_ordinal = owner_of(pod.metadata), ordinal(pod), ordinal(other)
+    owner, pod_ordinal, other_ordinal = owner_of(pod.metadata), ordinal_of(pod), ordinal_of(other)
     if (
         owner is None
         or pod_ordinal is None

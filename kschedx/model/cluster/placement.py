@@ -15,7 +15,7 @@ from kschedx.base.record import Record
 from kschedx.model.api.node import NO_EXECUTE, NO_SCHEDULE, Taint
 from kschedx.model.api.numbers import parse_integer
 from kschedx.model.api.pod import Pod, Toleration, TopologySpreadConstraint
-from kschedx.model.api.selectors import NodeTerm, any_term, node_terms
+from kschedx.model.api.selectors import NodeTerm, matches_any_term, node_terms
 from kschedx.model.cluster.node_view import NodeView
 
 HOSTNAME: Final = "kubernetes.io/hostname"
@@ -58,7 +58,7 @@ class RequiredNodeAffinity(Record):
         for key, value in self.labels:
             if labels.get(key) != value:
                 return False
-        return self.terms is None or any_term(self.terms, node.name, labels)
+        return self.terms is None or matches_any_term(self.terms, node.name, labels)
 
 
 HARD_EFFECTS: Final = (NO_SCHEDULE, NO_EXECUTE)
@@ -90,7 +90,9 @@ def _number(text: str) -> int | None:
     return parse_integer(text) if _INTEGER.fullmatch(text) else None
 
 
-def tolerated(taint: Taint, tolerations: Sequence[Toleration], *, comparing: bool = False) -> bool:
+def is_tolerated(
+    taint: Taint, tolerations: Sequence[Toleration], *, comparing: bool = False
+) -> bool:
     """Return whether any of the tolerations covers the taint."""
     return any(tolerates(toleration, taint, comparing=comparing) for toleration in tolerations)
 
@@ -106,7 +108,7 @@ def untolerated_taints(
     return [
         taint
         for taint in taints
-        if taint.effect in effects and not tolerated(taint, tolerations, comparing=comparing)
+        if taint.effect in effects and not is_tolerated(taint, tolerations, comparing=comparing)
     ]
 
 

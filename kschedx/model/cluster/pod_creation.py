@@ -21,9 +21,9 @@ from kschedx.model.api.policy import (
 )
 from kschedx.model.api.quantity import (
     Quantity,
-    exact,
+    format_exact,
     from_thousandths,
-    milli,
+    to_milli,
 )
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
 from kschedx.model.api.workloads.replicaset import ReplicaSet
@@ -34,7 +34,7 @@ from kschedx.model.cluster.accounting import (
     is_extended,
     pod_limits,
     pod_requests,
-    thousandths,
+    to_thousandths,
 )
 from kschedx.model.cluster.events import Reported
 from kschedx.model.cluster.mutations.addition import Addition, additions_of, is_injected
@@ -135,7 +135,7 @@ class SecurityRefusal(CreationRefusal, kw_only=True):
     """The violations as the API server lists them, such as "hostPort, seccompProfile"."""
 
 
-def refusals(pod: Pod, admission: Admission, source: Object) -> Iterator[CreationRefusal]:
+def creation_refusals(pod: Pod, admission: Admission, source: Object) -> Iterator[CreationRefusal]:
     """Yield the reasons, other than quotas, why the API server would reject the admitted pod.
 
     `source` is the workload or revision whose template the pod has, or the manifest of a bare pod.
@@ -276,7 +276,7 @@ def _source_of_limit(
         limit_range.name
         for limit_range in ranges
         for item in limit_range.spec.limits
-        if milli(item.default.get(refusal.resource, -1)) == milli(limit)
+        if to_milli(item.default.get(refusal.resource, -1)) == to_milli(limit)
     )
     return next(names, "")
 
@@ -299,14 +299,14 @@ def invalid_resources(pod: Pod) -> Iterator[ResourceRefusal]:
         requests, limits = container.resources.requests, container.resources.limits
         for name in sorted(requests):
             overcommit = not is_extended(name) and not name.startswith("hugepages-")
-            request = milli(requests[name])
+            request = to_milli(requests[name])
             problem = ""
             if name not in limits:
                 if not overcommit:
                     problem = f"requests {name} without a limit"
-            elif request != milli(limits[name]) and not overcommit:
+            elif request != to_milli(limits[name]) and not overcommit:
                 problem = f"requests {requests[name]} {name}, not its limit of {limits[name]}"
-            elif request > milli(limits[name]):
+            elif request > to_milli(limits[name]):
                 problem = f"requests {requests[name]} {name}, above its limit of {limits[name]}"
             if problem:
                 lower = {"requests": limits[name]} if name in limits else {}
@@ -329,7 +329,7 @@ def _outside_limits(
     if item.type == "Container":
         for container in containers_of(pod.spec):
             resources = container.resources
-            amounts = thousandths(resources.requests), thousandths(resources.limits)
+            amounts = to_thousandths(resources.requests), to_thousandths(resources.limits)
             checked.append((container.name, *amounts))
     elif item.type == "Pod":
         bare = pod.with_spec(overhead={})
@@ -371,20 +371,20 @@ def _violations(
     `bound` is "min", "max" or "ratio". `requests` and `limits` are in thousandths.
     """
     for name, quantity in sorted(item.min.items()):
-        least, request, limit = milli(quantity), requests.get(name), limits.get(name)
+        least, request, limit = to_milli(quantity), requests.get(name), limits.get(name)
         if request is None or request < least:
             yield "min", name, _requests(name, request), {"requests": quantity}
         elif limit is not None and limit < least:
             yield "min", name, _limits(name, limit), {"limits": quantity}
     for name, quantity in sorted(item.max.items()):
-        maximum, request, limit = milli(quantity), requests.get(name), limits.get(name)
+        maximum, request, limit = to_milli(quantity), requests.get(name), limits.get(name)
         if limit is None or limit > maximum:
             yield "max", name, _limits(name, limit), {"limits": quantity}
         elif request is not None and request > maximum:
             yield "max", name, _requests(name, request), {"requests": quantity}
     for name, quantity in sorted(item.max_limit_request_ratio.items()):
         request, limit = requests.get(name), limits.get(name)
-        if not request or not limit or limit * 1000 > milli(quantity) * request:
+        if not request or not limit or limit * 1000 > to_milli(quantity) * request:
             problem = f"{_requests(name, request)} and {_limits(name, limit)}"
             accepted = {"limits": _highest_limit(name, request, quantity)} if request else {}
             yield "ratio", name, problem, accepted
@@ -393,8 +393,8 @@ def _violations(
 def _highest_limit(name: str, request: int, ratio: Quantity) -> str:
     """Return the highest round limit that a ratio allows. `request` is in thousandths."""
     lowest = from_thousandths(name, request)
-    allowed = round_amounts(name, lowest, lowest * milli(ratio) // 1000 + 1)
-    return exact(name, max(allowed, default=lowest))
+    allowed = round_amounts(name, lowest, lowest * to_milli(ratio) // 1000 + 1)
+    return format_exact(name, max(allowed, default=lowest))
 
 
 def _requests(name: str, thousandths: int | None) -> str:
@@ -410,4 +410,4 @@ def _limits(name: str, thousandths: int | None) -> str:
 def _format_amount(name: str, thousandths: int | None) -> str:
     if thousandths is None:
         return "no"
-    return exact(name, from_thousandths(name, thousandths))
+    return format_exact(name, from_thousandths(name, thousandths))

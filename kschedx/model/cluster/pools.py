@@ -13,9 +13,9 @@ from kschedx.base.words import format_count
 from kschedx.model.api.cluster_autoscaler import STATUS_MAP, AutoscalerStatus
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.node import Node
-from kschedx.model.api.quantity import CPU, MEMORY, Quantity, amount, show
+from kschedx.model.api.quantity import CPU, MEMORY, Quantity, scheduler_amount, show
 from kschedx.model.cluster.clock import Calendar
-from kschedx.model.cluster.new_nodes import lasting_taints
+from kschedx.model.cluster.new_nodes import permanent_taints
 from kschedx.model.cluster.placement import HARD_EFFECTS, ZONE
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.karpenter import INSTANCE_TYPE, NODE_POOL
@@ -210,9 +210,13 @@ def _size(node: Node) -> tuple[int, int, int]:
     """Return the machine's millicores, its memory rounded up to whole Gi, and its GPUs."""
     capacity, allocatable = node.status.capacity, node.status.allocatable
     # Unlike memory, the capacity of cpu is exactly the machine's size.
-    cpu, usable = (amount(CPU, amounts.get(CPU, 0)) for amounts in (capacity, allocatable))
-    memory = amount(MEMORY, allocatable.get(MEMORY, 0))
-    gpus = sum(amount(name, n) for name, n in allocatable.items() if name.endswith("/gpu"))
+    cpu, usable = (
+        scheduler_amount(CPU, amounts.get(CPU, 0)) for amounts in (capacity, allocatable)
+    )
+    memory = scheduler_amount(MEMORY, allocatable.get(MEMORY, 0))
+    gpus = sum(
+        scheduler_amount(name, n) for name, n in allocatable.items() if name.endswith("/gpu")
+    )
     return (
         cpu if cpu >= usable else usable + -usable % 1000,
         memory + -memory % _GI if memory > _GI else memory,
@@ -238,13 +242,13 @@ def _roles(keys: tuple[str, ...]) -> tuple[str, ...]:
 @lru_cache(maxsize=256)
 def _class(amounts: tuple[tuple[str, Quantity], ...]) -> Hashable:
     """Return a key for a size. Equal machines report slightly different amounts of memory."""
-    sizes = {name: amount(name, quantity) for name, quantity in amounts}
+    sizes = {name: scheduler_amount(name, quantity) for name, quantity in amounts}
     devices = frozenset((name, count) for name, count in sizes.items() if "/" in name and count)
     return sizes.get(CPU), round(4 * math.log2(max(sizes.get(MEMORY, 0), 1))), devices
 
 
 def _taint_marks(node: Node) -> Iterator[str]:
-    for taint in lasting_taints(node):
+    for taint in permanent_taints(node):
         if taint.effect in HARD_EFFECTS:
             yield _mark(taint.key, taint.value)
 

@@ -22,9 +22,9 @@ from kschedx.model.api.quantity import (
     CPU,
     MEMORY,
     PODS,
+    format_amounts,
     full_amount,
-    milli,
-    show_each,
+    to_milli,
 )
 from kschedx.model.api.release import Release
 from kschedx.model.api.storage import PersistentVolumeClaim
@@ -33,7 +33,7 @@ from kschedx.model.cluster.accounting import (
     Accounting,
     supported_at_pod_level,
 )
-from kschedx.model.cluster.claims import class_of, ephemeral_claims, storage_bytes
+from kschedx.model.cluster.claims import ephemeral_claims, storage_bytes, storage_class_name
 from kschedx.model.cluster.clock import age_of, grace_period, latest_time
 from kschedx.model.cluster.mutations.addition import (
     additions_of,
@@ -168,7 +168,7 @@ def _recounted(
     used = _total_use([pod for pod in pods if _covers(quota, pod.pod)], resource)
     if used + refusal.need > (hard := full_amount(name, quota.spec.hard[resource])):
         return refusal
-    stated, maximum, real = show_each(name, refusal.used, hard, used)
+    stated, maximum, real = format_amounts(name, refusal.used, hard, used)
     truth = f"the namespace has {real}" if resource == PODS else f"its pods use {real}"
     clause = f"ResourceQuota {quota.name} counts {stated} of {maximum} {resource}, but {truth}"
     return replace(refusal, message=clause, clause=clause, is_miscounted=True)
@@ -204,7 +204,7 @@ def quota_exceeded(
     """Yield a refusal if `what` needs more of a resource than the quota has left."""
     name = counted_resource(resource)
     if need and used + need > (hard := full_amount(name, quota.spec.hard[resource])):
-        in_use, maximum, more = show_each(name, used, hard, need)
+        in_use, maximum, more = format_amounts(name, used, hard, need)
         if name == CPU:  # "4 of 4500m" would not show that these are cores and millicores
             in_use, maximum, more = map(Unit.of(CPU, need, (used, hard)).number, (used, hard, need))
         usage, needs = f"{in_use} of {maximum} {resource} used", f"{what} needs {more}"
@@ -266,7 +266,7 @@ def job_refusal(quotas: Iterable[ResourceQuota], existing: int) -> QuotaRefusal 
 
 def claim_use(claim: PersistentVolumeClaim, resource: str) -> int:
     """Return how much of a quota's resource the claim uses."""
-    name = resource.removeprefix(f"{class_of(claim)}{OF_STORAGE_CLASS}")
+    name = resource.removeprefix(f"{storage_class_name(claim)}{OF_STORAGE_CLASS}")
     if name == "requests.storage":
         return storage_bytes(claim.spec.resources.requests)
     return int(name.removeprefix("count/") == "persistentvolumeclaims")
@@ -372,7 +372,7 @@ def _best_effort(pod: Pod) -> bool:
     if pod.spec.resources is not None:
         resources.append(pod.spec.resources)
     return not any(
-        milli(values.get(name, 0))
+        to_milli(values.get(name, 0))
         for r in resources
         for values in (r.requests, r.limits)
         for name in (CPU, MEMORY)

@@ -8,7 +8,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.reply import Reply
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
-from kschedx.model.cluster.pod_creation import refusals
+from kschedx.model.cluster.pod_creation import creation_refusals
 from kschedx.model.snapshot.admission.admit import Admission
 
 _REPLAYED: Final = {
@@ -35,4 +35,4 @@ def is_replayed(codes: Collection[str], item: Object | None, admission: Admissio
     if not (codes and isinstance(item, PodOwner | Pod)):
         return False
     pod = next_pod_of(item, admission, item.template if isinstance(item, PodOwner) else None)
-    return any(each.code in codes for each in refusals(pod, admission, item))
+    return any(each.code in codes for each in creation_refusals(pod, admission, item))

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.policy import LimitRange, ResourceQuota
-from kschedx.model.api.quantity import QuantityError, milli
+from kschedx.model.api.quantity import QuantityError, to_milli
 from kschedx.model.cluster.events import Reported
 from kschedx.model.cluster.named_objects import NAMED, exists
 from kschedx.model.cluster.node_kinds import is_openshift
@@ -143,7 +143,8 @@ def _limit_range_lasts(report: Reported, namespace: str, snapshot: Snapshot) -> 
         if item.type == per
     )
     return (
-        any(milli(amounts.get(name, 0)) == milli(value) for amounts, name, value in bounds) or None
+        any(to_milli(amounts.get(name, 0)) == to_milli(value) for amounts, name, value in bounds)
+        or None
     )
 
 
@@ -163,7 +164,7 @@ def _quota_lasts(report: Reported, namespace: str, snapshot: Snapshot) -> bool |
         return None
     hard, used = quota.spec.hard, quota.status.used
     return any(
-        key in hard and milli(used.get(key, 0)) + milli(value) > milli(hard[key])
+        key in hard and to_milli(used.get(key, 0)) + to_milli(value) > to_milli(hard[key])
         for key, value in re.findall(r"([^=,]+)=([^,]+)", stated[1])
     )
 

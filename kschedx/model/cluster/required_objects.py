@@ -17,7 +17,7 @@ from kschedx.model.cluster.needs import NeedKind
 from kschedx.model.cluster.ownership import pods_of
 from kschedx.model.cluster.start_obstacles import KeyMismatch, StartObstacle
 from kschedx.model.snapshot.admission.requirements import (
-    Requirement,
+    RequiredObject,
     binary_keys_in,
     items_at,
     keys_in,
@@ -34,7 +34,7 @@ _MAY_BE_REMOVED: Final = "it needs {}, which the change may remove"
 _NOT_KNOWN: Final = "it needs {}, and it is not known whether that exists"
 _NOT_MADE_YET: Final = "it needs {}, which exists only if a Job or a controller makes it"
 _BINARY: Final = "it needs {} for a variable, which cannot use a key of binaryData"
-_ROOT_CA: Final = Requirement("ConfigMap", "kube-root-ca.crt", "ca.crt")
+_ROOT_CA: Final = RequiredObject("ConfigMap", "kube-root-ca.crt", "ca.crt")
 """Upstream: pkg/controller/certificates/rootcacertpublisher keeps it in every namespace."""
 
 
@@ -64,7 +64,7 @@ class RequiredObjects(Record, dict=True):
                     else None,
                 )
 
-    def _mismatch(self, source: Requirement) -> KeyMismatch | None:
+    def _mismatch(self, source: RequiredObject) -> KeyMismatch | None:
         """Compare the keys of an object that was read. One that the change writes is left out."""
         cluster, address = self.cluster, (source.kind, self.source.namespace, source.name)
         document = cluster.unread_object(*address)
@@ -77,7 +77,7 @@ class RequiredObjects(Record, dict=True):
         lacking, unused = sorted(named.difference(keys)), sorted(set(keys) - named)
         return KeyMismatch(source, tuple(lacking), tuple(unused), controller)
 
-    def _required(self) -> Iterator[Requirement]:
+    def _required(self) -> Iterator[RequiredObject]:
         own = requirements_of(self.source, self.cluster) or ()
         yield from own
         # Admission gives a pod without pull secrets those of its ServiceAccount.
@@ -86,7 +86,7 @@ class RequiredObjects(Record, dict=True):
             if account := self.cluster.get(ServiceAccount, key):
                 yield from requirements_of(account, self.cluster) or ()
 
-    def _lack(self, wanted: Requirement) -> tuple[Requirement, str] | None:
+    def _lack(self, wanted: RequiredObject) -> tuple[RequiredObject, str] | None:
         """Return the object or the key that is missing or in doubt, and the words for that."""
         if wanted.whole == _ROOT_CA.whole:
             return None if wanted.key in ("", _ROOT_CA.key) else (wanted, _ABSENT)
@@ -113,12 +113,12 @@ class RequiredObjects(Record, dict=True):
             return None
         return self._lack_in_input(wanted)
 
-    def _was_read_without(self, wanted: Requirement) -> bool:
+    def _was_read_without(self, wanted: RequiredObject) -> bool:
         """Return whether the stored object, which a write may keep in part, lacks a key."""
         read, address = self.cluster.read_keys, (wanted.kind, self.source.namespace, wanted.name)
         return address in read and wanted.key not in (read[address] or ())
 
-    def _is_binary_variable(self, wanted: Requirement, written: Contents | None) -> bool:
+    def _is_binary_variable(self, wanted: RequiredObject, written: Contents | None) -> bool:
         address = wanted.kind, self.source.namespace, wanted.name
         keys = (
             written.binary_keys if written else binary_keys_in(self.cluster.unread_object(*address))
@@ -126,7 +126,7 @@ class RequiredObjects(Record, dict=True):
         settings = start_settings_of(self.source, self.cluster) if wanted.key in keys else None
         return settings is not None and wanted in settings.setup.variables
 
-    def _lack_in_input(self, wanted: Requirement) -> tuple[Requirement, str] | None:
+    def _lack_in_input(self, wanted: RequiredObject) -> tuple[RequiredObject, str] | None:
         cluster, namespace = self.cluster, self.source.namespace
         address = wanted.kind, namespace, wanted.name
         document = cluster.unread_object(*address)
@@ -139,15 +139,15 @@ class RequiredObjects(Record, dict=True):
         lacking = wanted.whole if keys is None else wanted
         return lacking, _NOT_MADE_YET if namespace in cluster.may_gain_objects else _ABSENT
 
-    def _is_in_use(self, wanted: Requirement) -> bool:
+    def _is_in_use(self, wanted: RequiredObject) -> bool:
         return wanted in self._own_before or wanted in self._of_ready_pods
 
     @cached_property
-    def _own_before(self) -> set[Requirement]:
+    def _own_before(self) -> set[RequiredObject]:
         return with_whole_objects(self.stored, self.cluster.as_read or self.cluster)
 
     @cached_property
-    def _of_ready_pods(self) -> set[Requirement]:
+    def _of_ready_pods(self) -> set[RequiredObject]:
         return required_by_ready_pods(self.cluster.as_read or self.cluster, self.source.namespace)
 
 
@@ -162,14 +162,14 @@ def worst_lack(item: Object, cluster: Snapshot) -> StartObstacle | None:
     return max(lacks, key=lambda each: each.is_certain, default=None)
 
 
-def required_by_ready_pods(cluster: Snapshot, namespace: str) -> set[Requirement]:
+def required_by_ready_pods(cluster: Snapshot, namespace: str) -> set[RequiredObject]:
     """Return the objects and keys that must have existed when the running pods started."""
     items = (each for kind in APPLIED for each in cluster.in_namespace(kind, namespace).values())
     running = (item for item in items if has_only_ready_pods(item, cluster))
     return {each for item in running for each in with_whole_objects(item, cluster)}
 
 
-def with_whole_objects(item: Object | None, cluster: Snapshot) -> set[Requirement]:
+def with_whole_objects(item: Object | None, cluster: Snapshot) -> set[RequiredObject]:
     """Return an object's requirements, and for each key the object that has it."""
     found = (item and requirements_of(item, cluster)) or ()
     return {part for each in found if not each.is_for_images for part in (each, each.whole)}

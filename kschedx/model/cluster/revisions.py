@@ -69,7 +69,7 @@ _AFFINITIES: Final = {
 _IN_AFFINITY: Final = lazy_compile(rf"affinity\.({'|'.join(_AFFINITIES)})\.(preferred)?.*\.")
 
 
-class FieldChange(Struct, frozen=True):
+class TemplateFieldChange(Struct, frozen=True):
     """A field of a pod template with its former and its new value. An empty value is not set."""
 
     path: str
@@ -120,7 +120,7 @@ class TemplateFacts(Struct, frozen=True):
 
     uses: tuple[str, ...] = ()
     """The Secrets, ConfigMaps and the ServiceAccount that its pods need, such as "Secret/tls"."""
-    changes: tuple[FieldChange, ...] = ()
+    changes: tuple[TemplateFieldChange, ...] = ()
     """The differences from the previous revision."""
     changed_at: str | None = None
     """When the spec was last changed, if managedFields tell."""
@@ -151,7 +151,7 @@ def template_facts(workload: Workload, snapshot: Snapshot) -> TemplateFacts:
 
 def changes_since(
     revision: Revision, workload: Workload, snapshot: Snapshot
-) -> tuple[FieldChange, ...]:
+) -> tuple[TemplateFieldChange, ...]:
     """Compare a revision with the current template, in all fields if the snapshot has them."""
     place = "spec.template" if workload.uses_replica_sets else "data.spec.template"
     before = value_at(snapshot.original(revision), place)
@@ -218,7 +218,7 @@ def is_first_of_revision(pod: Pod, workload: Workload, cluster: ClusterView, wit
     return pod in new and is_under_way and not any(new_pod.ready for new_pod in new)
 
 
-def template_changes(before: PodTemplate, after: PodTemplate) -> tuple[FieldChange, ...]:
+def template_changes(before: PodTemplate, after: PodTemplate) -> tuple[TemplateFieldChange, ...]:
     """Compare the fields of two templates that kschedx reads. An unknown template has none."""
     if not before.spec.containers:
         return ()
@@ -244,11 +244,11 @@ def with_template_facts(saved: Snapshot, source: Snapshot, *, with_messages: boo
     return saved.with_objects(annotated)
 
 
-def _without_free_text(change: FieldChange) -> FieldChange:
+def _without_free_text(change: TemplateFieldChange) -> TemplateFieldChange:
     values = (value and HIDDEN for value in (change.before, change.after))
     is_free = _FREE_TEXT.search(change.path)
     path = _FREE_KEY.sub(r"\1\2", change.path)
-    return FieldChange(path, *values) if is_free else replace(change, path=path)
+    return TemplateFieldChange(path, *values) if is_free else replace(change, path=path)
 
 
 @cached_for_last
@@ -282,13 +282,17 @@ def _fields(template: Any) -> dict[str, Any]:
     return found
 
 
-def _changes(before: Mapping[str, Any], after: Mapping[str, Any]) -> tuple[FieldChange, ...]:
+def _changes(
+    before: Mapping[str, Any], after: Mapping[str, Any]
+) -> tuple[TemplateFieldChange, ...]:
     paths = sorted(path for path in {*before, *after} if before.get(path) != after.get(path))
     had, has = ({_WHOLE.sub("", path) for path in fields} for fields in (before, after))
     changes = (
-        FieldChange(path, _shown(path, before.get(path)), _shown(path, after.get(path)))
+        TemplateFieldChange(path, _shown(path, before.get(path)), _shown(path, after.get(path)))
         if (whole := _WHOLE.sub("", path)) == path or (whole in had and whole in has)
-        else FieldChange(whole, HIDDEN if whole in had else "", HIDDEN if whole in has else "")
+        else TemplateFieldChange(
+            whole, HIDDEN if whole in had else "", HIDDEN if whole in has else ""
+        )
         for path in paths
     )
     return tuple(dict.fromkeys(changes))

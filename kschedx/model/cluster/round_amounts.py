@@ -8,8 +8,8 @@ import math
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.base.work import Units, charge
-from kschedx.model.api.quantity import CPU, HUGEPAGES, is_quantity, unit, whole
+from kschedx.base.work import Units, charge_work
+from kschedx.model.api.quantity import CPU, HUGEPAGES, is_quantity, to_whole_units, unit
 
 _MI: Final = 1 << 20
 _GI: Final = 1 << 30
@@ -22,7 +22,7 @@ def smallest_amount(resource: str) -> int:
     """Return the amount of which all round ones are multiples: 1Mi, a huge page, or else 1."""
     page = resource.removeprefix(HUGEPAGES)
     if page != resource and is_quantity(page):
-        return max(1, whole(page))
+        return max(1, to_whole_units(page))
     return _MI if unit(resource) == "bytes" else 1
 
 
@@ -52,5 +52,5 @@ def round_amounts(resource: str, above: int, below: int) -> Iterator[int]:
     """Yield the round amounts between two amounts, in ascending order and without these two."""
     above = max(above, -1)  # an amount that has overflowed is negative
     while (above := round_up(resource, above + 1)) < below:
-        charge(Units.NODE_OR_POD_PASSED)
+        charge_work(Units.NODE_OR_POD_PASSED)
         yield above

@@ -10,11 +10,11 @@ from typing import Any, Final
 from kschedx.base.record import replace
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Struct
-from kschedx.model.api.quantity import CPU, amount, is_quantity, milli
+from kschedx.model.api.quantity import CPU, is_quantity, scheduler_amount, to_milli
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import pods_of
 from kschedx.model.cluster.use import use_of
-from kschedx.model.snapshot.custom_resources import listed, value_at
+from kschedx.model.snapshot.custom_resources import list_or_empty, value_at
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
 
 SCALER_STATUS: Final = "kschedx.io/scaler-status"
@@ -46,9 +46,11 @@ class Measure(Struct, frozen=True):
     @property
     def load(self) -> float | None:
         """The current value as a multiple of the target; None if that is not known."""
-        if not (is_quantity(self.current) and is_quantity(self.target) and milli(self.target) > 0):
+        if not (
+            is_quantity(self.current) and is_quantity(self.target) and to_milli(self.target) > 0
+        ):
             return None
-        return milli(self.current) / milli(self.target)
+        return to_milli(self.current) / to_milli(self.target)
 
     @property
     def clause(self) -> str:
@@ -97,15 +99,15 @@ def deciding_measure(
 
 
 def _measures_in(whole: Any) -> Iterator[Measure]:
-    conditions = listed(value_at(whole, "status.conditions"))
+    conditions = list_or_empty(value_at(whole, "status.conditions"))
     states = {(_text(value_at(c, "type")), _text(value_at(c, "status"))) for c in conditions}
     # An autoscaler that gets no metrics keeps their last values.
     status = None if ("ScalingActive", "False") in states else value_at(whole, "status")
     if target := _text(value_at(whole, "spec.targetCPUUtilizationPercentage")):
         current = _text(value_at(status, "currentCPUUtilizationPercentage"))
         yield Measure(CPU, _UTILIZATION, target, current)
-    readings = listed(value_at(status, "currentMetrics"))
-    for place, metric in enumerate(listed(value_at(whole, "spec.metrics"))):
+    readings = list_or_empty(value_at(status, "currentMetrics"))
+    for place, metric in enumerate(list_or_empty(value_at(whole, "spec.metrics"))):
         # The status lists the metrics in the order of the spec.
         reading = readings[place] if place < len(readings) else None
         if measure := _measure_of(metric, reading):
@@ -151,6 +153,6 @@ def _utilization(measure: Measure, workload: Workload, snapshot: Snapshot) -> in
                 continue
             if measure.name not in container.resources.requests:
                 return None  # the autoscaler gives up too
-            requested += amount(measure.name, container.resources.requests[measure.name])
+            requested += scheduler_amount(measure.name, container.resources.requests[measure.name])
         used += use
     return used * 100 // requested if requested else None

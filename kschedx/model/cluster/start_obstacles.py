@@ -9,14 +9,14 @@ from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, field
-from kschedx.base.similar import meant_name
+from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import printable
 from kschedx.model.api.pod import PodSpec
-from kschedx.model.api.quantity import Quantity, is_quantity, whole
+from kschedx.model.api.quantity import Quantity, is_quantity, to_whole_units
 from kschedx.model.cluster.needs import NeedKind
-from kschedx.model.ecosystem.kubelet import meant_memory
+from kschedx.model.ecosystem.kubelet import likely_intended_memory
 from kschedx.model.snapshot.admission.pod_security import SAFE_SYSCTLS
-from kschedx.model.snapshot.admission.requirements import Requirement
+from kschedx.model.snapshot.admission.requirements import RequiredObject
 from kschedx.model.snapshot.admission.start_settings import RunSettings, StartSettings
 
 OS_LABEL: Final = "kubernetes.io/os"
@@ -37,7 +37,7 @@ _IMAGE: Final = lazy_compile(
 class KeyMismatch(Record):
     """The keys that a pod needs of a ConfigMap or a Secret, beside those that it has."""
 
-    source: Requirement
+    source: RequiredObject
     lacking: tuple[str, ...]
     unused: tuple[str, ...]
     """The keys that it has, and that the pod does not name."""
@@ -60,7 +60,7 @@ class StartObstacle(Record):
     value: str = ""
     """The value of that field, if another one was probably meant."""
     meant: str = ""
-    requirement: Requirement | None = None
+    requirement: RequiredObject | None = None
     """The ConfigMap, Secret or key that it lacks."""
     is_unread: bool = False
     """Whether reading that object would settle it."""
@@ -140,7 +140,7 @@ def _unknown_probe_port(pod: PodToStart) -> Iterator[StartObstacle]:
 
 def is_too_little_memory(limit: Quantity) -> bool:
     """Return whether no container starts with this limit."""
-    return is_quantity(limit) and 0 < whole(limit) < _SMALLEST_MEMORY_LIMIT
+    return is_quantity(limit) and 0 < to_whole_units(limit) < _SMALLEST_MEMORY_LIMIT
 
 
 def _tiny_memory_limit(pod: PodToStart) -> Iterator[StartObstacle]:
@@ -148,7 +148,7 @@ def _tiny_memory_limit(pod: PodToStart) -> Iterator[StartObstacle]:
     for each in (*pod.spec.init_containers, *pod.spec.containers):
         limit = each.resources.limits.get("memory", 0)
         if is_too_little_memory(limit):
-            meant = meant_memory(str(limit))
+            meant = likely_intended_memory(str(limit))
             why = meant.explanation if meant else "no container starts with so little"
             yield StartObstacle(
                 f"the memory limit of container {each.name} is {limit}, and {why}",
@@ -167,7 +167,7 @@ def _unknown_medium(pod: PodToStart) -> Iterator[StartObstacle]:
                 f"volume {volume} has the medium {printable(medium[:60])}, which no kubelet knows",
                 path=("volumes", "emptyDir", "medium"),
                 value=medium,
-                meant=meant_name(medium, MEDIA),
+                meant=likely_intended_name(medium, MEDIA),
             )
 
 

@@ -79,7 +79,7 @@ class StartProgress(Record):
         pulls = [event.reason for event in events if event.reason in ("Pulling", "Pulled")]
         return cls(
             seconds=_age(pod, snapshot, calendar),
-            exact=calendar.known and bool(status.start_time or not snapshot.unknown_of(pod)),
+            exact=calendar.known and bool(status.start_time or not snapshot.unknown_fields_of(pod)),
             node_ready=node_readiness(pod.spec.node_name, snapshot),
             silent=not statuses,
             container=_container(pod, current.name) if current is not None else None,
@@ -101,7 +101,7 @@ class StartProgress(Record):
         return self.node_ready in ("Gone", "Unknown")
 
     @property
-    def normal(self) -> bool:
+    def is_starting_normally(self) -> bool:
         """Whether the pod got its node only recently, and nothing shows a problem."""
         faulty = self.error is not None or self.restarts or self.node_down or self.awaits_scheduler
         lacks_key = self.setback is not None and self.setback.meaning is Meaning.MISSING_KEY

@@ -10,7 +10,7 @@ from kschedx.model.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.model.cluster.claims import class_of, volume_class
+from kschedx.model.cluster.claims import storage_class_name, volume_class
 from kschedx.model.ecosystem.storage_drivers import MIGRATED, is_csi_name
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -18,7 +18,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 def classes_by_use(snapshot: Snapshot) -> list[StorageClass]:
     """Return the StorageClasses, first those with the most bound claims, and then the default."""
     claims = snapshot.all(PersistentVolumeClaim).values()
-    bound = Counter(class_of(claim) for claim in claims if claim.spec.volume_name)
+    bound = Counter(storage_class_name(claim) for claim in claims if claim.spec.volume_name)
     classes = snapshot.all(StorageClass).values()
     return sorted(classes, key=lambda each: (-bound[each.name], not each.is_default, each.name))
 
@@ -67,7 +67,7 @@ def default_turned_off(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
 
     Return "" if there is none, or if the claim seems to be meant for a volume made by hand.
     """
-    if claim.takes_default or class_of(claim) or not snapshot.read(PersistentVolume):
+    if claim.takes_default or storage_class_name(claim) or not snapshot.read(PersistentVolume):
         return ""
     # The default class usually makes disks, which several nodes cannot share.
     is_shared = any(mode.endswith("Many") for mode in claim.spec.access_modes)

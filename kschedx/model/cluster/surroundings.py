@@ -16,7 +16,7 @@ from kschedx.model.api.other_object import OtherObject
 from kschedx.model.api.pod import SUCCEEDED, Pod
 from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass, VolumeAttachment
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.claims import bound_volumes, claim_name, class_of
+from kschedx.model.cluster.claims import bound_volumes, claim_name, storage_class_name
 from kschedx.model.cluster.clock import age_of, format_roughly
 from kschedx.model.cluster.events import (
     Reported,
@@ -406,7 +406,9 @@ class Surroundings(Record, dict=True):
         texts += [name for item in ours for name in item.metadata.finalizers]
         texts += [item.identity[0] for item in ours if isinstance(item, OtherObject)]
         claims = [item for item in ours if isinstance(item, PersistentVolumeClaim)]
-        classes = filter(None, (snapshot.get(StorageClass, class_of(claim)) for claim in claims))
+        classes = filter(
+            None, (snapshot.get(StorageClass, storage_class_name(claim)) for claim in claims)
+        )
         texts += [each.provisioner for each in classes]
         if isinstance(first, Pod):
             spec, nodes = first.spec, filter(None, map(self.cluster.nodes.get, self.nodes))

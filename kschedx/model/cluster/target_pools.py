@@ -4,19 +4,19 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final
 
 from kschedx.base.record import Record, cached_property
-from kschedx.base.similar import meant_name
+from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import noun_and_names
 from kschedx.model.api.node import Taint
 from kschedx.model.api.pod import Pod, Toleration
 from kschedx.model.api.selectors import EXISTS, IN, NodeSelector, node_terms
-from kschedx.model.cluster.new_nodes import lasting_taints
+from kschedx.model.cluster.new_nodes import permanent_taints
 from kschedx.model.cluster.node_kinds import INCIDENTAL_LABELS
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.ownership import is_one_per_node, top_controller_of
 from kschedx.model.cluster.placement import (
     HARD_EFFECTS,
     RequiredNodeAffinity,
-    tolerated,
+    is_tolerated,
     untolerated_taints,
 )
 from kschedx.model.cluster.pools import Pool, Pools, pools_of
@@ -27,7 +27,7 @@ MIN_NODES_FOR_POOLS: Final = 10
 _MAX_POOLS_NAMED: Final = 2
 
 
-class Access(Record):
+class NodeAccess(Record):
     """What a pod's node selector, node affinity and tolerations say about the nodes."""
 
     selected: frozenset[str]
@@ -49,7 +49,7 @@ class TargetPools(Record, dict=True):
         return pools_of(self.cluster)
 
     @cached_property
-    def access(self) -> Access:
+    def access(self) -> NodeAccess:
         spec = self.pod.spec
         rules = tuple(spec.node_selector.items()), spec.required_nodes, spec.tolerations
         return self.cluster.cached_for_nodes(_access, rules)
@@ -106,7 +106,7 @@ class TargetPools(Record, dict=True):
         return self.cluster.cached_for_nodes(_offering, names) if names else frozenset()
 
     @cached_property
-    def foreign(self) -> frozenset[str]:
+    def closed_nodes(self) -> frozenset[str]:
         """The nodes of the other pools that are closed to the pod; none in a small cluster."""
         if len(self.cluster.nodes) < MIN_NODES_FOR_POOLS or not self.pools:
             return frozenset()
@@ -116,7 +116,7 @@ class TargetPools(Record, dict=True):
         return frozenset[str]().union(*(pool.nodes for pool in closed))
 
     @cached_property
-    def speaks_of_pools(self) -> bool:
+    def prefers_pool_names(self) -> bool:
         """Whether sentences name pools instead of nodes.
 
         Nodes that a taint reserves for others count only if the cluster labels its pools. So such
@@ -125,7 +125,7 @@ class TargetPools(Record, dict=True):
         if len(self.cluster.nodes) < MIN_NODES_FOR_POOLS:
             return False
         unlabelled = (pool for pool in self.all_pools.items if not pool.is_labelled)
-        reserved = self.foreign - self.access.tolerated if self.pools else frozenset()
+        reserved = self.closed_nodes - self.access.tolerated if self.pools else frozenset()
         ignored = sum(len(reserved.intersection(pool.nodes)) for pool in unlabelled)
         return len(self.cluster.nodes) - ignored >= MIN_NODES_FOR_POOLS
 
@@ -134,9 +134,9 @@ class TargetPools(Record, dict=True):
         pool = self.all_pools.by_node[node]
         return next((n for n, each in enumerate(self.pools) if each is pool), len(self.pools))
 
-    def name(self, nodes: Collection[str]) -> str:
+    def describe_nodes(self, nodes: Collection[str]) -> str:
         """Return words such as "pool general" for these nodes; empty if their names say more."""
-        pools = self.all_pools.containing(nodes) if self.speaks_of_pools else []
+        pools = self.all_pools.containing(nodes) if self.prefers_pool_names else []
         if not 0 < len(pools) <= _MAX_POOLS_NAMED or len(nodes) <= len(pools):
             return ""
         if len(self.all_pools.items) == 1 and not pools[0].is_labelled:
@@ -148,7 +148,7 @@ _Rules = tuple[tuple[tuple[str, str], ...], NodeSelector | None, tuple[Toleratio
 """A pod's node selector, required node affinity and tolerations."""
 
 
-def _access(cluster: ClusterView, rules: _Rules) -> Access:
+def _access(cluster: ClusterView, rules: _Rules) -> NodeAccess:
     labels, required, tolerations = rules
     accepted, meant = set[str](), set[str]()
     for taints, nodes in cluster.cached_for_nodes(_by_taints, None).items():
@@ -158,7 +158,7 @@ def _access(cluster: ClusterView, rules: _Rules) -> Access:
             meant.update(nodes)
     affinity = RequiredNodeAffinity(labels, None if required is None else node_terms(required))
     matching = (names for node, names in _candidates(affinity, cluster) if affinity.matches(node))
-    return Access(frozenset[str]().union(*matching), frozenset(accepted), frozenset(meant))
+    return NodeAccess(frozenset[str]().union(*matching), frozenset(accepted), frozenset(meant))
 
 
 def _candidates(
@@ -166,7 +166,7 @@ def _candidates(
 ) -> Iterable[tuple[NodeView, Collection[str]]]:
     """Return the nodes that may match, in groups that match alike, each with an example."""
     if affinity.keys is not None:
-        return cluster.alike(affinity.keys)
+        return cluster.group_alike_nodes(affinity.keys)
     if affinity.terms is not None and len(affinity.terms) == 1:  # as in each pod of a DaemonSet
         for field, is_in, name in affinity.terms[0].fields:
             if field == "metadata.name" and is_in:
@@ -176,8 +176,8 @@ def _candidates(
 
 def _by_taints(cluster: ClusterView, _key: None) -> Mapping[tuple[Taint, ...], Sequence[str]]:
     found: dict[tuple[Taint, ...], list[str]] = {}
-    for view, names in cluster.alike():
-        taints = lasting_taints(view.node)
+    for view, names in cluster.group_alike_nodes():
+        taints = permanent_taints(view.node)
         found.setdefault(tuple(t for t in taints if t.effect in HARD_EFFECTS), []).extend(names)
     return found
 
@@ -185,14 +185,14 @@ def _by_taints(cluster: ClusterView, _key: None) -> Mapping[tuple[Taint, ...], S
 def _is_meant(taint: Taint, tolerations: Sequence[Toleration], cluster: ClusterView) -> bool:
     """Return whether a toleration is written for this taint, also with a mistake in it."""
     keyed = [toleration for toleration in tolerations if toleration.key]
-    if tolerated(taint, keyed):
+    if is_tolerated(taint, keyed):
         return True
     taints = [each for group in cluster.cached_for_nodes(_by_taints, None) for each in group]
-    for toleration in (t for t in keyed if not any(tolerated(each, [t]) for each in taints)):
-        if toleration.key == taint.key or meant_name(toleration.key, [taint.key]):
+    for toleration in (t for t in keyed if not any(is_tolerated(each, [t]) for each in taints)):
+        if toleration.key == taint.key or likely_intended_name(toleration.key, [taint.key]):
             values = sorted({each.value for each in taints if each.key == taint.key})
             closest = toleration.value if toleration.value in values else ""
-            closest = closest or meant_name(toleration.value, values)
+            closest = closest or likely_intended_name(toleration.value, values)
             if taint.value == closest or len(values) == 1:
                 return True
     return False

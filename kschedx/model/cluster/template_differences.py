@@ -11,7 +11,7 @@ from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.api.workloads.leaderworkerset import EXCLUSIVE_TOPOLOGY, WORKER_INDEX_LABEL
 from kschedx.model.api.workloads.workload import Templated
 from kschedx.model.cluster.claims import claim_name
-from kschedx.model.cluster.ownership import controllers, pods_of
+from kschedx.model.cluster.ownership import controller_chain, pods_of
 from kschedx.model.ecosystem.schedulers import DEFAULT_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -56,7 +56,7 @@ class TemplateDifferences(Record):
     @classmethod
     def of(cls, pod: Pod, snapshot: Snapshot) -> Self:
         """Compare a pod with its direct owner's template. Without one, there are no differences."""
-        owners = controllers(pod, snapshot)
+        owners = controller_chain(pod, snapshot)
         if not owners or not owners[0].template.spec.containers:
             return cls()
         owner, generated = owners[0], dict(_generated(pod, owners[-1]))

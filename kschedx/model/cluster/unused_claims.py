@@ -5,7 +5,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim, VolumeAttachment
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.cluster.claims import volume_of
-from kschedx.model.cluster.ownership import controllers, written_spec
+from kschedx.model.cluster.ownership import controller_chain, written_spec
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
@@ -39,7 +39,7 @@ def is_unused(claim: PersistentVolumeClaim, pod: Pod, cluster: ClusterView) -> b
 
 def _has_other_users(claim: PersistentVolumeClaim, pod: Pod, snapshot: Snapshot) -> bool:
     """Return whether another pod names the claim, or a workload whose pods may be gone by now."""
-    uids = {pod.metadata.uid, *(owner.metadata.uid for owner in controllers(pod, snapshot))}
+    uids = {pod.metadata.uid, *(owner.metadata.uid for owner in controller_chain(pod, snapshot))}
     kinds: tuple[type[Object], ...] = (Pod, CronJob, *WORKLOADS_BY_NAME.values())
     return any(
         volume.persistent_volume_claim and volume.persistent_volume_claim.claim_name == claim.name

@@ -6,7 +6,7 @@ from typing import Final, Self
 from kschedx.base.record import Record
 from kschedx.model.api.metrics import PodMetrics
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import CPU, MEMORY, amount
+from kschedx.model.api.quantity import CPU, MEMORY, scheduler_amount
 from kschedx.model.api.vertical_autoscaler import VerticalPodAutoscaler, VpaUpdates
 from kschedx.model.cluster.clock import seconds_between
 from kschedx.model.cluster.mutations.vertical import autoscaler_of, with_same_target
@@ -41,7 +41,7 @@ def use_of(pod: Pod, resource: str, snapshot: Snapshot, container: str = "") -> 
         parts = [e.usage for e in sample.containers if not e.name]
     if not parts or any(resource not in each for each in parts):
         return None
-    return sum(amount(resource, each[resource]) for each in parts)
+    return sum(scheduler_amount(resource, each[resource]) for each in parts)
 
 
 def have_metrics_failed(snapshot: Snapshot) -> bool:
@@ -132,8 +132,8 @@ def _bound(
     highest, name, is_trusted = 0, "", True
     for autoscaler in autoscalers:
         found = autoscaler.recommendation_for(container)
-        upper = amount(resource, found.upper_bound.get(resource, 0))
-        uncapped = amount(resource, found.uncapped_target.get(resource, 0))
+        upper = scheduler_amount(resource, found.upper_bound.get(resource, 0))
+        uncapped = scheduler_amount(resource, found.uncapped_target.get(resource, 0))
         _, allowed = autoscaler.policy_for(container).bounds(resource)
         is_capped = 0 < allowed <= upper or uncapped > upper
         if is_capped or (upper and autoscaler.doubts_recommendation):

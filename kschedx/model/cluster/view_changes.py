@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping
 from kschedx.base.caching import LazyDict
 from kschedx.base.overlay import KeyOrder
 from kschedx.base.record import Record, cached_property, field
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.accounting import Accounting
@@ -44,7 +44,7 @@ class ViewChanges(Record, dict=True):
         return changed, {view.key: view for view in views[""]} if "" in views else self.waiting
 
     def _views_on(self, name: str, known: _Known, pods: Mapping[str, Pod]) -> Iterator[PodView]:
-        charge(Units.NODE_OR_POD_PASSED * len(known))
+        charge_work(Units.NODE_OR_POD_PASSED * len(known))
         keys = [key for key in known if key in pods and pods[key].spec.node_name == name]
         for key in keys if all(map(known.get, keys)) else self.order.sort(keys, pods):
             if not pods[key].terminal:

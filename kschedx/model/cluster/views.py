@@ -9,9 +9,9 @@ from itertools import chain
 from operator import is_
 from typing import Any, Final, TypeVar
 
-from kschedx.base.overlay import changed_keys, updated
+from kschedx.base.overlay import changed_keys, updated_mapping
 from kschedx.base.record import cached_property
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
@@ -151,7 +151,9 @@ class ClusterView:
         names = self.grouped(has_free, needs).get(True, ())
         return [self.nodes[name] for name in self.in_order(names)]
 
-    def alike(self, labels: Iterable[str] = ()) -> list[tuple[NodeView, AbstractSet[str]]]:
+    def group_alike_nodes(
+        self, labels: Iterable[str] = ()
+    ) -> list[tuple[NodeView, AbstractSet[str]]]:
         """Group the nodes by taints, cordon and these labels. Return any node of each group too."""
         groups = self.grouped(taints_and_labels, tuple(sorted(set(labels))))
         return [(self.nodes[next(iter(names))], names) for names in groups.values()]
@@ -273,7 +275,7 @@ class ClusterView:
 
         if before is by_node:
             return known
-        charge(Units.NODE_OR_POD_PASSED * len(by_node))
+        charge_work(Units.NODE_OR_POD_PASSED * len(by_node))
         selected = {
             name: found
             for name, pods in by_node.items()
@@ -346,9 +348,9 @@ class ClusterView:
             indexes = self.nodes, waiting, self._by_namespace
             new = ClusterView(self.snapshot, self.accounting, *indexes)
             return self._copy_cache_to(new, _NODE_CACHES)
-        charge(Units.CLUSTER_CHANGED)
+        charge_work(Units.CLUSTER_CHANGED)
         kept = {name: view for name, view in nodes.items() if view is not None}
-        changed = updated(self.nodes, kept, [name for name in nodes if name not in kept])
+        changed = updated_mapping(self.nodes, kept, [name for name in nodes if name not in kept])
         by_namespace = dict(self._by_namespace)
         touched: dict[str, dict[str, Sequence[PodView]]] = {}
         for name, view in nodes.items():

@@ -6,7 +6,7 @@ from typing import Final
 from kschedx.base.caching import cached_for_last
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
-from kschedx.base.words import agree, format_count, join_names
+from kschedx.base.words import format_count, inflect, join_names
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import LimitRange
@@ -19,7 +19,7 @@ from kschedx.model.cluster.events import Reported, latest_event
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.ownership import (
     Owner,
-    controllers,
+    controller_chain,
     owner_of,
     pods_by_owner,
     pods_of,
@@ -27,11 +27,11 @@ from kschedx.model.cluster.ownership import (
     template_of,
     users_of_template,
 )
-from kschedx.model.cluster.pod_creation import CreationRefusal, NotCreated, refusals
+from kschedx.model.cluster.pod_creation import CreationRefusal, NotCreated, creation_refusals
 from kschedx.model.cluster.quotas import QuotaRefusal, next_quota_refusals
 from kschedx.model.cluster.reported_refusals import RECORDED, demands_amounts, lasts, refusal_in
 from kschedx.model.cluster.revisions import revision_number
-from kschedx.model.cluster.workload_progress import is_behind, living, on_dead_nodes, unready
+from kschedx.model.cluster.workload_progress import active_pods, is_behind, on_dead_nodes, unready
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.events import FAILED_CREATE
 from kschedx.model.snapshot.kinds import WORKLOADS
@@ -73,7 +73,7 @@ class WorkloadState(Record):
         cause = self.main_cause
         if not self.missing or cause is None:
             return ""
-        verb = agree(self.missing, "is", "are")
+        verb = inflect(self.missing, "is", "are")
         return (
             f"{self.missing} of {format_count(self.wanted, 'pod')} {verb} not created: "
             f"{cause.message}"
@@ -88,12 +88,12 @@ class WorkloadState(Record):
         return min(self.not_created, key=lambda cause: cause.code == RECORDED, default=None)
 
 
-def state_of(snapshot: Snapshot, workload: Workload, server: Release) -> WorkloadState:
+def workload_state(snapshot: Snapshot, workload: Workload, server: Release) -> WorkloadState:
     """Count the workload's pods, and find out why any missing ones are not created."""
     state = _state(snapshot, workload, pods_of(snapshot, workload), server)
     if state.existing and not (state.not_created or state.remark):
         admission = Admission(snapshot, server)
-        for refusal in refusals(next_pod_of(workload, admission), admission, workload):
+        for refusal in creation_refusals(next_pod_of(workload, admission), admission, workload):
             return replace(
                 state, remark=f"the API server would refuse its next pod: {refusal.message}"
             )
@@ -103,7 +103,7 @@ def state_of(snapshot: Snapshot, workload: Workload, server: Release) -> Workloa
 def _state(
     snapshot: Snapshot, workload: Workload, all_pods: Iterable[Pod], server: Release
 ) -> WorkloadState:
-    pods = living(all_pods)
+    pods = active_pods(all_pods)
     wanted = _desired_pods(snapshot, workload)
     not_created: tuple[NotCreated, ...] = ()
     if workload.suspended:
@@ -203,9 +203,9 @@ def _suspects(
         if namespace in (None, item.namespace) and selector.matches(item.template.metadata.labels):
             own_pods = pods.get(Owner.of(item), ())
             is_counted = Owner.of(item) in with_replica_sets  # its ReplicaSets say what it lacks
-            lacks = not is_counted and item.desired_pods > len(living(own_pods))
+            lacks = not is_counted and item.desired_pods > len(active_pods(own_pods))
             if lacks or _may_be_stuck(item, own_pods, snapshot):
-                top = cron_job_of(item, snapshot) or (item, *controllers(item, snapshot))[-1]
+                top = cron_job_of(item, snapshot) or (item, *controller_chain(item, snapshot))[-1]
                 found.setdefault(Owner.of(top), top)
     for cron in snapshot.all(CronJob).values():
         labels = cron.template.metadata.labels
@@ -219,11 +219,11 @@ def refused_workloads(snapshot: Snapshot, namespace: str | None) -> list[Workloa
     """Return the top workloads that have fewer pods than they want, and a refusal on record."""
     pods, found = pods_by_owner(snapshot), dict[Owner, Workload | CronJob]()
     for item in (workload for kind in WORKLOADS for workload in snapshot.all(kind).values()):
-        its_pods = living(pods.get(Owner.of(item), ()))
+        its_pods = active_pods(pods.get(Owner.of(item), ()))
         counted = max(len(its_pods), getattr(getattr(item, "status", None), "replicas", 0) or 0)
         is_short = item.desired_pods > counted and any(recorded_failures(snapshot, item, its_pods))
         if is_short or any(_without_replica_set(snapshot, item)):
-            top = cron_job_of(item, snapshot) or (item, *controllers(item, snapshot))[-1]
+            top = cron_job_of(item, snapshot) or (item, *controller_chain(item, snapshot))[-1]
             is_read = snapshot.get(type(top), f"{top.namespace}/{top.name}") is not None
             found.setdefault(Owner.of(top if is_read else item), top if is_read else item)
     for cron in snapshot.all(CronJob).values():
@@ -259,11 +259,11 @@ def _obstacles(
     yield from (*recorded, *_without_replica_set(snapshot, workload))
     admission = Admission(snapshot, server)
     replayed = (
-        *refusals(next_pod_of(workload, admission), admission, workload),
+        *creation_refusals(next_pod_of(workload, admission), admission, workload),
         *next_quota_refusals(workload, pods, admission),
     )
     reports = [refused.report for refused in recorded if refused.report and refused.report.text]
-    is_whole = not snapshot.unknown_of(workload)
+    is_whole = not snapshot.unknown_fields_of(workload)
     if not is_whole or not snapshot.read(LimitRange, workload.namespace):
         for report in reports[:1]:
             replayed = tuple(
@@ -345,7 +345,7 @@ def state_of_pods(
     item: Owner, pods: Iterable[Pod], parts: Sequence[WorkloadState] = (), lacking: int = 0
 ) -> WorkloadState:
     """Count the pods of an object that has no template. `parts` are the workloads that it owns."""
-    own_pods, missing = living(pods), max(lacking, sum(part.missing for part in parts))
+    own_pods, missing = active_pods(pods), max(lacking, sum(part.missing for part in parts))
     causes = {cause.message: cause for part in parts for cause in part.not_created}
     pending = sum(pod.pending for pod in own_pods)
     return WorkloadState(

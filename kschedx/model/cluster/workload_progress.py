@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.model.api.event import Event
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
@@ -12,7 +12,7 @@ from kschedx.model.api.pod import FAILED, Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.storage import WAIT_FOR_FIRST_CONSUMER, PersistentVolumeClaim, StorageClass
 from kschedx.model.api.workloads.workload import PodOwner, Workload
-from kschedx.model.cluster.claims import class_of
+from kschedx.model.cluster.claims import storage_class_name
 from kschedx.model.cluster.clock import CONTROLLER_SECONDS, age_of
 from kschedx.model.cluster.events import events_of
 from kschedx.model.cluster.health import fault_of
@@ -82,14 +82,14 @@ def changed_at(item: Object, snapshot: Snapshot) -> str | None:
     return template_facts(item, snapshot).changed_at if isinstance(item, Workload) else None
 
 
-def living(pods: Iterable[Pod]) -> list[Pod]:
+def active_pods(pods: Iterable[Pod]) -> list[Pod]:
     """Return the pods that have not ended and are not being deleted."""
     return [pod for pod in pods if not pod.terminal and not pod.terminating]
 
 
 def unready(pods: Iterable[Pod]) -> list[Pod]:
     """Return the pods that have started and are not Ready, the oldest first."""
-    found = (pod for pod in living(pods) if not pod.pending and not pod.ready)
+    found = (pod for pod in active_pods(pods) if not pod.pending and not pod.ready)
     return sorted(found, key=lambda pod: (pod.metadata.creation_timestamp or "", pod.name))
 
 
@@ -103,7 +103,9 @@ def outdated(item: Object, pods: Iterable[Pod], snapshot: Snapshot) -> set[str]:
     """Return the keys of a workload's living pods that have one of its older revisions."""
     older = revisions_of(item, snapshot)[1:] if isinstance(item, Workload) else []
     return {
-        pod.key for pod in living(pods) if any(is_of_revision(pod, revision) for revision in older)
+        pod.key
+        for pod in active_pods(pods)
+        if any(is_of_revision(pod, revision) for revision in older)
     }
 
 
@@ -125,7 +127,7 @@ def idle_seconds(item: Object, pods: Iterable[Pod], cluster: ClusterView) -> int
 def why_not_replaced(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> str:
     """Return a clause on why a workload lacks pods, although none is refused."""
     if names := [pod.name for pod in pods if pod.terminating and not pod.terminal]:
-        return f"{few_names(names)} {agree(len(names), 'has', 'have')} not stopped yet"
+        return f"{join_few_names(names)} {inflect(len(names), 'has', 'have')} not stopped yet"
     is_job = isinstance(item, PodOwner) and item.runs_to_completion
     if is_job and any(pod.status.phase == FAILED for pod in pods):
         return "a pod has failed, and a Job pauses before its next attempt"
@@ -151,14 +153,14 @@ def added_manifest(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> str
 
 def summary_of(item: Object, pods: Sequence[Pod], cluster: ClusterView) -> str:
     """Return a clause on the state of any object whose pods all have started."""
-    count, fault = len(living(pods)), fault_of(item, cluster)
+    count, fault = len(active_pods(pods)), fault_of(item, cluster)
     some = format_count(count, "pod")
     if isinstance(item, Workload) and item.has_ended:
         return f"it has ended, and {fault.state}" if fault else "it has ended"
     if isinstance(item, Workload):
         old = len(outdated(item, pods, cluster.snapshot))
         rollout = f", of which its rollout has yet to replace {old}" if old else ""
-        exist = f"{count} {agree(count, 'exists', 'exist')}{rollout}"
+        exist = f"{count} {inflect(count, 'exists', 'exist')}{rollout}"
         return f"it wants {format_count(item.desired_pods, 'pod')}, and {exist}"
     if isinstance(item, PersistentVolumeClaim):
         return _of_claim(item, count, cluster.snapshot)
@@ -167,12 +169,12 @@ def summary_of(item: Object, pods: Sequence[Pod], cluster: ClusterView) -> str:
         return f"it covers {covered_pods(pods)}, and allows {allows}"
     if isinstance(item, Node):
         return f"it {obstacle_of(item, cluster) or f'has {some}'}"
-    return agree(count, "its only pod runs", f"all its {count} pods run")
+    return inflect(count, "its only pod runs", f"all its {count} pods run")
 
 
 def covered_pods(pods: Sequence[Pod]) -> str:
     """Count the pods of a budget, in words such as "3 pods with 1 not Ready"."""
-    count = format_count(len(living(pods)), "pod")
+    count = format_count(len(active_pods(pods)), "pod")
     down = len(unready(pods))
     return f"{count} with {down} not Ready" if down else count
 
@@ -184,27 +186,27 @@ def obstacle_of(node: Node, cluster: ClusterView) -> str:
     if node.spec.unschedulable:
         return "is cordoned"
     taints = [taint.key for taint in node.spec.taints if taint.effect != "PreferNoSchedule"]
-    return f"has the taint {few_names(taints)}" if taints else ""
+    return f"has the taint {join_few_names(taints)}" if taints else ""
 
 
 def _of_claim(claim: PersistentVolumeClaim, users: int, snapshot: Snapshot) -> str:
     if not users and waits_for_first_pod(claim, snapshot):
-        return f"its StorageClass {class_of(claim)} binds it only when a pod uses it"
+        return f"its StorageClass {storage_class_name(claim)} binds it only when a pod uses it"
     none = "no pod in the input uses" if snapshot.lacks_pods else "no pod uses"
-    use = f"{format_count(users, 'pod')} {agree(users, 'uses', 'use')}" if users else none
+    use = f"{format_count(users, 'pod')} {inflect(users, 'uses', 'use')}" if users else none
     state = (
         "is being deleted"
         if claim.metadata.deletion_timestamp
         else f"is {claim.status.phase or 'Pending'}"
     )
-    if not claim.spec.volume_name and not users and (name := class_of(claim)):
+    if not claim.spec.volume_name and not users and (name := storage_class_name(claim)):
         state += f" with StorageClass {name}"
     return f"it {state}, and {use} it"
 
 
 def waits_for_first_pod(claim: PersistentVolumeClaim, snapshot: Snapshot) -> bool:
     """Return whether a claim has no volume only because its class waits for a pod that uses it."""
-    storage_class = snapshot.get(StorageClass, class_of(claim))
+    storage_class = snapshot.get(StorageClass, storage_class_name(claim))
     is_late = (
         storage_class is not None and storage_class.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
     )

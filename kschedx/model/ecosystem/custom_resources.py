@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping
 from enum import Enum, auto
 from typing import Any, Final
 
-from kschedx.base.words import spellings
+from kschedx.base.words import kind_spellings
 
 _MAKE_PODS: Final = {
     "acid.zalan.do": "postgresql",
@@ -75,7 +75,7 @@ They are used for unknown kinds, and are searched for only at the top level of t
 _MAX_DEPTH: Final = 8
 
 
-class Purpose(Enum):
+class ResourcePurpose(Enum):
     """What a known custom resource is for, if it makes no pods itself."""
 
     ROUTE = auto()
@@ -95,14 +95,14 @@ SECRET_NAMES: Final = {
 }
 """The field with the name of the Secret that a resource makes. By default, it is its own name."""
 _PURPOSES: Final = {
-    Purpose.ROUTE: {
+    ResourcePurpose.ROUTE: {
         "gateway.networking.k8s.io": "GRPCRoute Gateway HTTPRoute TCPRoute TLSRoute UDPRoute",
         "networking.istio.io": "Gateway VirtualService",
         "projectcontour.io": "HTTPProxy",
         "route.openshift.io": "Route",
         "traefik.io": "IngressRoute IngressRouteTCP IngressRouteUDP",
     },
-    Purpose.RUNS_NO_PODS: {
+    ResourcePurpose.RUNS_NO_PODS: {
         "cert-manager.io": "ClusterIssuer Issuer",
         "cilium.io": "CiliumClusterwideNetworkPolicy CiliumNetworkPolicy",
         "external-secrets.io": "ClusterSecretStore PushSecret SecretStore",
@@ -115,7 +115,7 @@ _PURPOSES: Final = {
         "security.istio.io": "AuthorizationPolicy PeerAuthentication RequestAuthentication",
         "traefik.io": "Middleware",
     },
-    Purpose.POLICY: {
+    ResourcePurpose.POLICY: {
         "constraints.gatekeeper.sh": "*",
         "keda.sh": "ScaledObject",
         "kyverno.io": "ClusterPolicy Policy",
@@ -128,13 +128,13 @@ _PURPOSES: Final = {
 """The kinds with each purpose, by API group."""
 
 
-def purpose_of(group: str, word: str) -> Purpose | None:
+def purpose_of(group: str, word: str) -> ResourcePurpose | None:
     """Return the purpose of a kind, which may be written as kubectl takes it; None if unlisted."""
-    if any(group == its and word.lower() in spellings(kind) for its, kind in SECRET_NAMES):
-        return Purpose.MAKES_SECRET
+    if any(group == its and word.lower() in kind_spellings(kind) for its, kind in SECRET_NAMES):
+        return ResourcePurpose.MAKES_SECRET
     for purpose, by_group in _PURPOSES.items():
         kinds = by_group.get(group, "").split()
-        if any(kind == "*" or word.lower() in spellings(kind) for kind in kinds):
+        if any(kind == "*" or word.lower() in kind_spellings(kind) for kind in kinds):
             return purpose
     return None
 

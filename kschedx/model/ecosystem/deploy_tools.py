@@ -10,7 +10,7 @@ from typing import Final
 from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import Object
 from kschedx.model.ecosystem import tool_options as options
-from kschedx.model.ecosystem.tool_options import Option
+from kschedx.model.ecosystem.tool_options import ToolOption
 
 RELEASE_NAME: Final = "meta.helm.sh/release-name"
 INSTANCE: Final = "app.kubernetes.io/instance"
@@ -29,9 +29,9 @@ EKS_MANAGER: Final = "eks"
 class HookOptions(Record):
     """The options that make an object a hook, and say when it is deleted and when it runs."""
 
-    events: Option
-    deletion: Option
-    order: Option
+    events: ToolOption
+    deletion: ToolOption
+    order: ToolOption
 
 
 _HELM_HOOKS: Final = HookOptions(
@@ -81,22 +81,22 @@ class DeployTool(Record):
     """The setting of an application that lists the fields which the tool does not apply."""
     hooks: tuple[HookOptions, ...] = ()
     """The kinds of hooks that it runs, in order of precedence."""
-    keep: tuple[Option, ...] = ()
+    keep: tuple[ToolOption, ...] = ()
     """Options that stop the tool from pruning an object. The first is the one to advise."""
-    prune_last: Option | None = None
+    prune_last: ToolOption | None = None
     """Option that only delays the pruning until the other objects are healthy."""
-    ignore: tuple[Option, ...] = ()
+    ignore: tuple[ToolOption, ...] = ()
     """Options with which the tool leaves an object alone, in the manifest or on the object."""
-    create_only: Option | None = None
+    create_only: ToolOption | None = None
     """Option of a manifest that the tool applies only if the object does not exist."""
-    replace: Option | None = None
+    replace: ToolOption | None = None
     """Option that makes the tool replace the live object, instead of merging changes into it."""
-    force: Option | None = None
+    force: ToolOption | None = None
     """Option that makes the tool delete and recreate an object if its update is rejected.
 
     If the object also has the `replace` option, it is always recreated.
     """
-    server_side: Option | None = None
+    server_side: ToolOption | None = None
     """Option that makes the tool apply an object server-side, and force conflicts."""
 
     @property

@@ -31,7 +31,7 @@ class SwitchPlace(enum.Enum):
     NAMESPACE_ANNOTATION = enum.auto()
 
 
-class Switch(NamedTuple):
+class InjectorSwitch(NamedTuple):
     """A label or annotation that turns an injector on or off."""
 
     place: SwitchPlace
@@ -54,7 +54,7 @@ class Sidecar(NamedTuple):
     name: str
     is_init: bool = False
     keeps_running: bool = True
-    unless: Switch | None = None
+    unless: InjectorSwitch | None = None
     """The pod annotation that leaves this container out."""
     needs_net_admin: bool = False
     """Whether it adds NET_ADMIN and NET_RAW. With the product's CNI plugin, it is not injected."""
@@ -66,7 +66,7 @@ class Injector(NamedTuple):
     product: str
     domain: str
     """The end of its webhooks' names."""
-    switches: tuple[Switch, ...]
+    switches: tuple[InjectorSwitch, ...]
     """The first one that a pod or its namespace has decides."""
     sidecars: tuple[Sidecar, ...]
     defaults: Mapping[tuple[str, str], str] = {}
@@ -121,13 +121,15 @@ INJECTORS: Final = (
         "Istio",
         "istio.io",
         switches=(
-            Switch(_NAMESPACE_LABEL, "istio-injection", turns_on=False, other_than="enabled"),
-            Switch(_LABEL, "sidecar.istio.io/inject", ("false",), turns_on=False),
-            Switch(_LABEL, "sidecar.istio.io/inject", ("true",)),
-            Switch(_ANNOTATION, "sidecar.istio.io/inject", ("false",), turns_on=False),
-            Switch(_NAMESPACE_LABEL, "istio-injection"),
-            Switch(_NAMESPACE_LABEL, "istio.io/rev"),
-            Switch(_LABEL, "istio.io/rev"),
+            InjectorSwitch(
+                _NAMESPACE_LABEL, "istio-injection", turns_on=False, other_than="enabled"
+            ),
+            InjectorSwitch(_LABEL, "sidecar.istio.io/inject", ("false",), turns_on=False),
+            InjectorSwitch(_LABEL, "sidecar.istio.io/inject", ("true",)),
+            InjectorSwitch(_ANNOTATION, "sidecar.istio.io/inject", ("false",), turns_on=False),
+            InjectorSwitch(_NAMESPACE_LABEL, "istio-injection"),
+            InjectorSwitch(_NAMESPACE_LABEL, "istio.io/rev"),
+            InjectorSwitch(_LABEL, "istio.io/rev"),
         ),
         sidecars=(
             Sidecar("istio-init", is_init=True, keeps_running=False, needs_net_admin=True),
@@ -144,9 +146,9 @@ INJECTORS: Final = (
         "Linkerd",
         "linkerd.io",
         switches=(
-            Switch(_ANNOTATION, "linkerd.io/inject", ("disabled",), turns_on=False),
-            Switch(_ANNOTATION, "linkerd.io/inject", _LINKERD_MODES),
-            Switch(SwitchPlace.NAMESPACE_ANNOTATION, "linkerd.io/inject", _LINKERD_MODES),
+            InjectorSwitch(_ANNOTATION, "linkerd.io/inject", ("disabled",), turns_on=False),
+            InjectorSwitch(_ANNOTATION, "linkerd.io/inject", _LINKERD_MODES),
+            InjectorSwitch(SwitchPlace.NAMESPACE_ANNOTATION, "linkerd.io/inject", _LINKERD_MODES),
         ),
         sidecars=(
             Sidecar("linkerd-init", is_init=True, keeps_running=False, needs_net_admin=True),
@@ -161,17 +163,20 @@ INJECTORS: Final = (
         "Vault",
         "vault.hashicorp.com",
         switches=(
-            Switch(_ANNOTATION, f"{_VAULT}inject", _FALSE, turns_on=False),
-            Switch(_ANNOTATION, f"{_VAULT}inject", _TRUE),
+            InjectorSwitch(_ANNOTATION, f"{_VAULT}inject", _FALSE, turns_on=False),
+            InjectorSwitch(_ANNOTATION, f"{_VAULT}inject", _TRUE),
         ),
         sidecars=(
             Sidecar(
                 "vault-agent-init",
                 is_init=True,
                 keeps_running=False,
-                unless=Switch(_ANNOTATION, f"{_VAULT}pre-populate", _FALSE),
+                unless=InjectorSwitch(_ANNOTATION, f"{_VAULT}pre-populate", _FALSE),
             ),
-            Sidecar("vault-agent", unless=Switch(_ANNOTATION, f"{_VAULT}pre-populate-only", _TRUE)),
+            Sidecar(
+                "vault-agent",
+                unless=InjectorSwitch(_ANNOTATION, f"{_VAULT}pre-populate-only", _TRUE),
+            ),
         ),
         defaults=_amounts("250m", "64Mi", "500m", "128Mi"),
         overrides=_annotations(_VAULT, "requests-cpu requests-mem limits-cpu limits-mem"),
@@ -180,8 +185,10 @@ INJECTORS: Final = (
         "Dapr",
         "dapr.io",
         switches=(
-            Switch(_ANNOTATION, "dapr.io/enabled", (*_TRUE, *_in_any_case("yes", "y", "on"))),
-            Switch(_ANNOTATION, "dapr.io/enabled", turns_on=False),
+            InjectorSwitch(
+                _ANNOTATION, "dapr.io/enabled", (*_TRUE, *_in_any_case("yes", "y", "on"))
+            ),
+            InjectorSwitch(_ANNOTATION, "dapr.io/enabled", turns_on=False),
         ),
         sidecars=(Sidecar("daprd"),),
         overrides=_annotations("dapr.io/sidecar-", _REQUEST_AND_LIMIT),
@@ -190,8 +197,10 @@ INJECTORS: Final = (
         "Cloud Storage FUSE",
         "gcsfuse-sidecar-injector.csi.storage.gke.io",
         switches=(
-            Switch(_ANNOTATION, "gke-gcsfuse/volumes", _in_any_case("false"), turns_on=False),
-            Switch(_ANNOTATION, "gke-gcsfuse/volumes", _in_any_case("true")),
+            InjectorSwitch(
+                _ANNOTATION, "gke-gcsfuse/volumes", _in_any_case("false"), turns_on=False
+            ),
+            InjectorSwitch(_ANNOTATION, "gke-gcsfuse/volumes", _in_any_case("true")),
         ),
         sidecars=(Sidecar("gke-gcsfuse-sidecar", is_init=True),),
         defaults=_amounts("250m", "256Mi") | {(REQUESTS, EPHEMERAL_STORAGE): "5Gi"},
@@ -203,7 +212,7 @@ INJECTORS: Final = (
     Injector(
         "Datadog",
         "datadog.webhook.agent.sidecar",
-        switches=(Switch(_LABEL, "agent.datadoghq.com/sidecar", ("fargate",)),),
+        switches=(InjectorSwitch(_LABEL, "agent.datadoghq.com/sidecar", ("fargate",)),),
         sidecars=(Sidecar("datadog-agent-injected"),),
         defaults=_amounts("200m", "256Mi", "200m", "256Mi"),
     ),

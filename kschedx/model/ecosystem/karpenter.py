@@ -152,7 +152,7 @@ A node lacks such a label if its instance type does not define it.
 
 
 @cache
-def well_known(group: str) -> frozenset[str]:
+def well_known_labels(group: str) -> frozenset[str]:
     """Return the well-known labels of the Karpenter provider with this API group.
 
     If a NodePool has no requirement for such a label, its nodes may have any value for that label.
@@ -175,7 +175,7 @@ ALIASES: Final = {
 def restricted(label: str) -> bool:
     """Return whether pods and NodePools must not use this label."""
     domain = label.rpartition("/")[0]
-    return label not in well_known(AWS) and (
+    return label not in well_known_labels(AWS) and (
         label == HOSTNAME
         or any(
             domain == reserved or domain.endswith(f".{reserved}") for reserved in RESTRICTED_DOMAINS

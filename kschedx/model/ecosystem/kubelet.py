@@ -58,7 +58,7 @@ class MeantMemory(NamedTuple):
     explanation: str
 
 
-def meant_memory(written: str) -> MeantMemory | None:
+def likely_intended_memory(written: str) -> MeantMemory | None:
     """Return what a memory limit such as "512m" or "512" stands for; None if it is plausible."""
     if not (typo := re.fullmatch(r"([1-9]\d{1,3})(m?)", written)):
         return None

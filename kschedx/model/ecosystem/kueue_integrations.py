@@ -5,7 +5,7 @@ from typing import Final
 from kschedx.base.record import Record
 from kschedx.model.api.pod import PodSpec, ResourceList
 from kschedx.model.api.pod_fields import Trait, fields_with
-from kschedx.model.api.quantity import nano
+from kschedx.model.api.quantity import to_nano
 
 
 class Integration(Record):
@@ -68,7 +68,7 @@ def pod_shape(spec: PodSpec) -> dict[str, object]:
     """Return the values in which Kueue compares two templates, by the names of their fields."""
 
     def amounts(quantities: ResourceList) -> list[tuple[str, int]]:
-        return sorted((name, nano(quantity)) for name, quantity in quantities.items())
+        return sorted((name, to_nano(quantity)) for name, quantity in quantities.items())
 
     return {field.name: field.value_in(spec) for field in _SHAPE} | {
         # The order of keys and the spelling of amounts make no difference.

@@ -61,7 +61,7 @@ class DomainSwap(Record):
     """The values of the label `app` of pods that only serve their own node."""
 
 
-class Switch(Record):
+class BudgetSwitch(Record):
     """Fields of a custom resource with which its operator removes budgets."""
 
     fields: Mapping[str, bool]
@@ -84,7 +84,7 @@ class BudgetRules(Record, kw_only=True):
     domains: DomainSwap | None = None
     freeze_label: str = ""
     """The pod label that marks a critical operation. A budget that selects it ends with that."""
-    switches: tuple[Switch, ...] = ()
+    switches: tuple[BudgetSwitch, ...] = ()
     """The ways to remove the budgets. The first one is tried as a fix."""
     max_unavailable: str = ""
     """The path of the field that says how many pods may be down."""
@@ -111,8 +111,8 @@ BUDGET_RULES: Final[Mapping[tuple[str, str], BudgetRules]] = {
             needs_all_replicas=True,
         ),
         switches=(
-            Switch({"enablePDB": False}),
-            Switch(
+            BudgetSwitch({"enablePDB": False}),
+            BudgetSwitch(
                 {"nodeMaintenanceWindow.inProgress": True},
                 unless="nodeMaintenanceWindow.reusePVC",
                 keeps_primary=True,

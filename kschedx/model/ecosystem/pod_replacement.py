@@ -61,7 +61,7 @@ class HoldSetting(Record):
     value: str
 
 
-class Replacement(Record, kw_only=True):
+class PodReplacement(Record, kw_only=True):
     """The way in which one operator replaces its pods."""
 
     operator: str
@@ -135,10 +135,10 @@ class Replacement(Record, kw_only=True):
         return max(marked or [n for n in ranks if not self.roles[n].labels] or [0])
 
 
-UNLISTED: Final = Replacement(operator="its operator", highest_first=True)
+UNLISTED: Final = PodReplacement(operator="its operator", highest_first=True)
 """What is assumed of an operator that has no row: one pod at a time, while all others are Ready."""
 
-ADVANCED_STATEFUL_SET: Final = Replacement(
+ADVANCED_STATEFUL_SET: Final = PodReplacement(
     operator="OpenKruise", highest_first=True, stuck=StuckPod.ANY, passes_waiting_pods=False
 )
 """The row of OpenKruise's StatefulSet, which has a pod template and so is a workload kind."""
@@ -152,10 +152,10 @@ def _eck_roles(*roles: str) -> tuple[tuple[str, str], ...]:
 
 
 _COLDEST_FIRST: Final = ("frozen", "cold", "warm", "hot")
-_PROMETHEUS: Final = Replacement(operator="the Prometheus operator", deletes_pods=False)
+_PROMETHEUS: Final = PodReplacement(operator="the Prometheus operator", deletes_pods=False)
 
-REPLACEMENTS: Final[Mapping[tuple[str, str], Replacement]] = {
-    ("postgresql.cnpg.io", "Cluster"): Replacement(
+REPLACEMENTS: Final[Mapping[tuple[str, str], PodReplacement]] = {
+    ("postgresql.cnpg.io", "Cluster"): PodReplacement(
         operator="CloudNativePG",
         roles=(
             Role("replica", open_order=True),
@@ -169,7 +169,7 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], Replacement]] = {
         init_containers_follow=True,
         stops_for_major_version=True,
     ),
-    ("kafka.strimzi.io", "Kafka"): Replacement(
+    ("kafka.strimzi.io", "Kafka"): PodReplacement(
         operator="Strimzi",
         roles=(
             Role("controller", (("strimzi.io/controller-role", "true"),), open_order=True),
@@ -180,7 +180,7 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], Replacement]] = {
         stuck=StuckPod.ANY,
         in_place_annotation="strimzi.io/in-place-resizing",
     ),
-    (_ECK, "Elasticsearch"): Replacement(
+    (_ECK, "Elasticsearch"): PodReplacement(
         operator="ECK",
         roles=(Role("other node"), Role("master", _eck_roles("master"), one_at_a_time=True)),
         highest_first=True,
@@ -207,7 +207,7 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], Replacement]] = {
         guards_annotation=GUARDS_ANNOTATION,
         assumption="health and shards allow each restart",
     ),
-    ("acid.zalan.do", "postgresql"): Replacement(
+    ("acid.zalan.do", "postgresql"): PodReplacement(
         operator="Zalando's operator",
         roles=(
             Role("replica"),
@@ -223,7 +223,7 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], Replacement]] = {
     ("monitoring.coreos.com", "Prometheus"): _PROMETHEUS,
     ("monitoring.coreos.com", "PrometheusAgent"): _PROMETHEUS,
     ("monitoring.coreos.com", "ThanosRuler"): _PROMETHEUS,
-    ("rabbitmq.com", "RabbitmqCluster"): Replacement(
+    ("rabbitmq.com", "RabbitmqCluster"): PodReplacement(
         operator="RabbitMQ's operator", deletes_pods=False
     ),
 }
@@ -265,7 +265,7 @@ _WITHOUT_NAMED_PODS: Final = frozenset(
 """API groups whose pods are runs, or are replaced in another way than by a row of this table."""
 
 
-def replacement_of(group: str, kind: str) -> Replacement | None:
+def replacement_of(group: str, kind: str) -> PodReplacement | None:
     """Return how a custom resource's pods are replaced; None if they are not named pods."""
     row = REPLACEMENTS.get((group, kind))
     return row or (None if group in _WITHOUT_NAMED_PODS else UNLISTED)

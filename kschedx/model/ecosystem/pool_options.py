@@ -26,7 +26,7 @@ OF_KUBERNETES: Final = lazy_compile(r"([^/]+\.)?(kubernetes|k8s)\.io/")
 """Matches the keys of the labels that the settings of a pool may be refused for."""
 
 
-class Option(NamedTuple):
+class PoolOption(NamedTuple):
     """Words for the command that creates a pool."""
 
     marks: tuple[str, ...]
@@ -40,7 +40,7 @@ class PoolOptions(Record):
 
     name_labels: tuple[str, ...]
     """The labels that get the name of the pool."""
-    options: tuple[Option, ...]
+    options: tuple[PoolOption, ...]
     """Of those that apply and begin with the same word, the first counts."""
     own_taints: tuple[str, ...] = ()
     """The keys of the taints that the cloud adds by itself."""
@@ -53,33 +53,33 @@ POOL_OPTIONS: Final[Mapping[str, PoolOptions]] = {
     AWS.name: PoolOptions(
         (EKS.label,),
         (
-            Option((_WINDOWS, _2019), "--ami-type WINDOWS_CORE_2019_x86_64", _EKS_WINDOWS),
-            Option((_WINDOWS, _2025), "--ami-type WINDOWS_CORE_2025_x86_64", _EKS_WINDOWS),
-            Option((_WINDOWS,), "--ami-type WINDOWS_CORE_2022_x86_64", _EKS_WINDOWS),
-            Option((NVIDIA_GPU, _ARM), "--ami-type AL2023_ARM_64_NVIDIA"),
-            Option((NVIDIA_GPU,), "--ami-type AL2023_x86_64_NVIDIA"),
-            Option(("aws.amazon.com/neuron",), "--ami-type AL2023_x86_64_NEURON"),
-            Option(("aws.amazon.com/neuroncore",), "--ami-type AL2023_x86_64_NEURON"),
-            Option((_ARM,), "--ami-type AL2023_ARM_64_STANDARD"),
-            Option(("eks.amazonaws.com/capacityType=SPOT",), "--capacity-type SPOT"),
-            Option(("eks.amazonaws.com/capacityType=ON_DEMAND",), "--capacity-type ON_DEMAND"),
+            PoolOption((_WINDOWS, _2019), "--ami-type WINDOWS_CORE_2019_x86_64", _EKS_WINDOWS),
+            PoolOption((_WINDOWS, _2025), "--ami-type WINDOWS_CORE_2025_x86_64", _EKS_WINDOWS),
+            PoolOption((_WINDOWS,), "--ami-type WINDOWS_CORE_2022_x86_64", _EKS_WINDOWS),
+            PoolOption((NVIDIA_GPU, _ARM), "--ami-type AL2023_ARM_64_NVIDIA"),
+            PoolOption((NVIDIA_GPU,), "--ami-type AL2023_x86_64_NVIDIA"),
+            PoolOption(("aws.amazon.com/neuron",), "--ami-type AL2023_x86_64_NEURON"),
+            PoolOption(("aws.amazon.com/neuroncore",), "--ami-type AL2023_x86_64_NEURON"),
+            PoolOption((_ARM,), "--ami-type AL2023_ARM_64_STANDARD"),
+            PoolOption(("eks.amazonaws.com/capacityType=SPOT",), "--capacity-type SPOT"),
+            PoolOption(("eks.amazonaws.com/capacityType=ON_DEMAND",), "--capacity-type ON_DEMAND"),
         ),
         own_resources=("vpc.amazonaws.com/PrivateIPv4Address", "vpc.amazonaws.com/pod-eni"),
     ),
     GOOGLE.name: PoolOptions(
         (GKE.label,),
         (
-            Option((_WINDOWS,), "--image-type WINDOWS_LTSC_CONTAINERD"),
-            Option((_WINDOWS, _2019), "--windows-os-version ltsc2019"),
-            Option((_WINDOWS,), "--windows-os-version ltsc2022"),
-            Option(
+            PoolOption((_WINDOWS,), "--image-type WINDOWS_LTSC_CONTAINERD"),
+            PoolOption((_WINDOWS, _2019), "--windows-os-version ltsc2019"),
+            PoolOption((_WINDOWS,), "--windows-os-version ltsc2022"),
+            PoolOption(
                 (NVIDIA_GPU,),
                 "--accelerator type={gpu_type},count={gpus},gpu-driver-version=default",
             ),
-            Option(("cloud.google.com/gke-spot=true",), "--spot"),
-            Option(("cloud.google.com/gke-preemptible=true",), "--preemptible"),
-            Option(("sandbox.gke.io/runtime=gvisor",), "--sandbox type=gvisor"),
-            Option(("pods",), "--max-pods-per-node {max_pods}"),
+            PoolOption(("cloud.google.com/gke-spot=true",), "--spot"),
+            PoolOption(("cloud.google.com/gke-preemptible=true",), "--preemptible"),
+            PoolOption(("sandbox.gke.io/runtime=gvisor",), "--sandbox type=gvisor"),
+            PoolOption(("pods",), "--max-pods-per-node {max_pods}"),
         ),
         ("kubernetes.io/arch", "node.kubernetes.io/os", NVIDIA_GPU, "sandbox.gke.io/runtime"),
         (NVIDIA_GPU, "google.com/tpu"),
@@ -87,18 +87,18 @@ POOL_OPTIONS: Final[Mapping[str, PoolOptions]] = {
     AZURE.name: PoolOptions(
         (AKS.label, "agentpool"),
         (
-            Option(
+            PoolOption(
                 (_WINDOWS,),
                 "--os-type Windows",
                 "a Windows pool needs Azure CNI, and a name of at most 6 characters",
             ),
-            Option((_WINDOWS, _2019), "--os-sku Windows2019"),
-            Option((_WINDOWS, _2022), "--os-sku Windows2022"),
-            Option((_WINDOWS, _2025), "--os-sku Windows2025"),
-            Option(("kubernetes.azure.com/scalesetpriority=spot",), "--priority Spot"),
-            Option(("kubernetes.azure.com/mode=system",), "--mode System"),
-            Option(("kubernetes.azure.com/mode=user",), "--mode User"),
-            Option(("pods",), "--max-pods {max_pods}"),
+            PoolOption((_WINDOWS, _2019), "--os-sku Windows2019"),
+            PoolOption((_WINDOWS, _2022), "--os-sku Windows2022"),
+            PoolOption((_WINDOWS, _2025), "--os-sku Windows2025"),
+            PoolOption(("kubernetes.azure.com/scalesetpriority=spot",), "--priority Spot"),
+            PoolOption(("kubernetes.azure.com/mode=system",), "--mode System"),
+            PoolOption(("kubernetes.azure.com/mode=user",), "--mode User"),
+            PoolOption(("pods",), "--max-pods {max_pods}"),
         ),
         ("kubernetes.azure.com/scalesetpriority",),
     ),

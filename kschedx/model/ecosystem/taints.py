@@ -120,7 +120,7 @@ def is_startup_taint(key: str) -> bool:
     return key != NOT_READY and (key.endswith(STARTING) or key.startswith(_STARTING_PREFIXES))
 
 
-class Purpose(NamedTuple):
+class TaintPurpose(NamedTuple):
     """The kind of node that a permanent taint marks, such as a spot or GPU node."""
 
     kind: str
@@ -134,33 +134,37 @@ class Purpose(NamedTuple):
     """
 
 
-SPOT: Final = Purpose("spot", "if it may be interrupted at short notice")
-GPU: Final = Purpose("GPU", "if it needs a GPU or may take room from pods that do")
-_SYSTEM: Final = Purpose("system", reserved_for="system pods")
-_WINDOWS: Final = Purpose("Windows", "if its images are built for Windows")
+SPOT: Final = TaintPurpose("spot", "if it may be interrupted at short notice")
+GPU: Final = TaintPurpose("GPU", "if it needs a GPU or may take room from pods that do")
+_SYSTEM: Final = TaintPurpose("system", reserved_for="system pods")
+_WINDOWS: Final = TaintPurpose("Windows", "if its images are built for Windows")
 _PURPOSES: Final = {
-    **dict.fromkeys(CONTROL_PLANE, Purpose("control-plane", reserved_for="the control plane")),
+    **dict.fromkeys(CONTROL_PLANE, TaintPurpose("control-plane", reserved_for="the control plane")),
     "CriticalAddonsOnly": _SYSTEM,
     "components.gke.io/gke-managed-components": _SYSTEM,
     "kubernetes.azure.com/scalesetpriority=spot": SPOT,
     "cloud.google.com/gke-spot": SPOT,
     "cloud.google.com/gke-preemptible": SPOT,
     "karpenter.sh/capacity-type=spot": SPOT,
-    "kubernetes.io/arch=arm64": Purpose("arm64", "if its images are built for arm64"),
+    "kubernetes.io/arch=arm64": TaintPurpose("arm64", "if its images are built for arm64"),
     "node.kubernetes.io/os=windows": _WINDOWS,
     "os=windows": _WINDOWS,
     "nvidia.com/gpu": GPU,
     "amd.com/gpu": GPU,
     "sku=gpu": GPU,
-    "sandbox.gke.io/runtime": Purpose("sandbox", reserved_for="pods of the RuntimeClass gvisor"),
-    "virtual-kubelet.io/provider": Purpose("virtual", "if it is meant to run without a real node"),
-    "=".join(FARGATE): Purpose("Fargate", reserved_for="the one pod that it was made for"),
+    "sandbox.gke.io/runtime": TaintPurpose(
+        "sandbox", reserved_for="pods of the RuntimeClass gvisor"
+    ),
+    "virtual-kubelet.io/provider": TaintPurpose(
+        "virtual", "if it is meant to run without a real node"
+    ),
+    "=".join(FARGATE): TaintPurpose("Fargate", reserved_for="the one pod that it was made for"),
 }
 """The purpose of each well-known taint, by "key=value" or by key alone."""
 PURPOSE_TAINTS: Final = tuple(text.partition("=")[::2] for text in _PURPOSES)
 """The key and value of each of these taints. A redacted snapshot keeps them."""
 
 
-def purpose_of(key: str, value: str) -> Purpose | None:
+def purpose_of(key: str, value: str) -> TaintPurpose | None:
     """Return the kind of node that a well-known taint marks; None for any other taint."""
     return _PURPOSES.get(f"{key}={value.lower()}") or _PURPOSES.get(key)

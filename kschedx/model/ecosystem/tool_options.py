@@ -31,7 +31,7 @@ class Syntax(Record):
         return list(filter(None, map(str.strip, parts) if self.strips_spaces else parts))
 
 
-class Option(Record):
+class ToolOption(Record):
     """A setting for a tool, written on an object."""
 
     key: str
@@ -75,61 +75,63 @@ LIVE: Final = "live object"
 TEMPLATE: Final = "pod template"
 
 # Helm, pkg/kube/client.go, for an upgrade or a rollback.
-HELM_KEEP: Final = Option("helm.sh/resource-policy", "keep", _EXACT, (LIVE,))
+HELM_KEEP: Final = ToolOption("helm.sh/resource-policy", "keep", _EXACT, (LIVE,))
 # Helm, pkg/action/resource_policy.go.
-HELM_KEEP_AT_UNINSTALL: Final = Option(HELM_KEEP.key, "keep", _LOOSE, (MANIFEST,))
+HELM_KEEP_AT_UNINSTALL: Final = ToolOption(HELM_KEEP.key, "keep", _LOOSE, (MANIFEST,))
 # Helm, pkg/release/v1/util/manifest_sorter.go.
-HELM_HOOK: Final = Option("helm.sh/hook", "", _LOOSE_LIST, (MANIFEST,))
-HELM_HOOK_DELETION: Final = Option("helm.sh/hook-delete-policy", "", _LOOSE_LIST, (MANIFEST,))
-HELM_HOOK_WEIGHT: Final = Option("helm.sh/hook-weight", "", _EXACT, (MANIFEST,))
+HELM_HOOK: Final = ToolOption("helm.sh/hook", "", _LOOSE_LIST, (MANIFEST,))
+HELM_HOOK_DELETION: Final = ToolOption("helm.sh/hook-delete-policy", "", _LOOSE_LIST, (MANIFEST,))
+HELM_HOOK_WEIGHT: Final = ToolOption("helm.sh/hook-weight", "", _EXACT, (MANIFEST,))
 
 # Argo CD splits its lists in gitops-engine/pkg/sync/resource/annotations.go.
 # gitops-engine/pkg/sync/sync_context.go.
-ARGO_CD_NO_PRUNE: Final = Option(SYNC_OPTIONS, "Prune=false", _LIST, (LIVE,))
-ARGO_CD_CONFIRM_PRUNE: Final = Option(SYNC_OPTIONS, "Prune=confirm", _LIST, (LIVE,))
-ARGO_CD_PRUNE_LAST: Final = Option(SYNC_OPTIONS, "PruneLast=true", _LIST, (LIVE,))
-ARGO_CD_SERVER_SIDE: Final = Option(SYNC_OPTIONS, "ServerSideApply=true", _LIST, (MANIFEST,))
+ARGO_CD_NO_PRUNE: Final = ToolOption(SYNC_OPTIONS, "Prune=false", _LIST, (LIVE,))
+ARGO_CD_CONFIRM_PRUNE: Final = ToolOption(SYNC_OPTIONS, "Prune=confirm", _LIST, (LIVE,))
+ARGO_CD_PRUNE_LAST: Final = ToolOption(SYNC_OPTIONS, "PruneLast=true", _LIST, (LIVE,))
+ARGO_CD_SERVER_SIDE: Final = ToolOption(SYNC_OPTIONS, "ServerSideApply=true", _LIST, (MANIFEST,))
 # The same file. The live object counts since 3.4 (argo-cd#26110).
-ARGO_CD_REPLACE: Final = Option(SYNC_OPTIONS, "Replace=true", _LIST, (MANIFEST, LIVE))
-ARGO_CD_FORCE: Final = Option(SYNC_OPTIONS, "Force=true", _LIST, (MANIFEST, LIVE))
+ARGO_CD_REPLACE: Final = ToolOption(SYNC_OPTIONS, "Replace=true", _LIST, (MANIFEST, LIVE))
+ARGO_CD_FORCE: Final = ToolOption(SYNC_OPTIONS, "Force=true", _LIST, (MANIFEST, LIVE))
 # controller/appcontroller.go. Helm's keep stops no pruning (argo-cd#17819).
-ARGO_CD_NO_DELETE: Final = Option(SYNC_OPTIONS, "Delete=false", _LIST, (LIVE,))
-ARGO_CD_CONFIRM_DELETE: Final = Option(SYNC_OPTIONS, "Delete=confirm", _LIST, (LIVE,))
-ARGO_CD_HELM_KEEP: Final = Option(HELM_KEEP.key, "keep", _LIST, (LIVE,))
+ARGO_CD_NO_DELETE: Final = ToolOption(SYNC_OPTIONS, "Delete=false", _LIST, (LIVE,))
+ARGO_CD_CONFIRM_DELETE: Final = ToolOption(SYNC_OPTIONS, "Delete=confirm", _LIST, (LIVE,))
+ARGO_CD_HELM_KEEP: Final = ToolOption(HELM_KEEP.key, "keep", _LIST, (LIVE,))
 # gitops-engine/pkg/sync/hook, and its folder helm.
-ARGO_CD_HOOK: Final = Option("argocd.argoproj.io/hook", "", _LIST, (MANIFEST,))
-ARGO_CD_HOOK_DELETION: Final = Option(f"{ARGO_CD_HOOK.key}-delete-policy", "", _LIST, (MANIFEST,))
-ARGO_CD_WAVE: Final = Option("argocd.argoproj.io/sync-wave", "", _EXACT, (MANIFEST,))
-ARGO_CD_HELM_HOOK: Final = Option(HELM_HOOK.key, "", _LIST, (MANIFEST,))
-ARGO_CD_HELM_HOOK_DELETION: Final = Option(HELM_HOOK_DELETION.key, "", _LIST, (MANIFEST,))
+ARGO_CD_HOOK: Final = ToolOption("argocd.argoproj.io/hook", "", _LIST, (MANIFEST,))
+ARGO_CD_HOOK_DELETION: Final = ToolOption(
+    f"{ARGO_CD_HOOK.key}-delete-policy", "", _LIST, (MANIFEST,)
+)
+ARGO_CD_WAVE: Final = ToolOption("argocd.argoproj.io/sync-wave", "", _EXACT, (MANIFEST,))
+ARGO_CD_HELM_HOOK: Final = ToolOption(HELM_HOOK.key, "", _LIST, (MANIFEST,))
+ARGO_CD_HELM_HOOK_DELETION: Final = ToolOption(HELM_HOOK_DELETION.key, "", _LIST, (MANIFEST,))
 
 # Flux compares in fluxcd/pkg ssa/utils/meta.go.
 _FLUX: Final = "kustomize.toolkit.fluxcd.io"
 # ssa/manager_apply.go.
-FLUX_NO_RECONCILE: Final = Option(f"{_FLUX}/reconcile", "disabled", _OR_LABEL, (MANIFEST, LIVE))
-FLUX_IGNORE: Final = Option(f"{_FLUX}/ssa", "Ignore", _OR_LABEL, (MANIFEST, LIVE))
-FLUX_CREATE_ONLY: Final = Option(f"{_FLUX}/ssa", "IfNotPresent", _OR_LABEL, (MANIFEST,))
-FLUX_FORCE: Final = Option(f"{_FLUX}/force", "enabled", _OR_LABEL, (MANIFEST, LIVE))
+FLUX_NO_RECONCILE: Final = ToolOption(f"{_FLUX}/reconcile", "disabled", _OR_LABEL, (MANIFEST, LIVE))
+FLUX_IGNORE: Final = ToolOption(f"{_FLUX}/ssa", "Ignore", _OR_LABEL, (MANIFEST, LIVE))
+FLUX_CREATE_ONLY: Final = ToolOption(f"{_FLUX}/ssa", "IfNotPresent", _OR_LABEL, (MANIFEST,))
+FLUX_FORCE: Final = ToolOption(f"{_FLUX}/force", "enabled", _OR_LABEL, (MANIFEST, LIVE))
 # kustomize-controller, KustomizationReconciler.
-FLUX_MERGE: Final = Option(f"{_FLUX}/ssa", "Merge", _OR_LABEL, (MANIFEST, LIVE))
-FLUX_NO_PRUNE: Final = Option(f"{_FLUX}/prune", "disabled", _OR_LABEL, (LIVE,))
+FLUX_MERGE: Final = ToolOption(f"{_FLUX}/ssa", "Merge", _OR_LABEL, (MANIFEST, LIVE))
+FLUX_NO_PRUNE: Final = ToolOption(f"{_FLUX}/prune", "disabled", _OR_LABEL, (LIVE,))
 
 # Reloader, pkg/common/common.go, ShouldReload. The first two are on the ConfigMap or Secret.
 _RELOADER: Final = "reloader.stakater.com"
-RELOADER_IGNORE: Final = Option(f"{_RELOADER}/ignore", "true", _EXACT, (LIVE,))
-RELOADER_MATCH: Final = Option(f"{_RELOADER}/match", "true", _EXACT, (LIVE,))
-RELOADER_SEARCH: Final = Option(f"{_RELOADER}/search", "true", _EXACT, (LIVE, TEMPLATE))
-RELOADER_AUTO: Final = Option(f"{_RELOADER}/auto", "true", _BOOLEAN, (LIVE, TEMPLATE))
+RELOADER_IGNORE: Final = ToolOption(f"{_RELOADER}/ignore", "true", _EXACT, (LIVE,))
+RELOADER_MATCH: Final = ToolOption(f"{_RELOADER}/match", "true", _EXACT, (LIVE,))
+RELOADER_SEARCH: Final = ToolOption(f"{_RELOADER}/search", "true", _EXACT, (LIVE, TEMPLATE))
+RELOADER_AUTO: Final = ToolOption(f"{_RELOADER}/auto", "true", _BOOLEAN, (LIVE, TEMPLATE))
 RELOADER_AUTO_FOR: Final = {
-    "ConfigMap": Option(f"configmap.{_RELOADER}/auto", "true", _BOOLEAN, (LIVE, TEMPLATE)),
-    "Secret": Option(f"secret.{_RELOADER}/auto", "true", _BOOLEAN, (LIVE, TEMPLATE)),
+    "ConfigMap": ToolOption(f"configmap.{_RELOADER}/auto", "true", _BOOLEAN, (LIVE, TEMPLATE)),
+    "Secret": ToolOption(f"secret.{_RELOADER}/auto", "true", _BOOLEAN, (LIVE, TEMPLATE)),
 }
 RELOADER_PATTERNS: Final = {
-    "ConfigMap": Option(f"configmap.{_RELOADER}/reload", "", _LIST, (LIVE, TEMPLATE)),
-    "Secret": Option(f"secret.{_RELOADER}/reload", "", _LIST, (LIVE, TEMPLATE)),
+    "ConfigMap": ToolOption(f"configmap.{_RELOADER}/reload", "", _LIST, (LIVE, TEMPLATE)),
+    "Secret": ToolOption(f"secret.{_RELOADER}/reload", "", _LIST, (LIVE, TEMPLATE)),
 }
 # The same file, checkIfResourceIsExcluded.
 RELOADER_EXCLUDED: Final = {
-    "ConfigMap": Option(f"configmaps.exclude.{_RELOADER}/reload", "", _LIST, (LIVE,)),
-    "Secret": Option(f"secrets.exclude.{_RELOADER}/reload", "", _LIST, (LIVE,)),
+    "ConfigMap": ToolOption(f"configmaps.exclude.{_RELOADER}/reload", "", _LIST, (LIVE,)),
+    "Secret": ToolOption(f"secrets.exclude.{_RELOADER}/reload", "", _LIST, (LIVE,)),
 }

@@ -3,7 +3,7 @@
 from typing import Final
 
 from kschedx.base.record import Record
-from kschedx.base.words import spellings
+from kschedx.base.words import kind_spellings
 from kschedx.model.ecosystem.operators import OWNER_KINDS
 
 
@@ -104,4 +104,4 @@ PUBLIC_OWNERS: Final = frozenset(
 def group_of_owner(word: str) -> str:
     """Return the API group of a kind in `OTHER_OWNERS`, written as kubectl takes it; else ""."""
     listed = ((group, kind) for group, kinds in OTHER_OWNERS.items() for kind in kinds)
-    return next((group for group, kind in listed if word in spellings(kind)), "")
+    return next((group for group, kind in listed if word in kind_spellings(kind)), "")

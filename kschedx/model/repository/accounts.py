@@ -6,12 +6,12 @@ from collections.abc import Collection, Iterator, Sequence
 
 from kschedx.base.record import Record, replace
 from kschedx.model.repository.builds import Build, Name
-from kschedx.model.repository.clusters import Cluster, shown_name
+from kschedx.model.repository.clusters import ClusterBuilds, shown_name
 from kschedx.model.repository.problems import ExcludedError
 from kschedx.model.repository.rendering import Output
 from kschedx.model.repository.repository import Rendered, Repository
 from kschedx.model.repository.roots import FOLDER, Root
-from kschedx.model.repository.tree import content_of, parent_of
+from kschedx.model.repository.tree import content_of, parent_folder
 from kschedx.model.snapshot.files.repository_parts import PartState, RepositoryPart
 from kschedx.model.snapshot.files.unrendered import HELMFILE, declared_kinds
 
@@ -25,7 +25,7 @@ class _Account(Record):
 
 
 def parts_of(
-    repository: Repository, roots: Sequence[Rendered], clusters: Sequence[Cluster]
+    repository: Repository, roots: Sequence[Rendered], clusters: Sequence[ClusterBuilds]
 ) -> list[RepositoryPart]:
     """Return one part for each file that marks a folder, and for each declaration."""
     taken = {(part.rendered.root, part.name) for cluster in clusters for part in cluster.parts}
@@ -56,7 +56,7 @@ def parts_of(
 
 
 def _name(tool: str, path: str) -> str:
-    return path if tool == HELMFILE else parent_of(path)
+    return path if tool == HELMFILE else parent_folder(path)
 
 
 def _accounts(

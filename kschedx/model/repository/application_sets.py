@@ -16,13 +16,13 @@ from kschedx.base.path_patterns import matches
 from kschedx.base.words import printable
 from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.repository.argo_cd import repository_at
-from kschedx.model.repository.builds import Build, Item, mapping, merged, parsed
+from kschedx.model.repository.builds import Build, Item, mapping_or_empty, merge_values, parsed
 from kschedx.model.repository.context import Context
 from kschedx.model.repository.downloads import Downloads
-from kschedx.model.repository.plain_values import scalars, value_in, written
+from kschedx.model.repository.plain_values import format_scalar, scalar_addresses, value_in
 from kschedx.model.repository.problems import OutOfReachError, RenderError
-from kschedx.model.repository.tree import ROOT, File, Tree, parent_of
-from kschedx.model.snapshot.custom_resources import mappings, value_at
+from kschedx.model.repository.tree import ROOT, File, Tree, parent_folder
+from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 from kschedx.model.snapshot.snapshot import Source
 
 Parameters = Mapping[str, Any]
@@ -55,10 +55,10 @@ class ApplicationSet(Build, dict=True, kw_only=True):
 def application_set(item: Item, source: Source, context: Context) -> list[Build]:
     """Return the build that gives the Applications of a set. Raises NotRenderedError."""
     expansion, applications = Expansion(item.spec, context), []
-    for generator in mappings(item.spec.get("generators")):
+    for generator in mappings_in_list(item.spec.get("generators")):
         for parameters in expansion.parameters(generator):
-            filled = mapping(expansion.filled(item.spec.get("template"), parameters))
-            metadata = mapping(filled.get("metadata")) | {"namespace": item.name.namespace}
+            filled = mapping_or_empty(expansion.filled(item.spec.get("template"), parameters))
+            metadata = mapping_or_empty(filled.get("metadata")) | {"namespace": item.name.namespace}
             about = {"apiVersion": item.value.get("apiVersion"), "kind": "Application"}
             applications.append(about | {"metadata": metadata, "spec": filled.get("spec")})
             if len(applications) > _MAX_APPLICATIONS:
@@ -77,10 +77,10 @@ class Expansion:
     def parameters(self, generator: Mapping[str, Any]) -> Iterator[Parameters]:
         """Yield the parameters for each Application of a generator."""
         if "list" in generator:
-            yield from map(self._element, mappings(value_at(generator, "list.elements")))
+            yield from map(self._element, mappings_in_list(value_at(generator, "list.elements")))
         elif "git" in generator:
-            yield from self._from_git(mapping(generator["git"]))
-        elif len(pair := mappings(value_at(generator, "matrix.generators"))) == _OF_MATRIX:
+            yield from self._from_git(mapping_or_empty(generator["git"]))
+        elif len(pair := mappings_in_list(value_at(generator, "matrix.generators"))) == _OF_MATRIX:
             for first in self.parameters(pair[0]):
                 inner = self.filled(pair[1], first, keeps_unknown=True)
                 yield from (self._combined(first, second) for second in self.parameters(inner))
@@ -91,7 +91,7 @@ class Expansion:
 
     def _element(self, element: Parameters) -> Parameters:
         own = [value for key, value in element.items() if key != "values"]
-        values = (*own, *mapping(element.get("values")).values())
+        values = (*own, *mapping_or_empty(element.get("values")).values())
         if not self._is_go and not all(isinstance(value, str) for value in values):
             raise RenderError("without goTemplate, the elements of a list may have only strings")
         return self.named(element)
@@ -100,7 +100,7 @@ class Expansion:
         clashes = [key for key in first if second.get(key, first[key]) != first[key]]
         if clashes and not self._is_go:
             raise RenderError(printable(f"the generators of a matrix differ in {clashes[0]}"))
-        return merged((second, first))
+        return merge_values((second, first))
 
     def named(self, values: Parameters) -> Parameters:
         """Return nested values by the names that the templates have for them."""
@@ -110,27 +110,27 @@ class Expansion:
 
     def _from_git(self, settings: Mapping[str, Any]) -> Iterator[Parameters]:
         key = "directories" if settings.get("directories") else "files"
-        entries = mappings(settings.get(key))
+        entries = mappings_in_list(settings.get(key))
         start = re.split(r"[*?[{]", text_at(entries[0], "path"))[0] if entries else ""
         url, revision = text_at(settings, "repoURL"), text_at(settings, "revision")
-        tree = repository_at(url, revision, parent_of(start.lstrip("/")), self._context)
+        tree = repository_at(url, revision, parent_folder(start.lstrip("/")), self._context)
         search = _folders if key == "directories" else _files
         for path in _selected(entries, lambda pattern: search(tree, pattern)):
             file = tree.file(path)
             about = self._about(path, text_at(settings, "pathParamPrefix"), is_file=bool(file))
             for content in self._contents(path, file) if file else [{}]:
                 own = {**self.named(content), **about}
-                values = self.filled(mapping(settings.get("values")), own)
+                values = self.filled(mapping_or_empty(settings.get("values")), own)
                 yield {**own, **self.named({"values": values})} if values else own
 
     def _contents(self, path: str, file: File) -> list[dict[str, Any]]:
         self.files[path] = file
         value = next((document.value for document in parsed(file.content, path)), None)
-        return mappings(value) if isinstance(value, list) else [mapping(value)]
+        return mappings_in_list(value) if isinstance(value, list) else [mapping_or_empty(value)]
 
     def _about(self, path: str, prefix: str, *, is_file: bool) -> Parameters:
         """Return the parameters that describe a path."""
-        folder = parent_of(path) if is_file else path
+        folder = parent_folder(path) if is_file else path
         names = {"basename": folder.rpartition("/")[2]}
         names |= {"filename": path.rpartition("/")[2]} if is_file else {}
         names |= {f"{key}Normalized": _normalized(name) for key, name in names.items()}
@@ -171,18 +171,18 @@ class Expansion:
                 steps.append(int(key) if key.isdecimal() else key[1:-1])
             value = value_in(parameters, tuple(steps))
         is_plain = isinstance(value, int | float) and abs(value) <= _MAX_PLAIN_NUMBER
-        return written(value) if is_plain or isinstance(value, str) else None
+        return format_scalar(value) if is_plain or isinstance(value, str) else None
 
 
 def _leaves(values: Parameters) -> Iterator[tuple[str | int, ...]]:
-    """Yield the address of each scalar, also of the empty strings that `scalars` leaves out."""
+    """Yield the address of each scalar, also of empty strings, unlike `scalar_addresses`."""
 
     def marked(value: Any) -> Any:
         if isinstance(value, dict):
             return {key: marked(part) for key, part in value.items()}
         return list(map(marked, value)) if isinstance(value, list) else True
 
-    return scalars(marked(values))
+    return scalar_addresses(marked(values))
 
 
 def _selected(entries: Sequence[Parameters], search: Callable[[str], list[str]]) -> list[str]:

@@ -19,16 +19,16 @@ from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.ecosystem.deploy_tools import ARGO_CD
 from kschedx.model.repository.builds import (
     Build,
-    Gap,
+    BuildGap,
     Item,
     KeptField,
     Name,
     PlainFiles,
     as_json,
     first_mapping,
-    mapping,
-    merged,
-    texts,
+    mapping_or_empty,
+    merge_values,
+    strings_in,
 )
 from kschedx.model.repository.charts import local_chart, remote_chart
 from kschedx.model.repository.context import Context, source_path
@@ -37,8 +37,8 @@ from kschedx.model.repository.helm import UNKNOWN_VALUE, HelmBuild, capability_o
 from kschedx.model.repository.kustomize import Collector, kustomization_in, with_named
 from kschedx.model.repository.problems import UNKNOWN_VARIABLE, OutOfReachError, RenderError
 from kschedx.model.repository.source_fields import require_read
-from kschedx.model.repository.tree import ROOT, File, Tree, parent_of, within
-from kschedx.model.snapshot.custom_resources import listed, mappings, value_at
+from kschedx.model.repository.tree import ROOT, File, Tree, parent_folder, within
+from kschedx.model.snapshot.custom_resources import list_or_empty, mappings_in_list, value_at
 from kschedx.model.snapshot.files.sources import ENCRYPTED, is_encrypted
 from kschedx.model.snapshot.files.unrendered import CHART_FILE
 from kschedx.model.snapshot.snapshot import Source
@@ -96,8 +96,8 @@ class _Source(Record):
 def application(item: Item, source: Source, context: Context) -> list[Build]:
     """Return a build for each source of an Application. Raises NotRenderedError."""
     spec, builds = item.spec, list[Build]()
-    several = mappings(spec.get("sources"))
-    for number, each in enumerate(several or [mapping(spec.get("source"))]):
+    several = mappings_in_list(spec.get("sources"))
+    for number, each in enumerate(several or [mapping_or_empty(spec.get("source"))]):
         if each.get("ref") and not (each.get("path") or each.get("chart")):
             continue
         name = item.name._replace(name=f"{item.name.name}, source {number + 1}")
@@ -107,13 +107,13 @@ def application(item: Item, source: Source, context: Context) -> list[Build]:
         its = _Source(item, field, each, tree, folder, name if builds else item.name, source)
         builds.append(_build(its, context))
     automated, options = value_at(spec, "syncPolicy.automated"), _sync_options(spec)
-    is_automated = automated is not None and mapping(automated).get("enabled") is not False
+    is_automated = automated is not None and mapping_or_empty(automated).get("enabled") is not False
     return [
         replace(
             build,
             namespace=build.namespace or text_at(spec, "destination.namespace"),
             destination=destination_of(spec),
-            prunes=bool(mapping(automated).get("prune")) if is_automated else None,
+            prunes=bool(mapping_or_empty(automated).get("prune")) if is_automated else None,
             sync_options=tuple(each for each in options if each in _OF_EACH_OBJECT),
             kept_fields=tuple(_kept_fields(spec)),
             creates_namespace="CreateNamespace=true" in options,
@@ -130,16 +130,16 @@ def destination_of(spec: Mapping[str, Any]) -> str:
 
 
 def _sync_options(spec: Mapping[str, Any]) -> list[str]:
-    return texts(value_at(spec, "syncPolicy.syncOptions"))
+    return strings_in(value_at(spec, "syncPolicy.syncOptions"))
 
 
 def _managed_namespace(spec: Mapping[str, Any], source: Source) -> Iterator[Item]:
-    metadata = mapping(value_at(spec, "syncPolicy.managedNamespaceMetadata"))
+    metadata = mapping_or_empty(value_at(spec, "syncPolicy.managedNamespaceMetadata"))
     name = text_at(spec, "destination.namespace")
     if metadata and name and "CreateNamespace=true" in _sync_options(spec):
         # Argo CD does not track such a namespace, and so does not delete it.
         kept = {"argocd.argoproj.io/sync-options": "Prune=false,Delete=false"}
-        metadata = metadata | {"annotations": mapping(metadata.get("annotations")) | kept}
+        metadata = metadata | {"annotations": mapping_or_empty(metadata.get("annotations")) | kept}
         value = {"apiVersion": "v1", "kind": "Namespace", "metadata": metadata | {"name": name}}
         yield Item(value, source)
 
@@ -147,10 +147,10 @@ def _managed_namespace(spec: Mapping[str, Any], source: Source) -> Iterator[Item
 def _kept_fields(spec: Mapping[str, Any]) -> Iterator[KeptField]:
     """Yield the fields of `ignoreDifferences`, if a sync leaves them alone."""
     is_respected = "RespectIgnoreDifferences=true" in _sync_options(spec)
-    for rule in mappings(spec.get("ignoreDifferences")) if is_respected else ():
+    for rule in mappings_in_list(spec.get("ignoreDifferences")) if is_respected else ():
         objects = Name(*(text_at(rule, key) for key in ("kind", "namespace", "name")))
-        paths = [each.replace("/", ".") for each in texts(rule.get("jsonPointers"))]
-        paths += (re.split(r"[ |(]", each)[0] for each in texts(rule.get("jqPathExpressions")))
+        paths = [each.replace("/", ".") for each in strings_in(rule.get("jsonPointers"))]
+        paths += (re.split(r"[ |(]", each)[0] for each in strings_in(rule.get("jqPathExpressions")))
         paths += [""] if rule.get("managedFieldsManagers") else []  # they may own any field
         yield from (KeptField(text_at(rule, "group"), objects, each.strip(".")) for each in paths)
 
@@ -172,7 +172,7 @@ def _build(source: _Source, context: Context) -> Build:
         raise RenderError(f"its path {folder} does not exist")
     names = ".argocd-source.yaml", f".argocd-source-{source.application.name.name}.yaml"
     overrides = [first_mapping(tree.file(within(folder, name)), name) for name in names]
-    source = replace(source, spec=merged((source.spec, *overrides)))
+    source = replace(source, spec=merge_values((source.spec, *overrides)))
     require_read("Application", {"source": source.spec})
     if source.spec.get("plugin") is not None:
         raise OutOfReachError("a plugin of Argo CD is not run")
@@ -193,14 +193,17 @@ def _is_set(value: Any) -> bool:
 
 
 def _kustomize(source: _Source, written: Mapping[str, Any], context: Context) -> Build:
-    options, value = mapping(source.spec.get("kustomize")), dict(written)
+    options, value = mapping_or_empty(source.spec.get("kustomize")), dict(written)
     value |= {k: options[k] for k in ("namePrefix", "nameSuffix", "namespace") if options.get(k)}
-    components = texts(options.get("components"))
+    components = strings_in(options.get("components"))
     if options.get("ignoreMissingComponents"):
         components = [c for c in components if source.tree.is_folder(within(source.folder, c))]
-    value["components"] = [*listed(value.get("components")), *components]
-    value["patches"] = [*listed(value.get("patches")), *listed(options.get("patches"))]
-    images = (_IMAGE.fullmatch(source.expanded(each)) for each in texts(options.get("images")))
+    value["components"] = [*list_or_empty(value.get("components")), *components]
+    value["patches"] = [
+        *list_or_empty(value.get("patches")),
+        *list_or_empty(options.get("patches")),
+    ]
+    images = (_IMAGE.fullmatch(source.expanded(each)) for each in strings_in(options.get("images")))
     changes = [
         {"name": match["newName"], **{k: v for k, v in match.groupdict().items() if v}}
         for match in filter(None, images)
@@ -208,21 +211,21 @@ def _kustomize(source: _Source, written: Mapping[str, Any], context: Context) ->
     value["images"] = with_named(value.get("images"), changes)
     counts = [
         {"name": each.get("name"), "count": int(count)}
-        for each in mappings(options.get("replicas"))
+        for each in mappings_in_list(options.get("replicas"))
         if (count := text_at(each, "count")).isdecimal()
     ]
     value["replicas"] = with_named(value.get("replicas"), counts)
-    if pairs := mapping(options.get("commonLabels")):
+    if pairs := mapping_or_empty(options.get("commonLabels")):
         labels = {
             "pairs": {key: source.expanded(str(text)) for key, text in pairs.items()},
             "includeSelectors": not options.get("labelWithoutSelector"),
             "includeTemplates": bool(options.get("labelIncludeTemplates")),
         }
-        value["labels"] = [*listed(value.get("labels")), labels]
-    annotations = mapping(options.get("commonAnnotations"))
+        value["labels"] = [*list_or_empty(value.get("labels")), labels]
+    annotations = mapping_or_empty(options.get("commonAnnotations"))
     if options.get("commonAnnotationsEnvsubst"):
         annotations = {key: source.expanded(str(text)) for key, text in annotations.items()}
-    value["commonAnnotations"] = mapping(value.get("commonAnnotations")) | annotations
+    value["commonAnnotations"] = mapping_or_empty(value.get("commonAnnotations")) | annotations
     collector = Collector(
         context.tools.downloads, context.tools.server, capability_options(options)
     )
@@ -230,7 +233,7 @@ def _kustomize(source: _Source, written: Mapping[str, Any], context: Context) ->
 
 
 def _helm(source: _Source, context: Context) -> Build:
-    spec, options = source.spec, mapping(source.spec.get("helm"))
+    spec, options = source.spec, mapping_or_empty(source.spec.get("helm"))
     if name := text_at(spec, "chart"):
         url = text_at(spec, "repoURL")
         url = url if "://" in url else f"oci://{url}"
@@ -260,7 +263,7 @@ def _helm(source: _Source, context: Context) -> Build:
 
 
 def _parameters(source: _Source) -> Iterator[str]:
-    for each in mappings(value_at(source.spec, "helm.parameters")):
+    for each in mappings_in_list(value_at(source.spec, "helm.parameters")):
         option = "--set-string" if each.get("forceString") else "--set"
         value = source.expanded(text_at(each, "value"))
         value = value if value.startswith("{") else value.replace("\\,", ",").replace(",", "\\,")
@@ -269,7 +272,7 @@ def _parameters(source: _Source) -> Iterator[str]:
 
 def _value_files(source: _Source, context: Context) -> list[File]:
     """Return the files of `valueFiles`, each once. A pattern skips those that are also named."""
-    entries = texts(value_at(source.spec, "helm.valueFiles"))
+    entries = strings_in(value_at(source.spec, "helm.valueFiles"))
     found = [(_GLOB.search(e), file) for e in entries for file in _values(source, e, context)]
     named = {file for by_pattern, file in found if not by_pattern}
     files = (file for by_pattern, file in found if not (by_pattern and file in named))
@@ -283,11 +286,11 @@ def _values(source: _Source, path: str, context: Context) -> list[File]:
         raise OutOfReachError("values at a URL are not read")
     if path.startswith("$") and not path.lstrip("${").startswith("ARGOCD_"):
         reference, _, path = path[1:].partition("/")
-        others = mappings(source.application.spec.get("sources"))
+        others = mappings_in_list(source.application.spec.get("sources"))
         other = next((each for each in others if each.get("ref") == reference), None)
         if other is None:
             raise OutOfReachError(UNKNOWN_VARIABLE)
-        tree, folder = _repository(other, parent_of(source_path(path)), context), ROOT
+        tree, folder = _repository(other, parent_folder(source_path(path)), context), ROOT
     elif source.spec.get("chart"):
         if path == "values.yaml":
             return []
@@ -297,7 +300,7 @@ def _values(source: _Source, path: str, context: Context) -> list[File]:
         raise OutOfReachError(UNKNOWN_VARIABLE)
     paths = [path]
     if _GLOB.search(path):
-        start = parent_of(_GLOB.split(path)[0] + "*")
+        start = parent_folder(_GLOB.split(path)[0] + "*")
         paths = sorted(each for each in tree.below(start) if matches(each, path))
     files = list(filter(None, map(tree.file, paths)))
     if not files and not value_at(source.spec, "helm.ignoreMissingValueFiles"):
@@ -308,7 +311,7 @@ def _values(source: _Source, path: str, context: Context) -> list[File]:
 
 
 def _directory(source: _Source) -> Build:
-    options, folder = mapping(source.spec.get("directory")), source.folder
+    options, folder = mapping_or_empty(source.spec.get("directory")), source.folder
     include, exclude = text_at(options, "include"), text_at(options, "exclude")
     files, gaps = {}, []
     for path in source.tree.below(folder, lambda _: bool(options.get("recurse"))):
@@ -318,9 +321,9 @@ def _directory(source: _Source) -> Build:
         if not (file and is_wanted and matches(inner, include or "*", any_depth=True)):
             continue
         if path.endswith(".jsonnet"):
-            gaps.append(Gap(file.origin, "Jsonnet is not rendered"))
+            gaps.append(BuildGap(file.origin, "Jsonnet is not rendered"))
         elif is_encrypted(file.content):
-            gaps.append(Gap(file.origin, ENCRYPTED))
+            gaps.append(BuildGap(file.origin, ENCRYPTED))
         elif path.endswith((".yaml", ".yml", ".json")) and _SKIPPED not in file.content:
             files[path] = file
     return PlainFiles(name=source.name, source=source.place, files=files, gaps=tuple(gaps))

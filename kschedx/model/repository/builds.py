@@ -22,7 +22,7 @@ from kschedx.model.repository.masking import safe_message, secrets_in
 from kschedx.model.repository.problems import NotRenderedError, RenderError
 from kschedx.model.repository.programs import ProgramError
 from kschedx.model.repository.tree import File
-from kschedx.model.snapshot.custom_resources import listed, mappings
+from kschedx.model.snapshot.custom_resources import list_or_empty, mappings_in_list
 from kschedx.model.snapshot.files.sources import in_utf_8
 from kschedx.model.snapshot.files.unrendered import declares_builds
 from kschedx.model.snapshot.files.yaml_values import YamlDocument, documents
@@ -77,10 +77,10 @@ class Item(Record, dict=True):
 
     @property
     def spec(self) -> dict[str, Any]:
-        return mapping(self.value.get("spec"))
+        return mapping_or_empty(self.value.get("spec"))
 
 
-class Gap(Record):
+class BuildGap(Record):
     """A part of a build that is out of reach, and that the build does without."""
 
     file: str
@@ -108,7 +108,7 @@ class Build(Record, dict=True, kw_only=True):
     """The file or the object that declares the build."""
     files: Mapping[str, File] = field(default_factory=dict)
     """All files that the program may read, by their paths in its temporary folder."""
-    gaps: tuple[Gap, ...] = ()
+    gaps: tuple[BuildGap, ...] = ()
     notes: tuple[str, ...] = ()
     namespace: str = ""
     """The namespace of objects that state none; empty for the user's."""
@@ -146,18 +146,18 @@ class Build(Record, dict=True, kw_only=True):
 
     def _deployed(self, item: Item) -> Item:
         """Return an object with the namespace, labels and annotations that it is deployed with."""
-        metadata = dict(mapping(item.value.get("metadata")))
+        metadata = dict(mapping_or_empty(item.value.get("metadata")))
         if self.namespace and not metadata.get("namespace") and is_namespaced(item) is not False:
             metadata["namespace"] = self.namespace
         annotations = dict(self.annotations)
         if self.sync_options:
-            own = str(mapping(metadata.get("annotations")).get(SYNC_OPTIONS) or "")
+            own = str(mapping_or_empty(metadata.get("annotations")).get(SYNC_OPTIONS) or "")
             overridden = tuple(start for start in _OVERRIDABLE if start in own)
             shared = [each for each in self.sync_options if not each.startswith(overridden)]
             annotations[INHERITED] = ",".join(each for each in shared if each not in own)
             annotations[SYNC_OPTIONS] = ",".join(filter(None, (own, *shared)))
         for key, marks in (("labels", self.labels), ("annotations", annotations)):
-            metadata |= {key: {**mapping(metadata.get(key)), **marks}} if marks else {}
+            metadata |= {key: {**mapping_or_empty(metadata.get(key)), **marks}} if marks else {}
         return replace(item, value={**item.value, "metadata": metadata})
 
     @cached_property
@@ -310,9 +310,9 @@ def items_in(
 ) -> Iterator[Item]:
     """Yield the objects of a text, also those in a List. Raises RenderError."""
     for document in parsed(content, name, as_kustomize=as_kustomize):
-        whole = mapping(document.value)
+        whole = mapping_or_empty(document.value)
         is_list = text_at(whole, "kind").endswith("List") and "items" in whole
-        for value in mappings(whole["items"]) if is_list else [whole]:
+        for value in mappings_in_list(whole["items"]) if is_list else [whole]:
             if "kind" in value:
                 place = document.places.get(id(value), (document.line, 1))
                 yield Item(value, Source(origin, *place) if origin else None)
@@ -323,20 +323,20 @@ def as_json(value: Any) -> bytes:
     return json.dumps(value, ensure_ascii=False, default=repr).encode(errors="replace")
 
 
-def mapping(value: Any) -> dict[str, Any]:
+def mapping_or_empty(value: Any) -> dict[str, Any]:
     """Return a value that should be a mapping, or else an empty one."""
     return value if isinstance(value, dict) else {}
 
 
-def texts(value: Any) -> list[str]:
+def strings_in(value: Any) -> list[str]:
     """Return the strings in a list."""
-    return [each for each in listed(value) if isinstance(each, str)]
+    return [each for each in list_or_empty(value) if isinstance(each, str)]
 
 
-def merged(layers: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
+def merge_values(layers: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
     """Merge mappings at any depth, as Helm merges values. The later one wins."""
     result: dict[str, Any] = {}
     for key, value in (pair for layer in layers for pair in layer.items()):
         both = isinstance(value, dict) and isinstance(result.get(key), dict)
-        result[key] = merged((result[key], value)) if both else value
+        result[key] = merge_values((result[key], value)) if both else value
     return result

@@ -14,7 +14,7 @@ from kschedx.model.repository.helm import HelmBuild
 from kschedx.model.repository.problems import ExcludedError
 from kschedx.model.repository.rendering import Output, Renderer, Rendering
 from kschedx.model.repository.repository import Rendered, Repository
-from kschedx.model.repository.tree import content_of, is_below, parent_of, within
+from kschedx.model.repository.tree import content_of, is_below, parent_folder, within
 from kschedx.model.snapshot.files.manifests import Unread, is_manifest
 from kschedx.model.snapshot.files.sources import MANIFEST_SUFFIXES
 from kschedx.model.snapshot.files.unrendered import CHART_FILE, declares_builds, hidden_folder_in
@@ -79,7 +79,7 @@ def _why_hidden(repository: Repository, path: str) -> str:
     if not around or not is_manifest(content_of(repository.tree, path)):
         return ""
     nearest = max(around, key=len)
-    hidden = hidden_folder_in(parent_of(relpath(path, nearest)))
+    hidden = hidden_folder_in(parent_folder(relpath(path, nearest)))
     if not hidden:
         return ""
     folder = repository.shown(within(nearest, hidden))
@@ -119,7 +119,7 @@ def _accounted_for(build: Build, output: Output, changed: set[str], renderer: Re
 
 
 def _is_of_every_chart(build: Build, path: str) -> bool:
-    is_beside_chart = within(parent_of(path), CHART_FILE) in build.origins
+    is_beside_chart = within(parent_folder(path), CHART_FILE) in build.origins
     return is_beside_chart and path.rpartition("/")[2] in _OF_EVERY_CHART
 
 

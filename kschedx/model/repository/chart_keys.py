@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from kschedx.model.ecosystem.chart_values import VALUE_KEYS
-from kschedx.model.repository.builds import mapping
+from kschedx.model.repository.builds import mapping_or_empty
 from kschedx.model.repository.plain_values import value_in
 from kschedx.model.snapshot.files.field_path import Address
 
@@ -35,7 +35,7 @@ def _words(text: str) -> set[str]:
 
 
 def _keys_named(values: Any, names: Sequence[str], address: Address = ()) -> Iterator[Address]:
-    for key, value in mapping(values).items():
+    for key, value in mapping_or_empty(values).items():
         if key in names:
             yield (*address, key)
         else:

@@ -21,12 +21,18 @@ from typing import Any, Final
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, field
 from kschedx.model.ecosystem.custom_resources import text_at
-from kschedx.model.repository.builds import as_json, first_mapping, mapping, merged, texts
+from kschedx.model.repository.builds import (
+    as_json,
+    first_mapping,
+    mapping_or_empty,
+    merge_values,
+    strings_in,
+)
 from kschedx.model.repository.downloads import Downloads, RemoteChart
 from kschedx.model.repository.problems import NotRenderedError, RenderError
 from kschedx.model.repository.programs import MAX_INPUT_BYTES
-from kschedx.model.repository.tree import MAX_FILES, ROOT, File, Tree, parent_of, within
-from kschedx.model.snapshot.custom_resources import mappings, value_at
+from kschedx.model.repository.tree import MAX_FILES, ROOT, File, Tree, parent_folder, within
+from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 from kschedx.model.snapshot.files.unrendered import CHART_FILE
 
 VALUES_FILE: Final = "values.yaml"
@@ -50,7 +56,7 @@ class Dependency(Record):
     def is_enabled(self, values: Mapping[str, Any]) -> bool:
         """Return what the conditions say, or else whether one of its tags is true."""
         conditions = [value_at(values, path) for path in self.conditions]
-        tags = [mapping(values.get("tags")).get(tag) for tag in self.tags]
+        tags = [mapping_or_empty(values.get("tags")).get(tag) for tag in self.tags]
         by_tags = any(each is True for each in tags) or all(each is not False for each in tags)
         return next((each for each in conditions if isinstance(each, bool)), by_tags)
 
@@ -71,7 +77,7 @@ class Chart(Record):
     def complete(self, downloads: Downloads, values: Mapping[str, Any]) -> dict[str, File]:
         """Return the files with the missing charts. Raises NotRenderedError."""
         files = dict(self.files)
-        values = merged((first_mapping(files.get(VALUES_FILE), VALUES_FILE), values))
+        values = merge_values((first_mapping(files.get(VALUES_FILE), VALUES_FILE), values))
         for dependency in self.missing:
             if dependency.is_enabled(values):
                 found = unpacked(downloads.chart(dependency.chart))
@@ -106,7 +112,9 @@ def local_chart(tree: Tree, folder: str, depth: int = 0) -> Chart:
             remote = RemoteChart(
                 repository, name, _locked(files, name) or text_at(wanted, "version")
             )
-            missing.append(Dependency(place, remote, conditions, tuple(texts(wanted.get("tags")))))
+            missing.append(
+                Dependency(place, remote, conditions, tuple(strings_in(wanted.get("tags"))))
+            )
             continue
         chart = local_chart(tree, other, depth + 1)
         files |= {within(place, path): file for path, file in chart.files.items()}
@@ -120,7 +128,7 @@ def local_chart(tree: Tree, folder: str, depth: int = 0) -> Chart:
 def chart_folders(tree: Tree) -> list[str]:
     """Return the folders of all charts in a repository; none if it has too many files."""
     with suppress(NotRenderedError):
-        return [parent_of(p) for p in tree.below(ROOT) if p.rpartition("/")[2] == CHART_FILE]
+        return [parent_folder(p) for p in tree.below(ROOT) if p.rpartition("/")[2] == CHART_FILE]
     return []
 
 
@@ -143,7 +151,7 @@ def _absent_dependencies(files: Mapping[str, File]) -> Iterator[dict[str, Any]]:
     paths = (path for path in files if re.fullmatch(rf"charts/[^/]+/{CHART_FILE}", path))
     present = {text_at(first_mapping(files[path], path), "name") for path in paths}
     for name in (CHART_FILE, "requirements.yaml"):
-        wanted = mappings(first_mapping(files.get(name), name).get("dependencies"))
+        wanted = mappings_in_list(first_mapping(files.get(name), name).get("dependencies"))
         names = [text_at(each, "name") for each in wanted]
         for each, its_name in zip(wanted, names, strict=True):
             if its_name not in present:
@@ -153,7 +161,9 @@ def _absent_dependencies(files: Mapping[str, File]) -> Iterator[dict[str, Any]]:
 
 
 def _locked(files: Mapping[str, File], name: str) -> str:
-    locked = mappings(first_mapping(files.get("Chart.lock"), "Chart.lock").get("dependencies"))
+    locked = mappings_in_list(
+        first_mapping(files.get("Chart.lock"), "Chart.lock").get("dependencies")
+    )
     return next((text_at(each, "version") for each in locked if each.get("name") == name), "")
 
 
@@ -162,7 +172,7 @@ def _local_dependency(tree: Tree, folder: str, wanted: Mapping[str, Any]) -> str
     name, repository = text_at(wanted, "name"), text_at(wanted, "repository")
     if repository.startswith("file://"):
         return within(folder, repository.removeprefix("file://"))
-    beside = within(parent_of(folder), name)
+    beside = within(parent_folder(folder), name)
     about = first_mapping(tree.file(within(beside, CHART_FILE)), CHART_FILE)
     fits = _is_in_range(text_at(about, "version"), text_at(wanted, "version"))
     return beside if beside != folder and about.get("name") == name and fits else None

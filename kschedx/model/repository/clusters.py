@@ -33,7 +33,7 @@ class Part(Record):
     name: Name
 
 
-class Cluster(Record):
+class ClusterBuilds(Record):
     """The builds that are deployed together. With a base, only those that the change touches."""
 
     name: str
@@ -92,7 +92,7 @@ def clusters_of(
     *,
     as_one: bool,
     destination: str | None,
-) -> list[Cluster]:
+) -> list[ClusterBuilds]:
     """Return a cluster for each root, destination and environment, or `as_one` a single one.
 
     `namespace` is that of the objects which state none.
@@ -109,13 +109,13 @@ def clusters_of(
     _require_destination(roots, destination, is_needed=as_one)
     if as_one:
         _require_one_cluster(repository, roots)
-        return [Cluster("", tuple(part for parts in groups.values() for part in parts))]
+        return [ClusterBuilds("", tuple(part for parts in groups.values() for part in parts))]
     clusters = []
     for (root_folder, to), parts in groups.items():
         for folder, own_parts in _without_rivals(root_folder, parts, namespace):
             shown = repository.shown(folder)
-            clusters.append(Cluster(f"{shown} ({to})" if to else shown, own_parts, to))
-    return clusters or [Cluster("", ())]
+            clusters.append(ClusterBuilds(f"{shown} ({to})" if to else shown, own_parts, to))
+    return clusters or [ClusterBuilds("", ())]
 
 
 def _without_rivals(

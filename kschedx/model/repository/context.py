@@ -16,7 +16,7 @@ from kschedx.model.repository.tree import Tree, within
 ASSUMED_OWN: Final = "git has no remote here, so a source whose path exists is taken for this one"
 
 
-class Tools(Record):
+class BuildTools(Record):
     """What is the same for all builds of a run."""
 
     downloads: Downloads
@@ -38,7 +38,7 @@ class Context(Record):
     """A version of the repository, and the objects that are rendered from it so far."""
 
     tree: Tree
-    tools: Tools
+    tools: BuildTools
     find: Callable[[Name], Item | None]
     """The function that gives an object. It raises NotYetError while one may still come."""
     note: Callable[[str], None]

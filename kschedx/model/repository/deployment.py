@@ -4,13 +4,13 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from kschedx.model.ecosystem.custom_resources import text_at
-from kschedx.model.repository.clusters import Cluster, Part
-from kschedx.model.repository.context import Tools
+from kschedx.model.repository.clusters import ClusterBuilds, Part
+from kschedx.model.repository.context import BuildTools
 from kschedx.model.repository.references import refers_to
 from kschedx.model.repository.repository import Rendered, Repository
 from kschedx.model.repository.roots import FOLDER, objects_in
-from kschedx.model.repository.tree import ROOT, parent_of
-from kschedx.model.snapshot.custom_resources import mappings, value_at
+from kschedx.model.repository.tree import ROOT, parent_folder
+from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 from kschedx.model.snapshot.files.unrendered import CHART, KUSTOMIZATION_FILES
 
 _DEPLOYERS: Final = ("Application", "ApplicationSet", "Kustomization")
@@ -19,7 +19,9 @@ _DEPLOYERS: Final = ("Application", "ApplicationSet", "Kustomization")
 class DeployedParts:
     """The folders that the objects of Flux and Argo CD, and the kustomizations, stand for."""
 
-    def __init__(self, repository: Repository, roots: Sequence[Rendered], tools: Tools) -> None:
+    def __init__(
+        self, repository: Repository, roots: Sequence[Rendered], tools: BuildTools
+    ) -> None:
         self._repository = repository
         self._references = repository.references(roots, tools)
         builds = [build for each in roots for build in each.new.builds.values()]
@@ -29,7 +31,7 @@ class DeployedParts:
         )
         self._remote_charts = {name for item in items for name in _charts_of(item.spec)}
 
-    def undeployed_files(self, cluster: Cluster) -> set[str]:
+    def undeployed_files(self, cluster: ClusterBuilds) -> set[str]:
         """Return the files that only the undeployed builds of a cluster read, as they are shown."""
         idle, deployed = set[str](), set[str]()
         for part in cluster.parts:
@@ -52,7 +54,7 @@ class DeployedParts:
         if part.name.kind == CHART and folder.rpartition("/")[2] in self._remote_charts:
             return False
         while folder != ROOT:
-            folder = parent_of(folder)
+            folder = parent_folder(folder)
             if not set(KUSTOMIZATION_FILES).isdisjoint(self._repository.tree.names(folder)):
                 # That kustomization leaves it out. But an overlay may lie below its own base.
                 return not (is_plain or self._has_deploy_tool)
@@ -63,5 +65,9 @@ class DeployedParts:
 
 def _charts_of(spec: Mapping[str, Any]) -> list[str]:
     """Return the names of the charts that an Application or a HelmRelease takes from a registry."""
-    sources = spec.get("source"), *mappings(spec.get("sources")), value_at(spec, "chart.spec")
+    sources = (
+        spec.get("source"),
+        *mappings_in_list(spec.get("sources")),
+        value_at(spec, "chart.spec"),
+    )
     return [text_at(source, "chart") for source in sources]

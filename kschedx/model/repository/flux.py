@@ -16,7 +16,14 @@ from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.ecosystem.deploy_tools import FLUX
 from kschedx.model.ecosystem.tool_options import FLUX_FORCE, INHERITED
-from kschedx.model.repository.builds import Build, Item, KeptField, Name, mapping, texts
+from kschedx.model.repository.builds import (
+    Build,
+    Item,
+    KeptField,
+    Name,
+    mapping_or_empty,
+    strings_in,
+)
 from kschedx.model.repository.context import Context, source_path
 from kschedx.model.repository.flux_sources import (
     content_of,
@@ -25,11 +32,11 @@ from kschedx.model.repository.flux_sources import (
     source_tree,
 )
 from kschedx.model.repository.kustomize import Collector, kustomization_in, with_named
-from kschedx.model.repository.plain_values import written
+from kschedx.model.repository.plain_values import format_scalar
 from kschedx.model.repository.problems import RenderError
 from kschedx.model.repository.tree import IgnoringTree, Tree, within
 from kschedx.model.repository.variables import Variables
-from kschedx.model.snapshot.custom_resources import listed, mappings, value_at
+from kschedx.model.snapshot.custom_resources import list_or_empty, mappings_in_list, value_at
 from kschedx.model.snapshot.snapshot import Source
 
 
@@ -38,7 +45,7 @@ def kustomization(item: Item, source: Source, context: Context) -> list[Build]:
     spec, variables = item.spec, _variables(item, context)
     # The Kustomization that deploys itself may get its path from its own variables.
     path = source_path((variables or Variables({})).in_text(text_at(spec, "path")))
-    tree = source_tree(item, mapping(spec.get("sourceRef")), path, context)
+    tree = source_tree(item, mapping_or_empty(spec.get("sourceRef")), path, context)
     if not tree.is_folder(path):
         raise RenderError(f"its path {path} does not exist")
     found = kustomization_in(tree, path)
@@ -49,12 +56,12 @@ def kustomization(item: Item, source: Source, context: Context) -> list[Build]:
         "nameSuffix": "nameSuffix",
     }
     value |= {own: spec[field] for field, own in fields.items() if spec.get(field)}
-    components = texts(spec.get("components"))
+    components = strings_in(spec.get("components"))
     if spec.get("ignoreMissingComponents"):
         components = [each for each in components if tree.is_folder(within(path, each))]
-    value["components"] = [*listed(value.get("components")), *components]
-    value["patches"] = [*listed(value.get("patches")), *patches_of(spec)]
-    value["images"] = with_named(value.get("images"), mappings(spec.get("images")))
+    value["components"] = [*list_or_empty(value.get("components")), *components]
+    value["patches"] = [*list_or_empty(value.get("patches")), *patches_of(spec)]
+    value["images"] = with_named(value.get("images"), mappings_in_list(spec.get("images")))
     downloads, server = context.tools.downloads, context.tools.server
     build = Collector(downloads, server).build(tree, path, value, item.name, source)
     if isinstance(build.refusal, RenderError) and isinstance(tree, IgnoringTree):
@@ -72,7 +79,7 @@ def kustomization(item: Item, source: Source, context: Context) -> list[Build]:
             destination=destination_of(spec),
             prunes=bool(spec.get("prune")),
             labels=marks_of(item, FLUX.mark),
-            annotations=mapping(value_at(spec, "commonMetadata.annotations")) | forced,
+            annotations=mapping_or_empty(value_at(spec, "commonMetadata.annotations")) | forced,
             kept_fields=tuple(_kept_fields(spec)),
             creates_namespace=False,
             needs_namespaces=True,
@@ -86,7 +93,7 @@ def prunes_when_removed(item: Item) -> bool:
     Upstream: finalizerShouldDeleteResources in kustomize-controller.
     """
     labels, annotations = (
-        {key: str(text) for key, text in mapping(value_at(item.value, path)).items()}
+        {key: str(text) for key, text in mapping_or_empty(value_at(item.value, path)).items()}
         for path in ("metadata.labels", "metadata.annotations")
     )
     metadata = ObjectMeta(labels=labels, annotations=annotations)
@@ -98,23 +105,23 @@ def prunes_when_removed(item: Item) -> bool:
 
 def _kept_fields(spec: Mapping[str, Any]) -> Iterator[KeptField]:
     """Yield the fields of `ignore`. A target with a pattern or a selector may be any object."""
-    for rule in mappings(spec.get("ignore")):
+    for rule in mappings_in_list(spec.get("ignore")):
         words = (text_at(rule, f"target.{key}") for key in ("kind", "namespace", "name"))
         objects = Name(*(word if word.replace("-", "").isalnum() else "" for word in words))
-        for path in texts(rule.get("paths")):
+        for path in strings_in(rule.get("paths")):
             yield KeptField("*", objects, path.replace("/", ".").strip("."))
 
 
 def patches_of(spec: Mapping[str, Any]) -> list[dict[str, Any]]:
     """Return the patches of a Kustomization or a post-renderer, which cannot name a file."""
-    patches = mappings(spec.get("patches"))
+    patches = mappings_in_list(spec.get("patches"))
     return [{key: each[key] for key in ("patch", "target") if key in each} for each in patches]
 
 
 def marks_of(item: Item, mark: str) -> dict[str, str]:
     """Return the labels that Flux puts on each object."""
     own = {mark: item.name.name, f"{mark}space": item.name.namespace}
-    return mapping(value_at(item.spec, "commonMetadata.labels")) | own
+    return mapping_or_empty(value_at(item.spec, "commonMetadata.labels")) | own
 
 
 def destination_of(spec: Mapping[str, Any]) -> str:
@@ -138,9 +145,9 @@ def _resources(tree: Tree, top: str) -> Iterator[str]:
 
 def _variables(item: Item, context: Context) -> Variables | None:
     """Return the variables of a Kustomization; None if it has none, as nothing is then replaced."""
-    settings, is_complete = mapping(item.spec.get("postBuild")), True
+    settings, is_complete = mapping_or_empty(item.spec.get("postBuild")), True
     values: dict[str, str | None] = {}
-    for reference in mappings(settings.get("substituteFrom")):
+    for reference in mappings_in_list(settings.get("substituteFrom")):
         found = context.find(referenced(item, reference))
         if found is None:
             is_complete &= is_taken_as_absent(reference, context)
@@ -148,6 +155,9 @@ def _variables(item: Item, context: Context) -> Variables | None:
             values |= dict.fromkeys(content_of(found))
         else:
             values |= {key: text.replace("\n", "") for key, text in content_of(found).items()}
-    values |= {key: written(value) for key, value in mapping(settings.get("substitute")).items()}
+    values |= {
+        key: format_scalar(value)
+        for key, value in mapping_or_empty(settings.get("substitute")).items()
+    }
     is_used = values or not is_complete or settings.get("substituteStrategy") == "Always"
     return Variables(values, is_complete) if is_used else None

@@ -21,8 +21,8 @@ from kschedx.model.repository.builds import (
     as_json,
     first_mapping,
     items_in,
-    mapping,
-    texts,
+    mapping_or_empty,
+    strings_in,
 )
 from kschedx.model.repository.charts import VALUES_FILE, Chart, local_chart, remote_chart
 from kschedx.model.repository.context import Context, source_path
@@ -41,7 +41,7 @@ from kschedx.model.repository.plain_values import value_in, with_part
 from kschedx.model.repository.problems import OutOfReachError, RenderError
 from kschedx.model.repository.programs import ProgramError
 from kschedx.model.repository.tree import ROOT, File
-from kschedx.model.snapshot.custom_resources import mappings, steps_of, value_at
+from kschedx.model.snapshot.custom_resources import mappings_in_list, split_path, value_at
 from kschedx.model.snapshot.files.unrendered import KUSTOMIZATION_FILES
 from kschedx.model.snapshot.snapshot import Source
 
@@ -104,7 +104,10 @@ def helm_release(item: Item, source: Source, context: Context) -> list[Build]:
     spec, target = item.spec, text_at(item.spec, "targetNamespace")
     chart, files = _chart(item, context)
     values, options, secrets = _values_from(item, context)
-    renderers = (mapping(each.get("kustomize")) for each in mappings(spec.get("postRenderers")))
+    renderers = (
+        mapping_or_empty(each.get("kustomize"))
+        for each in mappings_in_list(spec.get("postRenderers"))
+    )
     release = text_at(spec, "releaseName") or _short(f"{target}-{item.name.name}".removeprefix("-"))
     without_hooks = [action for action in _ACTIONS if value_at(spec, f"{action}.disableHooks")]
     build = FluxRelease(
@@ -115,7 +118,7 @@ def helm_release(item: Item, source: Source, context: Context) -> list[Build]:
         namespace=target or item.name.namespace or context.tools.namespace,
         creates_namespace=not target or bool(value_at(spec, "install.createNamespace")),
         server=context.tools.server,
-        values=(*files, *values, File(as_json(mapping(spec.get("values"))))),
+        values=(*files, *values, File(as_json(mapping_or_empty(spec.get("values"))))),
         options=options,
         has_defaults=not files,
         values_field=("spec", "values"),
@@ -127,7 +130,8 @@ def helm_release(item: Item, source: Source, context: Context) -> list[Build]:
         destination=destination_of(spec),
         prunes=True,
         labels=marks_of(item, FLUX_RELEASE.mark),
-        annotations=mapping(value_at(spec, "commonMetadata.annotations")) | {RELEASE_NAME: release},
+        annotations=mapping_or_empty(value_at(spec, "commonMetadata.annotations"))
+        | {RELEASE_NAME: release},
     )
     return [build.with_files()]
 
@@ -140,8 +144,8 @@ def _short(release: str) -> str:
 
 def _chart(item: Item, context: Context) -> tuple[Chart, list[File]]:
     """Return a release's chart, and the files that replace its default values."""
-    spec = mapping(value_at(item.spec, "chart.spec"))
-    if reference := mapping(item.spec.get("chartRef")):
+    spec = mapping_or_empty(value_at(item.spec, "chart.spec"))
+    if reference := mapping_or_empty(item.spec.get("chartRef")):
         name = referenced(item, reference)
         if name.kind == "ExternalArtifact":
             return local_chart(source_tree(item, reference, ROOT, context), ROOT), []
@@ -151,8 +155,8 @@ def _chart(item: Item, context: Context) -> tuple[Chart, list[File]]:
             repository, _, chart = text_at(spec, "url").rpartition("/")
             version = text_at(spec, "ref.semver") or text_at(spec, "ref.tag").replace("_", "+")
             return remote_chart(RemoteChart(repository, chart, version)), []
-    reference, chart = mapping(spec.get("sourceRef")), text_at(spec, "chart")
-    paths = texts(spec.get("valuesFiles"))
+    reference, chart = mapping_or_empty(spec.get("sourceRef")), text_at(spec, "chart")
+    paths = strings_in(spec.get("valuesFiles"))
     if reference.get("kind") == "HelmRepository":
         url = text_at(find_source(referenced(item, reference), context).spec, "url")
         if paths not in ([], ["values.yaml"]):
@@ -168,7 +172,7 @@ def _chart(item: Item, context: Context) -> tuple[Chart, list[File]]:
 def _values_from(item: Item, context: Context) -> tuple[list[File], list[str], frozenset[str]]:
     """Return the files and the options for `valuesFrom`, and the secrets in them."""
     files, options, secrets = list[File](), dict[str, str](), set[str]()
-    for reference in mappings(item.spec.get("valuesFrom")):
+    for reference in mappings_in_list(item.spec.get("valuesFrom")):
         kind, path = text_at(reference, "kind"), text_at(reference, "targetPath")
         if path and kind == "Secret":  # a single value, such as a password
             options[path] = f"--set-string={path}={UNKNOWN_VALUE}"
@@ -183,8 +187,8 @@ def _values_from(item: Item, context: Context) -> tuple[list[File], list[str], f
             if kind == "Secret":
                 secrets.update(re.findall(r"""(?m)(?:: +|- +)["']?(.*?)["']?$""", text))
     # Below the top, Flux writes a target path into the mappings of `values` themselves.
-    inline = mapping(item.spec.get("values"))
-    kept = (o for path, o in options.items() if steps_of(path)[1:] or not _sets(inline, path))
+    inline = mapping_or_empty(item.spec.get("values"))
+    kept = (o for path, o in options.items() if split_path(path)[1:] or not _sets(inline, path))
     return files, list(kept), frozenset(secrets)
 
 

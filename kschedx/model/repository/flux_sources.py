@@ -16,14 +16,14 @@ from typing import Any, Final
 from kschedx.base.path_patterns import matches
 from kschedx.base.words import printable
 from kschedx.model.ecosystem.custom_resources import text_at
-from kschedx.model.repository.builds import Item, Name, mapping, texts
+from kschedx.model.repository.builds import Item, Name, mapping_or_empty, strings_in
 from kschedx.model.repository.context import Context
 from kschedx.model.repository.git import repository_name
-from kschedx.model.repository.plain_values import written
+from kschedx.model.repository.plain_values import format_scalar
 from kschedx.model.repository.problems import OutOfReachError, RenderError
 from kschedx.model.repository.source_fields import FIELDS, require_read
 from kschedx.model.repository.tree import ROOT, CopiedTree, IgnoringTree, Tree, within
-from kschedx.model.snapshot.custom_resources import mappings
+from kschedx.model.snapshot.custom_resources import mappings_in_list
 
 OWN_NAME: Final = "flux-system"
 """The GitRepository that Flux's installation creates, so that the repository may lack it."""
@@ -35,13 +35,17 @@ _IGNORED: Final = """.github/ .circleci/ .travis.yml .gitlab-ci.yml appveyor.yml
 
 def content_of(item: Item) -> dict[str, str]:
     """Return the entries of a ConfigMap or a Secret."""
-    entries = {key: written(value) for key, value in mapping(item.value.get("data")).items()}
+    entries = {
+        key: format_scalar(value) for key, value in mapping_or_empty(item.value.get("data")).items()
+    }
     if item.name.kind == "Secret" and "sops" not in item.value:
         try:
             entries = {k: base64.b64decode(v).decode(errors="replace") for k, v in entries.items()}
         except ValueError as error:
             raise RenderError(f"{item.name} is not valid base64") from error
-    return entries | {k: written(v) for k, v in mapping(item.value.get("stringData")).items()}
+    return entries | {
+        k: format_scalar(v) for k, v in mapping_or_empty(item.value.get("stringData")).items()
+    }
 
 
 def is_taken_as_absent(reference: Mapping[str, Any], context: Context) -> bool:
@@ -121,7 +125,7 @@ def source_tree(item: Item, reference: Mapping[str, Any], path: str, context: Co
         pins = [text_at(spec, f"ref.{key}") for key in _PINS]
         revision = next(filter(None, pins), text_at(spec, "ref.branch"))
         tree = context.repository(text_at(spec, "url"), revision, path, is_pinned=any(pins))
-    return _archived(tree, tuple(texts(spec.get("sparseCheckout"))), text_at(spec, "ignore"))
+    return _archived(tree, tuple(strings_in(spec.get("sparseCheckout"))), text_at(spec, "ignore"))
 
 
 @lru_cache(maxsize=64)  # charts are cached by their tree
@@ -133,10 +137,14 @@ def _archived(tree: Tree, folders: tuple[str, ...], ignore: str) -> Tree:
 
 def _artifact(generator: Item, name: Name, context: Context) -> Tree:
     """Return the files that an ArtifactGenerator copies into an artifact."""
-    sources = {text_at(each, "alias"): each for each in mappings(generator.spec.get("sources"))}
-    artifacts = (a for a in mappings(generator.spec.get("artifacts")) if a.get("name") == name.name)
+    sources = {
+        text_at(each, "alias"): each for each in mappings_in_list(generator.spec.get("sources"))
+    }
+    artifacts = (
+        a for a in mappings_in_list(generator.spec.get("artifacts")) if a.get("name") == name.name
+    )
     files: dict[str, tuple[Tree, str]] = {}
-    for rule in mappings(next(artifacts, {}).get("copy")):
+    for rule in mappings_in_list(next(artifacts, {}).get("copy")):
         alias, _, pattern = text_at(rule, "from").removeprefix("@").partition("/")
         if rule.get("strategy", "Overwrite") != "Overwrite" or alias not in sources:
             raise OutOfReachError("an artifact that merges or extracts files is not built")
@@ -144,7 +152,7 @@ def _artifact(generator: Item, name: Name, context: Context) -> Tree:
             raise OutOfReachError("an artifact that is made of another one is not built")
         tree, to = source_tree(generator, sources[alias], ROOT, context), text_at(rule, "to")
         for path, copy in _copies(tree, pattern, to.removeprefix("@artifact/")):
-            if not any(matches(path, each) for each in texts(rule.get("exclude"))):
+            if not any(matches(path, each) for each in strings_in(rule.get("exclude"))):
                 files[within(ROOT, copy)] = tree, path
     return CopiedTree(files)
 

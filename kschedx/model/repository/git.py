@@ -16,9 +16,9 @@ from kschedx.base.words import printable
 from kschedx.model.repository.masking import safe_message
 from kschedx.model.repository.problems import NotRenderedError, RenderError
 from kschedx.model.repository.programs import ProgramError, find_program, run
-from kschedx.model.repository.tree import Entry, File, ListedTree, Tree, content_of
+from kschedx.model.repository.tree import File, ListedTree, Tree, TreeEntry, content_of
 
-_ENTRIES: Final = {b"100": Entry.FILE, b"120": Entry.LINK}
+_ENTRIES: Final = {b"100": TreeEntry.FILE, b"120": TreeEntry.LINK}
 """The entries by the start of their mode. A submodule is left out."""
 _ADDRESS: Final = lazy_compile(
     r"(?:[a-z+]+://)?(?:[^/@]*@)?(?P<host>[^/:]+)(?::\d+(?=/))?[:/]+(?P<path>.*?)(?:\.git)?/*"
@@ -118,7 +118,7 @@ class Commit(ListedTree):
         return None
 
 
-def _listed(output: bytes) -> Iterator[tuple[str, Entry, str]]:
+def _listed(output: bytes) -> Iterator[tuple[str, TreeEntry, str]]:
     for line in filter(None, output.split(b"\0")):
         about, _, name = line.partition(b"\t")
         mode, _, blob = about.split()

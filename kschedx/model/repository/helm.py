@@ -18,8 +18,8 @@ from kschedx.model.repository.builds import (
     as_json,
     first_mapping,
     items_in,
-    merged,
-    texts,
+    merge_values,
+    strings_in,
 )
 from kschedx.model.repository.charts import VALUES_FILE, Chart
 from kschedx.model.repository.downloads import Downloads
@@ -124,7 +124,7 @@ class HelmBuild(Build, dict=True, kw_only=True):
             for key in reversed(path.split(".")):
                 value = {key: value}
             layers.append(value)
-        return merged(layers)
+        return merge_values(layers)
 
     def render(self, downloads: Downloads) -> list[Item]:
         if "${" in self.release + self.namespace:
@@ -263,7 +263,7 @@ def _unless_different(one: Item, other: Item) -> Item:
 
 def capability_options(settings: Mapping[str, Any]) -> list[str]:
     """Return the options for `apiVersions` and `kubeVersion`, which kustomize and Argo CD have."""
-    options = [f"--api-versions={each}" for each in texts(settings.get("apiVersions"))]
+    options = [f"--api-versions={each}" for each in strings_in(settings.get("apiVersions"))]
     version = text_at(settings, "kubeVersion")
     return [*options, f"--kube-version={version}"] if version else options
 

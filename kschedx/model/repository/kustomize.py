@@ -19,22 +19,22 @@ from urllib.parse import parse_qs
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import cached_property, field, replace
-from kschedx.base.words import agree, join_names, printable
+from kschedx.base.words import inflect, join_names, printable
 from kschedx.model.api.release import Release
 from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.repository.absent_files import AbsentFiles
 from kschedx.model.repository.builds import (
     Build,
-    Gap,
+    BuildGap,
     Item,
     Name,
     as_json,
     first_mapping,
     is_namespaced,
     items_in,
-    mapping,
+    mapping_or_empty,
     parsed,
-    texts,
+    strings_in,
 )
 from kschedx.model.repository.charts import VALUES_FILE, local_chart, remote_chart
 from kschedx.model.repository.downloads import Downloads, RemoteChart
@@ -54,9 +54,9 @@ from kschedx.model.repository.programs import (
     temporary_copy,
 )
 from kschedx.model.repository.source_fields import require_read, spelling, unread_fields
-from kschedx.model.repository.tree import ROOT, File, Tree, parent_of, within
+from kschedx.model.repository.tree import ROOT, File, Tree, parent_folder, within
 from kschedx.model.repository.variables import Variables
-from kschedx.model.snapshot.custom_resources import listed, mappings
+from kschedx.model.snapshot.custom_resources import list_or_empty, mappings_in_list
 from kschedx.model.snapshot.files.kustomization_paths import (
     FILES,
     FILES_OF_PLUGIN,
@@ -178,15 +178,15 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
         doubt = ""
         if self.variables is not None:
             if names := self.variables.undefined_in(text):
-                subject = f"{join_names(names)} {agree(len(names), 'is', 'are')}"
+                subject = f"{join_names(names)} {inflect(len(names), 'is', 'are')}"
                 doubt = f"{subject} not defined, which Flux refuses since kustomize-controller 1.9"
             text = self.variables.in_object(text)
         return (replace(self._placed(item), doubt=doubt) for item in items_in(text, str(self.name)))
 
     def _placed(self, item: Item) -> Item:
         """Replace the annotation that names an object's file by a place in the repository."""
-        metadata = dict(mapping(item.value.get("metadata")))
-        annotations = dict(mapping(metadata.pop("annotations", None)))
+        metadata = dict(mapping_or_empty(item.value.get("metadata")))
+        annotations = dict(mapping_or_empty(metadata.pop("annotations", None)))
         origin = first_mapping(File(str(annotations.pop(_ORIGIN, "")).encode()), _ORIGIN)
         metadata |= {"annotations": annotations} if annotations else {}
         path = text_at(origin, "path") or text_at(origin, "configuredIn")
@@ -251,7 +251,7 @@ class Collector:
         self._rewritten: dict[str, bytes] = {}
         self._resources: set[str] = set()
         self._charts: dict[str, HelmBuild] = {}
-        self._gaps: list[Gap] = []
+        self._gaps: list[BuildGap] = []
         self._secrets: set[str] = set()
         self._refusal: NotRenderedError | None = None
 
@@ -261,7 +261,7 @@ class Collector:
         """Return the build of a folder, whose kustomization is `value` in place of its own."""
         found = kustomization_in(tree, folder)
         path = found[0] if found else within(folder, KUSTOMIZATION_FILES[0])
-        with_origins = [*texts(value.get("buildMetadata")), "originAnnotations"]
+        with_origins = [*strings_in(value.get("buildMetadata")), "originAnnotations"]
         self._kustomization(_Place(tree, ROOT, path), {**value, "buildMetadata": with_origins})
         return KustomizeBuild(
             name=name,
@@ -292,7 +292,10 @@ class Collector:
                 written[key] = [self._without_urls(place, each) for each in written[key]]
         self._keep_named_files(place, written, FILES)
         home = text_at(written.pop("helmGlobals", None), "chartHome")
-        charts = [{**entry, "chartHome": home} for entry in mappings(written.pop("helmCharts", []))]
+        charts = [
+            {**entry, "chartHome": home}
+            for entry in mappings_in_list(written.pop("helmCharts", []))
+        ]
         for key, entries in written.items():
             if key in (*RESOURCES, *PLUGINS):
                 written[key] = list(self._entries(place, key, entries, charts))
@@ -300,7 +303,7 @@ class Collector:
             with self._going_on():
                 if path := self._helm_chart(place, number, entry, text_at(written, "namespace")):
                     written["resources"] = [
-                        *listed(written.get("resources")),
+                        *list_or_empty(written.get("resources")),
                         place.reference(path),
                     ]
         written.setdefault("resources", [])
@@ -322,7 +325,7 @@ class Collector:
             self._refusal = self._refusal or RenderError(
                 f"{key} of {place.path} is no list of paths"
             )
-        for entry in texts(entries):
+        for entry in strings_in(entries):
             with self._going_on():
                 try:
                     is_plugin = key in PLUGINS
@@ -338,7 +341,7 @@ class Collector:
 
     def _without_urls(self, place: _Place, generator: Any) -> Any:
         """Return a generator without its remote files, on which no other object depends."""
-        files = texts(mapping(generator).get("files"))
+        files = strings_in(mapping_or_empty(generator).get("files"))
         local = [entry for entry in files if "://" not in entry]
         if local == files:
             return generator
@@ -346,7 +349,7 @@ class Collector:
         return {**generator, "files": local}
 
     def _add_gap(self, place: _Place, why: str) -> None:
-        self._gaps.append(Gap(self._files.get(place.copy, File(b"")).origin, why))
+        self._gaps.append(BuildGap(self._files.get(place.copy, File(b"")).origin, why))
 
     def _resource(self, place: _Place, entry: str) -> str:
         if _REMOTE_FILE.fullmatch(entry):
@@ -397,7 +400,7 @@ class Collector:
         self, place: _Place, entry: str, depth: int = 0
     ) -> Iterator[dict[str, Any]]:
         if "\n" in entry or entry.startswith("{"):
-            yield from mappings([each.value for each in parsed(entry.encode(), place.path)])
+            yield from mappings_in_list([each.value for each in parsed(entry.encode(), place.path)])
             return
         if _URL.match(entry) or depth > len(PLUGINS):
             raise OutOfReachError(_PLUGIN)
@@ -407,11 +410,11 @@ class Collector:
                 raise OutOfReachError(_PLUGIN)
             inner = _Place(target.tree, target.mount, found[0])
             self._keep_kustomization(inner)
-            for each in texts(found[1].get("resources")):
+            for each in strings_in(found[1].get("resources")):
                 yield from self._plugin_settings(inner, each, depth + 1)
         else:
             content = self._require(target, place).content
-            yield from mappings([each.value for each in parsed(content, target.path)])
+            yield from mappings_in_list([each.value for each in parsed(content, target.path)])
 
     def _keep_named_files(
         self, place: _Place, value: Mapping[str, Any], keys: Sequence[str], owner: str = ""
@@ -487,12 +490,14 @@ class Collector:
     ) -> list[File]:
         """Return the files of values for an entry of `helmCharts`, of which a later one wins."""
         first = [self._values(place, each) for each in texts_in(entry, ("valuesfile",))]
-        inline = mapping(entry.get("valuesInline"))
+        inline = mapping_or_empty(entry.get("valuesInline"))
         way, own = entry.get("valuesMerge") if inline else "", File(as_json(inline))
         if way == "merge" and not (first or defaults):
             raise OutOfReachError("files of values within a remote chart are not read")
         orders = {"merge": [own, *(first or filter(None, [defaults]))], "replace": [own]}
-        more = (self._values(place, each) for each in texts(entry.get("additionalValuesFiles")))
+        more = (
+            self._values(place, each) for each in strings_in(entry.get("additionalValuesFiles"))
+        )
         return [*orders.get(str(way), [*first, own]), *more]
 
     def _values(self, place: _Place, entry: str) -> File:
@@ -544,11 +549,11 @@ class _Place:
         """The path in the temporary copy."""
 
     def beside(self, entry: str) -> _Place:
-        return _Place(self.tree, self.mount, within(parent_of(self.path), entry))
+        return _Place(self.tree, self.mount, within(parent_folder(self.path), entry))
 
     def reference(self, copy: str) -> str:
         """Return how this kustomization names a path. With "./", it is never read as a URL."""
-        folder = parent_of(self.copy)
+        folder = parent_folder(self.copy)
         if copy.startswith(f"{folder}/"):  # the usual case, for which relpath is slow
             return f".{copy.removeprefix(folder)}"
         return f"./{relpath(f'/{copy}', f'/{folder}')}"
@@ -560,7 +565,7 @@ def _mount_for(key: str) -> str:
 
 def with_named(entries: Any, changes: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
     """Return a list such as `images`, in which each change updates the entry of its name."""
-    by_name = {text_at(each, "name"): each for each in mappings(entries)}
+    by_name = {text_at(each, "name"): each for each in mappings_in_list(entries)}
     for change in changes:
         by_name[text_at(change, "name")] = {**by_name.get(text_at(change, "name"), {}), **change}
     return list(by_name.values())

@@ -11,8 +11,8 @@ from kschedx.base.words import join_names, printable
 from kschedx.model.ecosystem.custom_resources import makes_pods, text_at
 from kschedx.model.ecosystem.deploy_tools import ARGO_CD, ARGO_CD_DELETION, FLUX, FLUX_RELEASE
 from kschedx.model.ecosystem.tool_options import ARGO_CD_SERVER_SIDE
-from kschedx.model.repository.builds import Build, Item, Name, PlainFiles, as_json, mapping
-from kschedx.model.repository.clusters import Cluster, Part, shown_name
+from kschedx.model.repository.builds import Build, Item, Name, PlainFiles, as_json, mapping_or_empty
+from kschedx.model.repository.clusters import ClusterBuilds, Part, shown_name
 from kschedx.model.repository.helm import HelmBuild
 from kschedx.model.repository.problems import (
     UNKNOWN_VARIABLE,
@@ -58,13 +58,13 @@ class ManifestReader:
         self._skips_strays = skips_others or any(root.tool != FOLDER for root in repository.roots)
 
     def read(
-        self, cluster: Cluster, others: Sequence[Document] = (), around: Around = ()
+        self, cluster: ClusterBuilds, others: Sequence[Document] = (), around: Around = ()
     ) -> Manifests:
         """Return a cluster's manifests. Raises KschedxError for a named file that is not valid."""
         return self._manifests([(p.rendered.new, p.name) for p in cluster.parts], others, around)
 
     def read_change(
-        self, cluster: Cluster, new: Manifests, around: Around = ()
+        self, cluster: ClusterBuilds, new: Manifests, around: Around = ()
     ) -> tuple[Manifests, Manifests]:
         """Return the new manifests without the errors that the base has too, and the base."""
         broken = {each.folder for each in new.unrendered if each.tool == FILE}
@@ -88,7 +88,7 @@ class ManifestReader:
                     source = self.shown(error.source)
                     yield Unrendered(FILE, source.file, source, _located(str(error), path)[1])
 
-    def _unchanged_plain_files(self, cluster: Cluster) -> Iterator[str]:
+    def _unchanged_plain_files(self, cluster: ClusterBuilds) -> Iterator[str]:
         for part in (part for part in cluster.parts if part.name.kind == FOLDER):
             versions = part.rendered.new, part.rendered.old
             new, old = (each.builds.get(part.name) if each else None for each in versions)
@@ -96,7 +96,9 @@ class ManifestReader:
                 same = new.files.items() & old.files.items()
                 yield from (self._repository.shown(path) for path, _ in same)
 
-    def _read_base(self, cluster: Cluster, broken: Collection[str], around: Around) -> Manifests:
+    def _read_base(
+        self, cluster: ClusterBuilds, broken: Collection[str], around: Around
+    ) -> Manifests:
         """Return the manifests before the change, as far as they can be rendered and read.
 
         What the change leaves unknown, such as its `broken` files, is left out: it is not deleted.
@@ -124,7 +126,7 @@ class ManifestReader:
             manifests, written=written, unrendered=failed, deployers=deployers, documents=documents
         )
 
-    def _failures_of_base(self, cluster: Cluster) -> Iterator[Unrendered]:
+    def _failures_of_base(self, cluster: ClusterBuilds) -> Iterator[Unrendered]:
         for part in cluster.parts:
             old = part.rendered.old
             if old and part.name in old.outputs:
@@ -313,7 +315,7 @@ def _deployer_name(build: Name) -> str:
     return re.sub(r", source \d+$", "", str(build))
 
 
-def _removed_kustomizations(cluster: Cluster) -> Iterator[ManifestKey]:
+def _removed_kustomizations(cluster: ClusterBuilds) -> Iterator[ManifestKey]:
     """Yield the Kustomizations of Flux that only the base has, if their objects are known."""
     for part in cluster.parts:
         old, name = part.rendered.old, part.name
@@ -323,7 +325,7 @@ def _removed_kustomizations(cluster: Cluster) -> Iterator[ManifestKey]:
 
 
 def _with_deletions(
-    deployers: Mapping[ManifestKey, Deployer], cluster: Cluster
+    deployers: Mapping[ManifestKey, Deployer], cluster: ClusterBuilds
 ) -> dict[ManifestKey, Deployer]:
     """Return the deployers of a base, with the rules by which they delete its objects.
 
@@ -361,7 +363,9 @@ def _deployer(build: Build, item: Item) -> Deployer:
 def _is_partial_apply(item: Item) -> bool:
     """Return whether Argo CD may send only some fields of an object."""
     option = ARGO_CD_SERVER_SIDE
-    text = mapping(mapping(item.value.get("metadata")).get("annotations")).get(option.key)
+    text = mapping_or_empty(mapping_or_empty(item.value.get("metadata")).get("annotations")).get(
+        option.key
+    )
     return option.word in option.syntax.words(str(text))
 
 

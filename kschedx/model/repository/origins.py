@@ -14,8 +14,8 @@ from typing import Any, Final
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
 from kschedx.model.repository.builds import Build, Item, Name
-from kschedx.model.repository.clusters import Cluster, Part
-from kschedx.model.repository.plain_values import value_in, written
+from kschedx.model.repository.clusters import ClusterBuilds, Part
+from kschedx.model.repository.plain_values import format_scalar, value_in
 from kschedx.model.repository.problems import NotRenderedError
 from kschedx.model.repository.rendering import Output, Renderer, Rendering
 from kschedx.model.repository.repository import Repository
@@ -31,7 +31,7 @@ _AFTER_VALUE: Final = r"""(?=["']?(?:[ \t]*(?:[,\]}\r\n]|$)|[ \t]+#))"""
 _LAST_NUMBER: Final = lazy_compile(r"(.*?)(\d{1,18})(\D{0,2})")
 
 
-class Place(Record):
+class FilePlace(Record):
     """The characters of a file in which a value is written."""
 
     file: str
@@ -47,7 +47,7 @@ class Place(Record):
         return match[1] if (match := _KEY_BEFORE.search(self.before[-300:])) else ""
 
 
-class Subject(Record):
+class RenderedObject(Record):
     """A rendered object, and the build that gives it."""
 
     part: Part
@@ -66,14 +66,14 @@ class Subject(Record):
         return next((item for item in items if item.name == self.item.name), None)
 
 
-def find_subject(cluster: Cluster, name: Name) -> Subject | None:
+def find_subject(cluster: ClusterBuilds, name: Name) -> RenderedObject | None:
     """Return the object with this name, which may lack the namespace or a generated suffix."""
     for part in reversed(cluster.parts):
         for item in reversed(part.rendered.new.outputs.get(part.name, Output()).items):
             own, is_generated = item.name, "name" not in item.value["metadata"]
             has_name = name.name.startswith(own.name) if is_generated else name.name == own.name
             if own.kind == name.kind and has_name and own.namespace in (name.namespace, ""):
-                return Subject(part, item)
+                return RenderedObject(part, item)
     return None
 
 
@@ -87,12 +87,12 @@ class Origins:
         found = self.repository.edited(edits).file(file)
         return found.content.decode(errors="surrogateescape") if found else ""
 
-    def rendering(self, subject: Subject, edits: Edits) -> Rendering:
+    def rendering(self, subject: RenderedObject, edits: Edits) -> Rendering:
         """Return the subject's root after these edits, in which only the necessary builds ran."""
         tree = self.repository.edited(edits)
         return self.repository.start(self._renderer, subject.part.rendered.root, tree)
 
-    def value(self, subject: Subject, address: Address, edits: Edits) -> Any:
+    def value(self, subject: RenderedObject, address: Address, edits: Edits) -> Any:
         """Return a field of the subject after these edits; ABSENT if its build then fails."""
         rendering = self.rendering(subject, edits) if edits else subject.part.rendered.new
         wanted = {build.name for build in subject.chain}
@@ -102,9 +102,9 @@ class Origins:
         same = (item.value for item in items if item.name == subject.item.name)
         return value_in(next(same, None), address)
 
-    def place_of(self, subject: Subject, address: Address, edits: Edits) -> Place | None:
+    def place_of(self, subject: RenderedObject, address: Address, edits: Edits) -> FilePlace | None:
         """Return where a scalar field is set; None if no line of the repository has its value."""
-        value = written(self.value(subject, address, edits))
+        value = format_scalar(self.value(subject, address, edits))
         places = list(self._places(subject, value, edits))
         named = [place for place in places if place.key == address[-1]]
         for group in (named, [place for place in places if place.key != address[-1]]):
@@ -120,16 +120,20 @@ class Origins:
         return None
 
     def _probe(
-        self, subject: Subject, address: Address, probes: Mapping[str, Place], edits: Edits
+        self,
+        subject: RenderedObject,
+        address: Address,
+        probes: Mapping[str, FilePlace],
+        edits: Edits,
     ) -> str:
         texts = {place.file: self.text(place.file, edits) for place in probes.values()}
         for other, place in sorted(probes.items(), key=lambda pair: -pair[1].start):
             text = texts[place.file]
             texts[place.file] = text[: place.start] + other + text[place.end :]
         changed = {file: text.encode(errors="surrogateescape") for file, text in texts.items()}
-        return written(self.value(subject, address, {**edits, **changed}))
+        return format_scalar(self.value(subject, address, {**edits, **changed}))
 
-    def _places(self, subject: Subject, value: str, edits: Edits) -> Iterator[Place]:
+    def _places(self, subject: RenderedObject, value: str, edits: Edits) -> Iterator[FilePlace]:
         """Yield the places where a value is written, those that the change has touched first."""
         pattern = re.compile(_BEFORE_VALUE + re.escape(value) + _AFTER_VALUE)
         places = []
@@ -139,10 +143,10 @@ class Origins:
                 before = text[text.rfind("\n", 0, match.start()) + 1 : match.start()]
                 if not before.lstrip().startswith("#"):
                     line = text.count("\n", 0, match.start()) + 1
-                    places.append(Place(file, match.start(), match.end(), line, before))
+                    places.append(FilePlace(file, match.start(), match.end(), line, before))
         yield from sorted(places, key=lambda place: not self.is_new(place, value))
 
-    def is_new(self, place: Place, value: str) -> bool:
+    def is_new(self, place: FilePlace, value: str) -> bool:
         """Return whether the change since the base has written this line."""
         base, start = self.repository.base, (place.before + value).encode(errors="surrogateescape")
         line = re.compile(re.escape(start) + _AFTER_VALUE.encode())

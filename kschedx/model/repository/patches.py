@@ -13,23 +13,30 @@ from typing import Any, Final
 from kschedx.base.record import Record, replace
 from kschedx.model.api.json_patch import Operation, escape_key
 from kschedx.model.ecosystem.custom_resources import text_at
-from kschedx.model.repository.builds import Build, Item, Name, first_mapping, mapping, merged
+from kschedx.model.repository.builds import (
+    Build,
+    Item,
+    Name,
+    first_mapping,
+    mapping_or_empty,
+    merge_values,
+)
 from kschedx.model.repository.chart_keys import likely_keys, offered_field
 from kschedx.model.repository.charts import VALUES_FILE
 from kschedx.model.repository.clusters import Part
 from kschedx.model.repository.helm import HelmBuild
 from kschedx.model.repository.kustomize import KustomizeBuild
 from kschedx.model.repository.masking import masked, secrets_in
-from kschedx.model.repository.origins import Edits, Origins, Subject
+from kschedx.model.repository.origins import Edits, Origins, RenderedObject
 from kschedx.model.repository.plain_values import (
     ABSENT,
     NewValue,
     differences,
-    scalars,
+    format_scalar,
+    scalar_addresses,
     value_in,
     with_operations,
     with_part,
-    written,
 )
 from kschedx.model.repository.problems import NotRenderedError
 from kschedx.model.repository.rendering import Output, Renderer, Rendering, run_changed
@@ -42,7 +49,7 @@ from kschedx.model.repository.roots import (
 from kschedx.model.repository.tree import File
 from kschedx.model.repository.yaml_edits import Block, NotEditableError, scalar_like, with_value
 from kschedx.model.repository.yaml_nodes import documents_of
-from kschedx.model.snapshot.custom_resources import listed
+from kschedx.model.snapshot.custom_resources import list_or_empty
 from kschedx.model.snapshot.files.field_path import Address
 from kschedx.model.snapshot.files.unrendered import CHART, KUSTOMIZATION
 
@@ -63,7 +70,7 @@ _CONTENT: Final = ("ConfigMap", "Secret")
 class Wish(Record):
     """The JSON patches of a fix, and who else needs them."""
 
-    patches: Sequence[tuple[Subject, Sequence[Operation]]]
+    patches: Sequence[tuple[RenderedObject, Sequence[Operation]]]
     users: int = 1
     """The number of clusters that need them."""
     companions: frozenset[tuple[str, str]] = frozenset()
@@ -87,13 +94,13 @@ class Patcher:
         return edits
 
     def _edits_for(
-        self, subject: Subject, change: NewValue, wish: Wish, edits: Edits
+        self, subject: RenderedObject, change: NewValue, wish: Wish, edits: Edits
     ) -> Edits | None:
         if (now := self._origins.value(subject, (), edits)) is ABSENT:
             return None
         if _is_same(now, with_part(now, *change)):  # it was made for another finding
             return edits
-        subject = Subject(subject.part, replace(subject.item, value=now))
+        subject = RenderedObject(subject.part, replace(subject.item, value=now))
         for file, text in islice(self._tries(subject, *change, edits, wish.users), _MAX_TRIES):
             more = {**edits, file: text.encode(errors="surrogateescape")}
             old, new = (self._origins.rendering(subject, each) for each in (edits, more))
@@ -103,7 +110,7 @@ class Patcher:
         return None
 
     def _tries(
-        self, subject: Subject, address: Address, value: Any, edits: Edits, users: int
+        self, subject: RenderedObject, address: Address, value: Any, edits: Edits, users: int
     ) -> Iterator[tuple[str, str]]:
         """Yield edits that may make one change. Old lines that other clusters use come last."""
         later, build = [], subject.chain[0]
@@ -118,20 +125,20 @@ class Patcher:
         yield from later
 
     def _in_place(
-        self, subject: Subject, address: Address, value: Any, edits: Edits
+        self, subject: RenderedObject, address: Address, value: Any, edits: Edits
     ) -> Iterator[_Try]:
         """Yield the edit of a scalar where it is written, which may be a template or a variable."""
         old = value_in(subject.item.value, address)
-        is_scalar = all(list(scalars(each)) == [()] for each in (old, value))
+        is_scalar = all(list(scalar_addresses(each)) == [()] for each in (old, value))
         if is_scalar and (place := self._origins.place_of(subject, address, edits)):
             text, quotes = self._origins.text(place.file, edits), place.before.endswith(("'", '"'))
             start, end = place.start - quotes, place.end + quotes
             changed = text[:start] + scalar_like(text[start:end], value, text) + text[end:]
             if "\nsops:" not in text:
-                yield place.file, changed, self._origins.is_new(place, written(old))
+                yield place.file, changed, self._origins.is_new(place, format_scalar(old))
 
     def _structured(
-        self, subject: Subject, address: Address, value: Any, edits: Edits
+        self, subject: RenderedObject, address: Address, value: Any, edits: Edits
     ) -> Iterator[_Try]:
         for file, place, new in self._homes(subject, address, value, edits):
             with suppress(NotEditableError):
@@ -149,7 +156,7 @@ class Patcher:
         return base is not None and before != now
 
     def _homes(
-        self, subject: Subject, address: Address, value: Any, edits: Edits
+        self, subject: RenderedObject, address: Address, value: Any, edits: Edits
     ) -> Iterator[tuple[str, Address, Any]]:
         """Yield each file and address at which a value may make the change, with that value."""
         build = subject.chain[0]
@@ -177,7 +184,7 @@ class Patcher:
         return max(names, key=len, default=item.name.name)
 
     def _in_values(
-        self, subject: Subject, build: HelmBuild, address: Address, value: Any, edits: Edits
+        self, subject: RenderedObject, build: HelmBuild, address: Address, value: Any, edits: Edits
     ) -> Iterator[tuple[str, Address, Any]]:
         if (field := offered_field(address)) is None:
             return
@@ -189,20 +196,22 @@ class Patcher:
             for key in self._keys(subject, build, field):
                 yield from self._holders(subject, build, key, new, edits)
 
-    def _keys(self, subject: Subject, build: HelmBuild, field: Address) -> list[Address]:
+    def _keys(self, subject: RenderedObject, build: HelmBuild, field: Address) -> list[Address]:
         """Return the keys of the values that may set a field, the most likely first."""
         given, item = build.given_values(), subject.item
         defaults = _default_values(build.chart.complete(self._renderer.tools.downloads, given))
         about = f"{item.name.name} {item.template}"
-        return likely_keys(merged((*defaults, given)), item.value, field, about)
+        return likely_keys(merge_values((*defaults, given)), item.value, field, about)
 
     def _holders(
-        self, subject: Subject, build: HelmBuild, key: Address, value: Any, edits: Edits
+        self, subject: RenderedObject, build: HelmBuild, key: Address, value: Any, edits: Edits
     ) -> Iterator[tuple[str, Address, Any]]:
         """Yield the place for a value in the file of values that ranks highest."""
         declaration = subject.part.rendered.new.declarations.get(build.name)
         if declaration and build.values_field:
-            owner = Subject(Part(subject.part.rendered, declaration.parent), declaration.item)
+            owner = RenderedObject(
+                Part(subject.part.rendered, declaration.parent), declaration.item
+            )
             yield from self._homes(owner, (*build.values_field, *key), value, edits)
         elif build.values_file:
             yield build.values_file, (0, *key), value
@@ -239,7 +248,7 @@ def _objects(rendering: Rendering) -> _Objects:
 
 
 def _is_as_wanted(
-    old: _Objects, new: _Objects, subject: Subject, change: NewValue, wish: Wish
+    old: _Objects, new: _Objects, subject: RenderedObject, change: NewValue, wish: Wish
 ) -> bool:
     """Return whether the subject has only this change, and no object but its companions any."""
     own = subject.part.name, subject.item.name
@@ -271,10 +280,10 @@ def _manifests_in(text: str, item: Item) -> Iterator[tuple[Address, Any]]:
     for number in range(len(documents)):
         places: list[Address] = [(number,)]
         for start, last in _NESTED_MANIFESTS:
-            count = len(listed(value_in(documents, (number, *start))))
+            count = len(list_or_empty(value_in(documents, (number, *start))))
             places += ((number, *start, index, *last) for index in reversed(range(count)))
         for place in places:
-            found = mapping(value_in(documents, place))
+            found = mapping_or_empty(value_in(documents, place))
             name = text_at(found, "metadata.name")
             if found.get("kind") == item.name.kind and name and name in item.name.name:
                 yield place, found
@@ -286,7 +295,7 @@ def _within(manifest: Any, rendered: Any, address: Address, value: Any) -> NewVa
     for depth, step in enumerate(address):
         name, here = value_in(rendered, (*address[: depth + 1], "name")), value_in(manifest, place)
         if isinstance(step, int) and isinstance(name, str):
-            names = [mapping(item).get("name") for item in listed(here)]
+            names = [mapping_or_empty(item).get("name") for item in list_or_empty(here)]
             if name not in names:
                 return (*place, len(names)), with_part({"name": name}, address[depth + 1 :], value)
             place += (names.index(name),)

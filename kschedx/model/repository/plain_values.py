@@ -6,8 +6,8 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from kschedx.model.api.json_patch import Operation, unescape_key
-from kschedx.model.repository.builds import as_json, mapping
-from kschedx.model.snapshot.custom_resources import listed
+from kschedx.model.repository.builds import as_json, mapping_or_empty
+from kschedx.model.snapshot.custom_resources import list_or_empty
 from kschedx.model.snapshot.files.field_path import Address
 
 ABSENT: Final[Any] = object()
@@ -31,8 +31,8 @@ def with_part(whole: Any, address: Address, value: Any) -> Any:
         return whole if address else value
     step, part = address[0], with_part(value_in(whole, address[:1]), address[1:], value)
     if isinstance(step, str):
-        return {k: v for k, v in {**mapping(whole), step: part}.items() if v is not ABSENT}
-    items = listed(whole)
+        return {k: v for k, v in {**mapping_or_empty(whole), step: part}.items() if v is not ABSENT}
+    items = list_or_empty(whole)
     return [item for item in (*items[:step], part, *items[step + 1 :]) if item is not ABSENT]
 
 
@@ -45,7 +45,7 @@ def with_operations(value: Any, operations: Sequence[Operation]) -> Any:
             part, value = value_in(value, source), with_part(value, source, ABSENT)
         address = _address_of(operation["path"], value)
         if operation["op"] in ("add", "move") and isinstance(index := address[-1], int):
-            items = listed(value_in(value, address := address[:-1]))
+            items = list_or_empty(value_in(value, address := address[:-1]))
             part = [*items[:index], part, *items[index:]]
         value = with_part(value, address, part)
     return value
@@ -63,7 +63,7 @@ def _address_of(pointer: str, value: Any) -> Address:
     for key in pointer.split("/")[1:]:
         here = value_in(value, address)
         if key == "-" or (key.isdecimal() and not isinstance(here, dict)):
-            address += (len(listed(here)) if key == "-" else int(key),)
+            address += (len(list_or_empty(here)) if key == "-" else int(key),)
         else:
             address += (unescape_key(key),)
     return address
@@ -77,7 +77,7 @@ def differences(old: Any, new: Any, address: Address = ()) -> Iterator[NewValue]
     elif isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
         for index, pair in enumerate(zip(old, new, strict=True)):
             yield from differences(*pair, (*address, index))
-    elif written(old) != written(new) and not (_is_empty(old) and _is_empty(new)):
+    elif format_scalar(old) != format_scalar(new) and not (_is_empty(old) and _is_empty(new)):
         yield address, new
 
 
@@ -85,15 +85,15 @@ def _is_empty(value: Any) -> bool:
     return value is ABSENT or value in ({}, [], None)
 
 
-def scalars(value: Any, address: Address = ()) -> Iterator[Address]:
+def scalar_addresses(value: Any, address: Address = ()) -> Iterator[Address]:
     """Yield the address of each string, number and boolean."""
     if isinstance(value, dict | list):
         for step, part in value.items() if isinstance(value, dict) else enumerate(value):
-            yield from scalars(part, (*address, step))
+            yield from scalar_addresses(part, (*address, step))
     elif value not in (None, "") and value is not ABSENT:
         yield address
 
 
-def written(value: Any) -> str:
+def format_scalar(value: Any) -> str:
     """Return a scalar as it is usually written, without quotes."""
     return value if isinstance(value, str) else as_json(value).decode()

@@ -16,15 +16,15 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.path_patterns import matches
 from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.repository.application_sets import ACTION, Expansion, Parameters
-from kschedx.model.repository.builds import Item, mapping, texts
+from kschedx.model.repository.builds import Item, mapping_or_empty, strings_in
 from kschedx.model.repository.charts import chart_folders, local_chart
-from kschedx.model.repository.context import Context, Tools
+from kschedx.model.repository.context import BuildTools, Context
 from kschedx.model.repository.flux_sources import OWN_NAME
 from kschedx.model.repository.git import repository_name
 from kschedx.model.repository.kustomize import files_of_kustomization
 from kschedx.model.repository.problems import NotRenderedError
-from kschedx.model.repository.tree import ROOT, File, Tree, content_of, parent_of, within
-from kschedx.model.snapshot.custom_resources import mappings, value_at
+from kschedx.model.repository.tree import ROOT, File, Tree, content_of, parent_folder, within
+from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 from kschedx.model.snapshot.files.unrendered import CHART, CHART_FILE, VARIABLE, tool_for
 
 _ANYTHING: Final = "**"
@@ -36,7 +36,7 @@ _NAMED_FILE: Final = lazy_compile(r"(?<![\w.*/-])[\w.*/-]+\.(?:ya?ml|gotmpl|json
 _ARGO_CD_VARIABLE: Final = lazy_compile(r"\$\{?ARGOCD_\w+\}?")
 
 
-def references_of(item: Item, tree: Tree, tools: Tools) -> list[str]:
+def references_of(item: Item, tree: Tree, tools: BuildTools) -> list[str]:
     """Return the folders and the files of values that a declaration may refer to."""
     spec = item.spec
     if item.name.kind == "ApplicationSet":
@@ -47,27 +47,31 @@ def references_of(item: Item, tree: Tree, tools: Tools) -> list[str]:
         text_at(spec, "chart.spec.sourceRef.name"),
     ):
         own = [path for path in own if path != ROOT]  # every other repository has that path too
-    files = texts(value_at(spec, "chart.spec.valuesFiles")) if own else []
+    files = strings_in(value_at(spec, "chart.spec.valuesFiles")) if own else []
     return _normal((*own, *files, *_of_application(spec, tree, tools)))
 
 
 def folders_of(spec: Mapping[str, Any]) -> list[str]:
     """Return the folders that a declaration other than a set names, in whichever repository."""
-    sources = (spec, mapping(spec.get("source")), *mappings(spec.get("sources")))
+    sources = (spec, mapping_or_empty(spec.get("source")), *mappings_in_list(spec.get("sources")))
     paths = [text_at(source, "path") for source in sources]
     if value_at(spec, "chart.spec.sourceRef.kind") != "HelmRepository":
         paths.append(text_at(spec, "chart.spec.chart"))
     return _normal(paths)
 
 
-def _of_application(spec: Mapping[str, Any], tree: Tree, tools: Tools) -> Iterator[str]:
-    hydrated = mapping(value_at(spec, "sourceHydrator.drySource"))
-    for source in (mapping(spec.get("source")), *mappings(spec.get("sources")), hydrated):
+def _of_application(spec: Mapping[str, Any], tree: Tree, tools: BuildTools) -> Iterator[str]:
+    hydrated = mapping_or_empty(value_at(spec, "sourceHydrator.drySource"))
+    for source in (
+        mapping_or_empty(spec.get("source")),
+        *mappings_in_list(spec.get("sources")),
+        hydrated,
+    ):
         url, path, remotes = text_at(source, "repoURL"), text_at(source, "path"), tools.remotes()
         # In a fork, the address is that of another repository.
         if not remotes or "{{" in url or repository_name(url) in remotes or _is_chart(tree, path):
             yield path
-        for file in texts(value_at(source, "helm.valueFiles")):
+        for file in strings_in(value_at(source, "helm.valueFiles")):
             is_from_root = file.startswith(("$", "/")) and not _ARGO_CD_VARIABLE.match(file)
             yield file.partition("/")[2] if is_from_root else path and f"{path}/{file}"
 
@@ -78,11 +82,11 @@ def _is_chart(tree: Tree, path: str) -> bool:
     return False
 
 
-def _of_set(spec: Mapping[str, Any], tree: Tree, tools: Tools) -> Iterator[str]:
+def _of_set(spec: Mapping[str, Any], tree: Tree, tools: BuildTools) -> Iterator[str]:
     """Yield the paths of the template, with each value that any generator has for a parameter."""
     expansion = Expansion(spec, Context(tree, tools, lambda _: None, lambda _: None))
-    known = list(_possible_parameters(mappings(spec.get("generators")), expansion))
-    for path in _of_application(mapping(value_at(spec, "template.spec")), tree, tools):
+    known = list(_possible_parameters(mappings_in_list(spec.get("generators")), expansion))
+    for path in _of_application(mapping_or_empty(value_at(spec, "template.spec")), tree, tools):
         choices = [[part] for part in ACTION.split(path)]
         for index in range(1, len(choices), 2):
             values = (expansion.value_of(choices[index][0], each) for each in known)
@@ -94,13 +98,15 @@ def _possible_parameters(
     generators: Iterable[Mapping[str, Any]], expansion: Expansion
 ) -> Iterator[Parameters]:
     for kind, settings in (pair for generator in generators for pair in generator.items()):
-        if inner := mappings(mapping(settings).get("generators")):
+        if inner := mappings_in_list(mapping_or_empty(settings).get("generators")):
             yield from _possible_parameters(inner, expansion)
         elif kind in ("list", "git"):
             with suppress(NotRenderedError):
                 yield from expansion.parameters({kind: settings})
         else:
-            yield expansion.named({"values": mapping(mapping(settings).get("values"))})
+            yield expansion.named(
+                {"values": mapping_or_empty(mapping_or_empty(settings).get("values"))}
+            )
 
 
 def references_of_template(content: bytes) -> list[str]:
@@ -114,10 +120,10 @@ def references_of_helmfile(tree: Tree, path: str) -> list[str]:
     files, charts = [path], list[str]()
     for each in files:
         with suppress(NotRenderedError):
-            file, folder = tree.file(each), parent_of(each)
+            file, folder = tree.file(each), parent_folder(each)
             text = ACTION.sub("*", file.content.decode(errors="replace")) if file else ""
             # The files of `bases` name paths from the helmfile's own folder.
-            for start in dict.fromkeys((folder, parent_of(path))):
+            for start in dict.fromkeys((folder, parent_folder(path))):
                 charts += (f"{start}/{name}" for name in _CHART_OF_RELEASE.findall(text))
             names = *_NAMED_FILE.findall(text), *_PATH_OF_HELMFILE.findall(text)
             named = _normal(f"{folder}/{name}" for name in names)
@@ -139,7 +145,7 @@ def _charts_meant_by(patterns: Sequence[str], tree: Tree) -> Iterator[str]:
         if refers_to(patterns, folder) or refers_to(names, folder.rpartition("/")[2]):
             with suppress(NotRenderedError):
                 files = local_chart(tree, folder).deployed_files
-                yield from sorted(parent_of(each) for each in files if tool_for(each) == CHART)
+                yield from sorted(parent_folder(each) for each in files if tool_for(each) == CHART)
 
 
 def _normal(paths: Iterable[str]) -> list[str]:
@@ -157,7 +163,7 @@ def refers_to(patterns: Iterable[str], folder: str) -> bool:
     return any(matches(folder, pattern, any_depth=True) for pattern in patterns)
 
 
-def watched_files(item: Item, tree: Tree, tools: Tools) -> dict[str, File]:
+def watched_files(item: Item, tree: Tree, tools: BuildTools) -> dict[str, File]:
     """Return the files whose change touches a declaration that is not rendered."""
     changes = tools.unread_changes() if item.name.kind == "ApplicationSet" else None
     if changes is None:
@@ -168,7 +174,7 @@ def watched_files(item: Item, tree: Tree, tools: Tools) -> dict[str, File]:
     return {path: File(content_of(tree, path)) for path in changes if refers_to(patterns, path)}
 
 
-def referred_files(patterns: Iterable[str], tree: Tree, tools: Tools) -> dict[str, File]:
+def referred_files(patterns: Iterable[str], tree: Tree, tools: BuildTools) -> dict[str, File]:
     """Return the files that these references stand for, with those that they include."""
     files: dict[str, File] = {}
     for pattern in patterns:
@@ -180,7 +186,7 @@ def referred_files(patterns: Iterable[str], tree: Tree, tools: Tools) -> dict[st
     return files
 
 
-def _files_at(tree: Tree, path: str, tools: Tools) -> list[File]:
+def _files_at(tree: Tree, path: str, tools: BuildTools) -> list[File]:
     """Return a file, or all that a folder deploys. Raises NotRenderedError."""
     if file := tree.file(path):
         return [file]

@@ -13,7 +13,7 @@ from typing import Final
 from kschedx.base.record import Record, replace
 from kschedx.model.repository import application_sets, argo_cd, flux, flux_releases, flux_sources
 from kschedx.model.repository.builds import Build, Item, Name, Unreachable
-from kschedx.model.repository.context import Context, NotYetError, Tools
+from kschedx.model.repository.context import BuildTools, Context, NotYetError
 from kschedx.model.repository.helm import HelmBuild
 from kschedx.model.repository.kustomize import KustomizeBuild
 from kschedx.model.repository.problems import (
@@ -26,7 +26,7 @@ from kschedx.model.repository.references import folders_of, watched_files
 from kschedx.model.repository.source_fields import require_read
 from kschedx.model.repository.tree import Tree
 from kschedx.model.repository.unknown_values import has_only_defaults, with_one_blank_filled
-from kschedx.model.snapshot.custom_resources import mappings
+from kschedx.model.snapshot.custom_resources import mappings_in_list
 from kschedx.model.snapshot.files.sources import ENCRYPTED
 from kschedx.model.snapshot.snapshot import Source
 
@@ -64,7 +64,7 @@ class Declaration(Record):
 class Renderer:
     """Runs builds on all cores, each only once."""
 
-    def __init__(self, tools: Tools, sources: Callable[[Tree, Name], Item | None]) -> None:
+    def __init__(self, tools: BuildTools, sources: Callable[[Tree, Name], Item | None]) -> None:
         self.tools, self.sources = tools, sources
         """`sources` finds a source of Flux anywhere in the repository."""
         self._outputs: dict[Hashable, Output] = {}
@@ -276,7 +276,7 @@ def _unless_from_defaults(error: NotRenderedError, parent: Build | None) -> NotR
 
 def _names_to_find(item: Item) -> Iterator[str]:
     if item.name.kind == "ArtifactGenerator":  # it is looked up by its artifacts
-        yield from (str(each.get("name")) for each in mappings(item.spec.get("artifacts")))
+        yield from (str(each.get("name")) for each in mappings_in_list(item.spec.get("artifacts")))
     elif item.name.kind in _LOOKED_UP:
         yield item.name.name
 

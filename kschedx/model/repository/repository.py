@@ -15,7 +15,7 @@ from kschedx.base.words import OnProgress, printable
 from kschedx.model.api.release import Release
 from kschedx.model.repository.absent_files import AbsentFiles
 from kschedx.model.repository.builds import Build, Item, Name, PlainFiles, Unreachable
-from kschedx.model.repository.context import Tools
+from kschedx.model.repository.context import BuildTools
 from kschedx.model.repository.downloads import Downloads
 from kschedx.model.repository.flux_sources import common_definition
 from kschedx.model.repository.git import Commit, base_commit, own_branches, remotes_of
@@ -44,9 +44,9 @@ from kschedx.model.repository.roots import (
 from kschedx.model.repository.tree import (
     ROOT,
     EditedTree,
-    Entry,
     File,
     Tree,
+    TreeEntry,
     WorkTree,
     content_of,
     is_below,
@@ -168,7 +168,7 @@ class Repository:
         if (start := self._folder_of(folder)) is not None and not name.endswith(".gz"):
             # The listing of the folder saves several system calls for each of thousands of files.
             with suppress(NotRenderedError):
-                if self.tree.entries(start).get(last) is Entry.FILE:
+                if self.tree.entries(start).get(last) is TreeEntry.FILE:
                     return within(start, last)
         path = Path(name)
         if name.endswith(".gz") or not (path.is_file() or path.is_dir()):
@@ -211,7 +211,7 @@ class Repository:
         downloads = Downloads(allowed=self.options.download)
         branches = cache(lambda: own_branches(self.folder, self.options.base_ref))
         has_base, absent = self.base is not None, AbsentFiles(self.tree, self.base)
-        tools = Tools(
+        tools = BuildTools(
             downloads, server, namespace, remotes, branches, self.is_excluded, has_base, absent
         )
         return Renderer(
@@ -222,7 +222,7 @@ class Repository:
         """Return the rendering of a root, in which only the necessary builds have run."""
         return Rendering(renderer, tree, self._builds(root, tree, renderer.tools))
 
-    def _builds(self, root: Root, tree: Tree, tools: Tools) -> list[Build]:
+    def _builds(self, root: Root, tree: Tree, tools: BuildTools) -> list[Build]:
         """Return a root's builds. Those of the work tree are collected once, and serve the base."""
         if tree is not self.tree and tree is not self.base:
             return root.builds(tree, self.tree, tools, self._chart_options)
@@ -280,7 +280,7 @@ class Repository:
         run_changed(new, old, charts)
         return Rendered(root, new, old)
 
-    def references(self, roots: Sequence[Rendered], tools: Tools) -> set[str]:
+    def references(self, roots: Sequence[Rendered], tools: BuildTools) -> set[str]:
         """Return the patterns of all paths that a helmfile or a declaration may deploy."""
         failed = _failed_references((each.new for each in roots), tools)
         unlisted = set(self.unlisted)
@@ -288,7 +288,7 @@ class Repository:
         referrers = chain(written, failed)
         return {pattern for referrer in referrers for pattern in referrer.patterns}
 
-    def _written_references(self, tools: Tools) -> Iterator[_Referrer]:
+    def _written_references(self, tools: BuildTools) -> Iterator[_Referrer]:
         """Yield each helmfile and each declaration as it is written, with what it refers to."""
         for root in (root for root in self.roots if root.tool == HELMFILE):
             yield _Referrer(HELMFILE, "", root.references(self.tree, tools))
@@ -299,7 +299,7 @@ class Repository:
             for item in (item for item in items if (item.group, item.name.kind) in DECLARATIONS):
                 yield _Referrer(str(item.name), path, references_of(item, self.tree, tools))
 
-    def _unread_changes(self, tools: Tools) -> list[str] | None:
+    def _unread_changes(self, tools: BuildTools) -> list[str] | None:
         """Return the changed documents that no root renders; None if the input is only a part."""
         if self.base is None or ROOT not in self.named:
             return None
@@ -344,7 +344,7 @@ def _file(tree: Tree, path: str) -> File | None:
     return None
 
 
-def _failed_references(renderings: Iterable[Rendering], tools: Tools) -> Iterator[_Referrer]:
+def _failed_references(renderings: Iterable[Rendering], tools: BuildTools) -> Iterator[_Referrer]:
     """Yield each rendered declaration that has no build, with what it refers to."""
     for rendering in renderings:
         for name, declaration in rendering.declarations.items():

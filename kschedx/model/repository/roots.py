@@ -20,7 +20,7 @@ from kschedx.model.repository.builds import (
     items_in,
 )
 from kschedx.model.repository.charts import chart_folders, local_chart
-from kschedx.model.repository.context import Tools
+from kschedx.model.repository.context import BuildTools
 from kschedx.model.repository.helm import HelmBuild
 from kschedx.model.repository.kustomize import Collector, kustomization_in
 from kschedx.model.repository.problems import NotRenderedError, OutOfReachError
@@ -29,7 +29,7 @@ from kschedx.model.repository.references import (
     references_of_helmfile,
     referred_files,
 )
-from kschedx.model.repository.tree import ROOT, File, Tree, content_of, parent_of, within
+from kschedx.model.repository.tree import ROOT, File, Tree, content_of, parent_folder, within
 from kschedx.model.repository.unknown_values import ChartWithoutValues
 from kschedx.model.snapshot.files.sources import MANIFEST_SUFFIXES, Document, is_encrypted
 from kschedx.model.snapshot.files.unrendered import (
@@ -75,7 +75,9 @@ class Root(Record):
     why: str = ""
     """Why it is not rendered; empty if it is."""
 
-    def builds(self, tree: Tree, head: Tree, tools: Tools, options: ChartOptions) -> list[Build]:
+    def builds(
+        self, tree: Tree, head: Tree, tools: BuildTools, options: ChartOptions
+    ) -> list[Build]:
         """Return its builds in a version of the repository. The roots were found in `head`."""
         name, source = Name(self.tool, "", self.folder), Source(self.files[0], 1, 1)
         try:
@@ -107,14 +109,14 @@ class Root(Record):
             return [Unreachable(name=name, source=source, files=files, error=error)]
         return []
 
-    def references(self, tree: Tree, tools: Tools) -> list[str]:
+    def references(self, tree: Tree, tools: BuildTools) -> list[str]:
         """Return the patterns of the paths that it would read if it were rendered."""
         if self.tool == HELMFILE:
             return references_of_helmfile(tree, self.folder)
         items = objects_in(tree, self.folder) if self.tool == FILE else []
         return [self.folder, *(p for item in items for p in references_of(item, tree, tools))]
 
-    def _chart(self, tree: Tree, tools: Tools, options: ChartOptions) -> HelmBuild:
+    def _chart(self, tree: Tree, tools: BuildTools, options: ChartOptions) -> HelmBuild:
         about = first_mapping(tree.file(self.files[0]), self.files[0])
         release = options.release or re.sub(r"[^a-z0-9.]", "-", text_at(about, "name").lower())
         values = (tree.file(file.origin) if file.origin else file for file in options.values)
@@ -137,7 +139,7 @@ class Root(Record):
         """Yield one build for each folder, so that a change touches only that."""
         by_folder: dict[str, list[str]] = {}
         for path in self.files:
-            by_folder.setdefault(parent_of(path), []).append(path)
+            by_folder.setdefault(parent_folder(path), []).append(path)
         for folder, paths in by_folder.items():
             deleted = sorted(set(tree.names(folder)).difference(head.names(folder)))
             paths += (within(folder, n) for n in deleted if n.endswith(MANIFEST_SUFFIXES))
@@ -161,20 +163,20 @@ def find_roots(tree: Tree, paths: Sequence[str]) -> tuple[list[Root], list[str]]
     ]
     roots += (Root(HELMFILE, path, (path,), OF_HELMFILES) for path in helmfiles)
     with_kustomization = {
-        parent_of(p) for p in paths if p.rpartition("/")[2] in KUSTOMIZATION_FILES
+        parent_folder(p) for p in paths if p.rpartition("/")[2] in KUSTOMIZATION_FILES
     }
-    unlisted = [each.name for each in plain if parent_of(each.name) in with_kustomization]
-    loose = [each.name for each in plain if parent_of(each.name) not in with_kustomization]
-    entries = dict.fromkeys(parent_of(p) for p in loose if declares_builds(content_of(tree, p)))
-    roots += (Root(FOLDER, f, tuple(p for p in loose if parent_of(p) == f)) for f in entries)
-    if rest := tuple(path for path in loose if parent_of(path) not in entries):
+    unlisted = [each.name for each in plain if parent_folder(each.name) in with_kustomization]
+    loose = [each.name for each in plain if parent_folder(each.name) not in with_kustomization]
+    entries = dict.fromkeys(parent_folder(p) for p in loose if declares_builds(content_of(tree, p)))
+    roots += (Root(FOLDER, f, tuple(p for p in loose if parent_folder(p) == f)) for f in entries)
+    if rest := tuple(path for path in loose if parent_folder(path) not in entries):
         roots.append(Root(FOLDER, ROOT, rest))
     return roots, unlisted
 
 
 def left_out(tree: Tree, path: str, tool: str) -> Root:
     """Return the root that says why nothing renders a marker file, or one with declarations."""
-    folder = parent_of(path)
+    folder = parent_folder(path)
     if hidden_folder_in(folder):
         why = "it is in a hidden folder, and nothing includes it"
     elif any(charts_around(tree, folder if tool == CHART else path)):
@@ -237,7 +239,7 @@ def changed_charts(new: Tree, old: Tree) -> set[str]:
 def charts_around(tree: Tree, path: str) -> Iterator[str]:
     """Yield the folder names of the charts that hold a file."""
     while path != ROOT:
-        if tree.file(within(path := parent_of(path), CHART_FILE)):
+        if tree.file(within(path := parent_folder(path), CHART_FILE)):
             yield _chart_word(path)
 
 

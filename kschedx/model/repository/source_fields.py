@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 from functools import cache
 from typing import Any, Final, NamedTuple
 
-from kschedx.base.words import agree, join_names, printable
+from kschedx.base.words import inflect, join_names, printable
 from kschedx.model.repository.problems import OutOfReachError
 
 
@@ -171,6 +171,6 @@ def unread_fields(kind: str, value: Any, start: str = "") -> Iterator[str]:
 def require_read(kind: str, value: Any, owner: str = "") -> None:
     """Raise OutOfReachError for fields that the table lacks. `owner` names another object."""
     if paths := list(dict.fromkeys(unread_fields(kind, value))):
-        fields = f"{agree(len(paths), 'field', 'fields')} {join_names(paths)}"
+        fields = f"{inflect(len(paths), 'field', 'fields')} {join_names(paths)}"
         named = f"the {fields} of {owner}" if owner else f"its {fields}"
-        raise OutOfReachError(printable(f"{named} {agree(len(paths), 'is', 'are')} not read"))
+        raise OutOfReachError(printable(f"{named} {inflect(len(paths), 'is', 'are')} not read"))

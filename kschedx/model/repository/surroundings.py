@@ -15,7 +15,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.repository.builds import Build, Item, Name
-from kschedx.model.repository.clusters import Cluster
+from kschedx.model.repository.clusters import ClusterBuilds
 from kschedx.model.repository.rendering import Renderer
 from kschedx.model.snapshot.admission.requirements import requirements_of
 from kschedx.model.snapshot.files.manifests import Manifests
@@ -30,10 +30,10 @@ _USERS: Final = ("DaemonSet", "Deployment", "PersistentVolumeClaim", "StatefulSe
 """The kinds that use a quota, and that a changed policy may refuse."""
 
 
-class Surroundings(Record, dict=True):
+class UnchangedBuilds(Record, dict=True):
     """The unchanged builds beside a change, which leads from `base` to `new`."""
 
-    cluster: Cluster
+    cluster: ClusterBuilds
     renderer: Renderer
     new: Manifests
     base: Manifests

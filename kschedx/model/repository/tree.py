@@ -33,7 +33,7 @@ class File(Record):
     """The real path in the repository; empty if the file is downloaded or generated."""
 
 
-class Entry(enum.Enum):
+class TreeEntry(enum.Enum):
     """What a name in a folder stands for."""
 
     FILE = enum.auto()
@@ -55,7 +55,7 @@ def is_below(path: str, folder: str) -> bool:
     return folder in (ROOT, path) or path.startswith(f"{folder}/")
 
 
-def parent_of(path: str) -> str:
+def parent_folder(path: str) -> str:
     """Return the folder that holds a path."""
     return dirname(path) or ROOT
 
@@ -63,7 +63,7 @@ def parent_of(path: str) -> str:
 class Tree:
     """A version of a repository. Its methods raise OutOfReachError for a path that leaves it."""
 
-    def entries(self, folder: str) -> Mapping[str, Entry]:
+    def entries(self, folder: str) -> Mapping[str, TreeEntry]:
         """Return the names in a folder whose path has no link."""
         raise NotImplementedError
 
@@ -73,14 +73,14 @@ class Tree:
 
     def file(self, path: str) -> File | None:
         real, entry = self._resolve(path)
-        return self.read(real) if entry is Entry.FILE else None
+        return self.read(real) if entry is TreeEntry.FILE else None
 
     def is_folder(self, path: str) -> bool:
-        return self._resolve(path)[1] is Entry.FOLDER
+        return self._resolve(path)[1] is TreeEntry.FOLDER
 
     def names(self, folder: str) -> list[str]:
         real, entry = self._resolve(folder)
-        return sorted(self.entries(real)) if entry is Entry.FOLDER else []
+        return sorted(self.entries(real)) if entry is TreeEntry.FOLDER else []
 
     def below(self, folder: str, hidden: Callable[[str], bool] = lambda _: False) -> Iterator[str]:
         """Yield the paths of all files below a folder. `hidden` selects the hidden folders."""
@@ -92,9 +92,9 @@ class Tree:
                     raise RenderError(f"it has more than {MAX_FILES:,} files")
                 path = within(current, name)
                 entry = self._resolve(path)[1]
-                if entry is Entry.FILE:
+                if entry is TreeEntry.FILE:
                     yield path
-                elif entry is Entry.FOLDER and (not name.startswith(".") or hidden(name)):
+                elif entry is TreeEntry.FOLDER and (not name.startswith(".") or hidden(name)):
                     folders.append(path)
             waiting += reversed(folders)
 
@@ -111,24 +111,24 @@ class Tree:
                 raise RenderError(f"a pattern matches more than {MAX_FILES:,} files")
         return [path for path in paths if self._resolve(path)[1]]
 
-    def _resolve(self, path: str, links: int = 0) -> tuple[str, Entry | None]:
+    def _resolve(self, path: str, links: int = 0) -> tuple[str, TreeEntry | None]:
         """Return the path without links, and what is there."""
         if (known := self._resolved.get(path)) is None:
             known = self._resolved[path] = self._follow(path, links)
         return known
 
     @cached_property
-    def _resolved(self) -> dict[str, tuple[str, Entry | None]]:
+    def _resolved(self) -> dict[str, tuple[str, TreeEntry | None]]:
         return {}
 
-    def _follow(self, path: str, links: int) -> tuple[str, Entry | None]:
-        real, entry = ROOT, Entry.FOLDER
+    def _follow(self, path: str, links: int) -> tuple[str, TreeEntry | None]:
+        real, entry = ROOT, TreeEntry.FOLDER
         names = within(ROOT, path).split("/") if path != ROOT else []
         for index, name in enumerate(names):
-            found = self.entries(real).get(name) if entry is Entry.FOLDER else None
+            found = self.entries(real).get(name) if entry is TreeEntry.FOLDER else None
             if found is None or links > _MAX_LINKS:
                 return path, None
-            if found is Entry.LINK:
+            if found is TreeEntry.LINK:
                 target = os.fsdecode(self.read(within(real, name)).content)
                 return self._resolve(join(within(real, target), *names[index + 1 :]), links + 1)
             real, entry = name if real == ROOT else f"{real}/{name}", found
@@ -147,10 +147,10 @@ class WorkTree(Tree):
 
     def __init__(self, root: Path) -> None:
         self.root = root
-        self._entries: dict[str, dict[str, Entry]] = {}
+        self._entries: dict[str, dict[str, TreeEntry]] = {}
         self._files: dict[str, File] = {}
 
-    def entries(self, folder: str) -> Mapping[str, Entry]:
+    def entries(self, folder: str) -> Mapping[str, TreeEntry]:
         if folder not in self._entries:
             try:
                 found = [each for each in os.scandir(self.root / folder) if each.name != ".git"]
@@ -173,30 +173,30 @@ class WorkTree(Tree):
         return self._files[path]
 
 
-def _entry_of(found: os.DirEntry[str]) -> Entry | None:
+def _entry_of(found: os.DirEntry[str]) -> TreeEntry | None:
     if found.is_symlink():
-        return Entry.LINK
+        return TreeEntry.LINK
     if found.is_dir():
-        return Entry.FOLDER
-    return Entry.FILE if found.is_file() else None
+        return TreeEntry.FOLDER
+    return TreeEntry.FILE if found.is_file() else None
 
 
 class ListedTree(Tree):
     """A tree whose paths are all known from the start."""
 
-    def __init__(self, paths: Mapping[str, Entry]) -> None:
-        self._entries: dict[str, dict[str, Entry]] = {ROOT: {}}
+    def __init__(self, paths: Mapping[str, TreeEntry]) -> None:
+        self._entries: dict[str, dict[str, TreeEntry]] = {ROOT: {}}
         for path, entry in paths.items():
             folder, _, name = path.rpartition("/")
             self._add(folder or ROOT, name, entry)
 
-    def _add(self, folder: str, name: str, entry: Entry) -> None:
+    def _add(self, folder: str, name: str, entry: TreeEntry) -> None:
         if folder not in self._entries:
             self._entries[folder] = {}
-            self._add(parent_of(folder), folder.rpartition("/")[2], Entry.FOLDER)
+            self._add(parent_folder(folder), folder.rpartition("/")[2], TreeEntry.FOLDER)
         self._entries[folder][name] = entry
 
-    def entries(self, folder: str) -> Mapping[str, Entry]:
+    def entries(self, folder: str) -> Mapping[str, TreeEntry]:
         return self._entries[folder]
 
 
@@ -204,7 +204,7 @@ class CopiedTree(ListedTree):
     """Files of other trees under new paths."""
 
     def __init__(self, files: Mapping[str, tuple[Tree, str]]) -> None:
-        super().__init__(dict.fromkeys(files, Entry.FILE))
+        super().__init__(dict.fromkeys(files, TreeEntry.FILE))
         self._files = files
 
     def read(self, path: str) -> File:
@@ -219,18 +219,18 @@ class IgnoringTree(Tree):
         """Take the rules from the files of this name, after those in `first` and before `last`."""
         self.whole, self._file_name = tree, file_name
         self._first, self._last = ([("", r) for r in text.splitlines()] for text in (first, last))
-        self._entries: dict[str, dict[str, Entry]] = {}
+        self._entries: dict[str, dict[str, TreeEntry]] = {}
 
     def _rules(self, folder: str) -> list[tuple[str, str]]:
-        above = self._first if folder == ROOT else self._rules(parent_of(folder))
+        above = self._first if folder == ROOT else self._rules(parent_folder(folder))
         file = self.whole.file(within(folder, self._file_name))
         lines = file.content.decode(errors="replace").splitlines() if file else []
         return [*above, *(("" if folder == ROOT else f"{folder}/", line) for line in lines)]
 
     def ignores(self, path: str) -> bool:
-        return is_ignored(path, [*self._rules(parent_of(path)), *self._last])
+        return is_ignored(path, [*self._rules(parent_folder(path)), *self._last])
 
-    def entries(self, folder: str) -> Mapping[str, Entry]:
+    def entries(self, folder: str) -> Mapping[str, TreeEntry]:
         if folder not in self._entries:
             rules, start = (
                 [*self._rules(folder), *self._last],
@@ -239,7 +239,7 @@ class IgnoringTree(Tree):
             self._entries[folder] = {
                 name: entry
                 for name, entry in self.whole.entries(folder).items()
-                if entry is not Entry.FILE or not is_ignored(start + name, rules)
+                if entry is not TreeEntry.FILE or not is_ignored(start + name, rules)
             }
         return self._entries[folder]
 
@@ -253,7 +253,7 @@ class EditedTree(Tree):
     def __init__(self, tree: Tree, edits: Mapping[str, bytes]) -> None:
         self._tree, self._edits = tree, edits
 
-    def entries(self, folder: str) -> Mapping[str, Entry]:
+    def entries(self, folder: str) -> Mapping[str, TreeEntry]:
         return self._tree.entries(folder)
 
     def read(self, path: str) -> File:

@@ -13,7 +13,7 @@ from kschedx.model.repository.downloads import Downloads
 from kschedx.model.repository.helm import HelmBuild
 from kschedx.model.repository.problems import ParseError, RenderError
 from kschedx.model.repository.programs import ProgramError
-from kschedx.model.repository.tree import File, Tree, parent_of, within
+from kschedx.model.repository.tree import File, Tree, parent_folder, within
 from kschedx.model.snapshot.files.sources import is_encrypted
 from kschedx.model.snapshot.files.unrendered import CHART
 from kschedx.model.snapshot.snapshot import Source
@@ -68,7 +68,7 @@ def may_lack_values(build: Build, error: Exception) -> bool:
 
 def values_files_near(chart_folder: str, tree: Tree) -> list[str]:
     """Return the files of values in a chart's folder and beside it, apart from its defaults."""
-    folders = chart_folder, within(chart_folder, "values"), parent_of(chart_folder)
+    folders = chart_folder, within(chart_folder, "values"), parent_folder(chart_folder)
     paths = (within(folder, name) for folder in folders for name in tree.names(folder))
     defaults = within(chart_folder, VALUES_FILE)
     return [

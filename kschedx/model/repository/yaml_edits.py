@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.model.repository.plain_values import ABSENT, NewValue, with_part
-from kschedx.model.repository.yaml_nodes import Node, documents_of
+from kschedx.model.repository.yaml_nodes import YamlNode, documents_of
 from kschedx.model.snapshot.files.convert import BOOLEAN_WORDS
 from kschedx.model.snapshot.files.field_path import Address
 from kschedx.model.snapshot.files.yaml_values import resolve
@@ -75,7 +75,7 @@ def _changed(text: str, address: Address, value: Any) -> str:
     return _removed(text, parent, node) if value is ABSENT else _replaced(text, parent, node, value)
 
 
-def _replaced(text: str, parent: Node, node: Node, value: Any) -> str:
+def _replaced(text: str, parent: YamlNode, node: YamlNode, value: Any) -> str:
     old, is_nested = text[node.start : node.end], isinstance(value, dict | list) and bool(value)
     if not (node.key and (node.is_block or not old or (is_nested and parent.is_block))):
         return text[: node.start] + scalar_like(old, value, text) + text[node.end :]
@@ -96,7 +96,7 @@ def scalar_like(old: str, value: Any, text: str) -> str:
     return json.dumps(value) if is_quoted else _flow(value)
 
 
-def _added(text: str, parent: Node, entry: Any) -> str:
+def _added(text: str, parent: YamlNode, entry: Any) -> str:
     """Append to a mapping or a list the only entry of another one."""
     last = list(parent.parts.values())[-1]
     start = _entry_start(text, parent, last)
@@ -107,7 +107,7 @@ def _added(text: str, parent: Node, entry: Any) -> str:
     return f"{text[: last.end]},{gap}{scalar_like('', entry, text)[1:-1]}{text[last.end :]}"
 
 
-def _removed(text: str, parent: Node, node: Node) -> str:
+def _removed(text: str, parent: YamlNode, node: YamlNode) -> str:
     """Remove an entry that is not the only one."""
     parts, start = list(parent.parts.values()), _entry_start(text, parent, node)
     line_start, index = start - _column(text, start), parts.index(node)
@@ -118,7 +118,7 @@ def _removed(text: str, parent: Node, node: Node) -> str:
     return text[:start] + text[_entry_start(text, parent, parts[index + 1]) :]
 
 
-def _entry_start(text: str, parent: Node, node: Node) -> int:
+def _entry_start(text: str, parent: YamlNode, node: YamlNode) -> int:
     """Return the offset of a value's key or dash, or its own if it has neither."""
     if node.key:
         return node.key.start

@@ -64,49 +64,49 @@ from kschedx.model.snapshot.custom_resources import (
 )
 from kschedx.model.snapshot.managed_fields import NODE_WRITERS, WRITTEN_AT
 from kschedx.model.snapshot.other_objects import KIND_NAMES
-from kschedx.model.snapshot.texts import Text
+from kschedx.model.snapshot.texts import TextCategory
 
 T = TypeVar("T", bound=Struct)
 
 
-_FIELDS: Final[Mapping[Text, str]] = {
-    Text.ADDRESS: "ContainerPort.host_ip ServiceSpec.cluster_ip ServiceSpec.external_ips",
-    Text.ANNOTATIONS: "ObjectMeta.annotations",
-    Text.ATTRIBUTE: """
+_FIELDS: Final[Mapping[TextCategory, str]] = {
+    TextCategory.ADDRESS: "ContainerPort.host_ip ServiceSpec.cluster_ip ServiceSpec.external_ips",
+    TextCategory.ANNOTATIONS: "ObjectMeta.annotations",
+    TextCategory.ATTRIBUTE: """
         Device.attributes Device.capacity DeviceConstraint.distinct_attribute
         DeviceConstraint.match_attribute DeviceDerivedAttribute.name
         NodeAllocatableMapping.capacity_key ResourceSliceSpec.partition_type_attribute
     """,
-    Text.CAPACITIES: """
+    TextCategory.CAPACITIES: """
         CapacityRequirements.requests DeviceRequestAllocationResult.consumed_capacity
     """,
-    Text.CONFIGURATION: "ConfigMap.data",
-    Text.CONTAINER: """
+    TextCategory.CONFIGURATION: "ConfigMap.data",
+    TextCategory.CONTAINER: """
         Container.name ContainerExtendedResourceRequest.container_name ContainerStatus.name
         ContainerPolicy.container_name ContainerRecommendation.container_name ContainerMetrics.name
     """,
-    Text.COUNTS: "PodGroupSpec.min_task_member",
-    Text.DISK: """
+    TextCategory.COUNTS: "PodGroupSpec.min_task_member",
+    TextCategory.DISK: """
         AWSElasticBlockStore.volume_id AzureDiskVolume.disk_uri CinderVolume.volume_id
         PersistentCSI.volume_handle PersistentDisk.disk_uri PersistentDisk.volume_id
         PersistentDisk.volume_path PortworxVolume.volume_id VsphereVolume.volume_path
     """,
-    Text.DURATION: "PodMetrics.window RolloutPause.duration WaitForPodsReady.timeout",
-    Text.DRIVER: """
+    TextCategory.DURATION: "PodMetrics.window RolloutPause.duration WaitForPodsReady.timeout",
+    TextCategory.DRIVER: """
         AllocatedDeviceStatus.driver CSINodeDriver.name CSIVolume.driver
         DeviceRequestAllocationResult.driver DeviceTaintSelector.driver PersistentCSI.driver
         ResourceSliceSpec.driver StorageClass.provisioner VolumeAttachmentSpec.attacher
     """,
-    Text.EXPRESSION: "CELDeviceSelector.expression DeviceDerivedAttribute.expression",
-    Text.FLAVORS: "PodSetAssignment.flavors",
-    Text.GATES: "KueueSettings.feature_gates",
-    Text.GENERATED_NAME: "ObjectMeta.generate_name",
-    Text.GROUP: """
+    TextCategory.EXPRESSION: "CELDeviceSelector.expression DeviceDerivedAttribute.expression",
+    TextCategory.FLAVORS: "PodSetAssignment.flavors",
+    TextCategory.GATES: "KueueSettings.feature_gates",
+    TextCategory.GENERATED_NAME: "ObjectMeta.generate_name",
+    TextCategory.GROUP: """
         NodeClassReference.group OwnerReference.api_version ResourceClaimConsumerReference.api_group
         TypedReference.api_group WebhookRule.api_groups
     """,
-    Text.IMAGE: "Container.image ContainerImage.names ImageVolume.reference",
-    Text.KEY: """
+    TextCategory.IMAGE: "Container.image ContainerImage.names ImageVolume.reference",
+    TextCategory.KEY: """
         CSINodeDriver.topology_keys DeviceTaint.key DeviceToleration.key FlexibleRequirement.key
         LabelSelectorRequirement.key NodeSelectorRequirement.key ObjectMeta.finalizers
         PodAffinityTerm.match_label_keys PodAffinityTerm.mismatch_label_keys
@@ -116,22 +116,22 @@ _FIELDS: Final[Mapping[Text, str]] = {
         TopologyRequest.pod_set_slice_required_topology TopologyRequest.preferred
         TopologyRequest.required
     """,
-    Text.KIND: """
+    TextCategory.KIND: """
         NodeClassReference.kind ObjectReference.kind OwnerReference.kind TypedReference.kind
         ScaleTarget.kind
         WorkloadRef.kind
     """,
-    Text.LABELS: """
+    TextCategory.LABELS: """
         LabelSelector.match_labels ObjectMeta.labels PodSpec.node_selector
         ReplicationControllerSpec.selector RuntimeClassScheduling.node_selector ServiceSpec.selector
         ResourceFlavorSpec.node_labels
     """,
-    Text.MACHINE: "NodeClaimStatus.provider_id NodeSpec.provider_id",
-    Text.MESSAGE: """
+    TextCategory.MACHINE: "NodeClaimStatus.provider_id NodeSpec.provider_id",
+    TextCategory.MESSAGE: """
         Condition.message PodCondition.message PodGroupCondition.message PodGroupCondition.reason
         AdmissionCheckState.message KueueCondition.message NodePoolCondition.message
     """,
-    Text.NAME: """
+    TextCategory.NAME: """
         AllocatedDeviceStatus.device AllocatedDeviceStatus.pool AzureDiskVolume.disk_name
         AdvancedStatefulSetSpec.service_name CloneSetScaleStrategy.pods_to_delete
         CloneSetStatus.current_revision CloneSetStatus.update_revision
@@ -172,8 +172,8 @@ _FIELDS: Final[Mapping[Text, str]] = {
         ServicePort.name ServiceSpec.load_balancer_class Webhook.name
         MatchCondition.name WebhookService.name WebhookService.namespace
     """,
-    Text.NAMES_AND_TIMES: "PodDisruptionBudgetStatus.disrupted_pods",
-    Text.NUMBER: """
+    TextCategory.NAMES_AND_TIMES: "PodDisruptionBudgetStatus.disrupted_pods",
+    TextCategory.NUMBER: """
         AdvancedRollingUpdate.max_unavailable AdvancedStatefulSetSpec.reserve_ordinals
         CloneSetScaleStrategy.max_unavailable CloneSetUpdateStrategy.max_surge
         CloneSetUpdateStrategy.max_unavailable CloneSetUpdateStrategy.partition
@@ -185,13 +185,13 @@ _FIELDS: Final[Mapping[Text, str]] = {
         RollingUpdateDeployment.max_surge RollingUpdateDeployment.max_unavailable
         RollingUpdateStatefulSet.max_unavailable
     """,
-    Text.PHRASES: """
+    TextCategory.PHRASES: """
         Event.message PodStatus.message Terminated.message Waiting.message WorkloadCondition.message
         VolumeError.message
     """,
-    Text.POD_CONDITION: "PodStatus.conditions",
-    Text.PORT: "ServicePort.target_port",
-    Text.QUANTITIES: """
+    TextCategory.POD_CONDITION: "PodStatus.conditions",
+    TextCategory.PORT: "ServicePort.target_port",
+    TextCategory.QUANTITIES: """
         ResourceTransformation.outputs
         ClaimResources.requests ContainerStatus.allocated_resources Guarantee.resource
         LimitRangeItem.default LimitRangeItem.default_request LimitRangeItem.max
@@ -207,20 +207,20 @@ _FIELDS: Final[Mapping[Text, str]] = {
         ContainerRecommendation.uncapped_target ContainerRecommendation.upper_bound
         ContainerMetrics.usage
     """,
-    Text.REQUEST: """
+    TextCategory.REQUEST: """
         ContainerExtendedResourceRequest.request_name DeviceConstraint.requests
         DeviceRequestAllocationResult.request
     """,
-    Text.RESOURCE: """
+    TextCategory.RESOURCE: """
         ContainerExtendedResourceRequest.resource_name Device.node_allocatable_resources
         DeviceClassSpec.extended_resource_name ResourceClaimConsumerReference.resource
         FlavorResource.name ResourceGroup.covered_resources
         ResourceSettings.exclude_resource_prefixes ResourceTransformation.input
         ResourceTransformation.multiply_by ContainerPolicy.controlled_resources ResourceMetric.name
     """,
-    Text.REVISION: "ObjectMeta.resource_version",
-    Text.STRING: "DeviceAttribute.string_value DeviceAttribute.string_values",
-    Text.TIME: """
+    TextCategory.REVISION: "ObjectMeta.resource_version",
+    TextCategory.STRING: "DeviceAttribute.string_value DeviceAttribute.string_values",
+    TextCategory.TIME: """
         AllocationResult.allocation_timestamp DeviceTaint.time_added ObjectMeta.creation_timestamp
         ArgoRolloutSpec.restart_at ArgoRolloutStatus.restarted_at PauseCondition.start_time
         Event.event_time Event.last_timestamp EventSeries.last_observed_time
@@ -232,21 +232,21 @@ _FIELDS: Final[Mapping[Text, str]] = {
         AdmissionCheckState.last_transition_time KueueCondition.last_transition_time
         LeaseSpec.renew_time RequeueState.requeue_at Terminated.finished_at PodMetrics.timestamp
     """,
-    Text.UID: """
+    TextCategory.UID: """
         AllocatedDeviceStatus.share_id DeviceRequestAllocationResult.share_id ObjectMeta.uid
         ObjectReference.uid OwnerReference.uid ResourceClaimConsumerReference.uid
     """,
-    Text.VALUE: """
+    TextCategory.VALUE: """
         ArgoRolloutStatus.current_pod_hash ArgoRolloutStatus.stable_rs
         BlueGreenStatus.active_selector WeightDestination.pod_template_hash
         DeviceTaint.value DeviceToleration.value FlexibleRequirement.values
         LabelSelectorRequirement.values NodeSelectorRequirement.values Subnet.zone Taint.value
         Toleration.value TopologySelectorLabelRequirement.values
     """,
-    Text.VERSION: """
+    TextCategory.VERSION: """
         DeviceAttribute.version_value DeviceAttribute.version_values NodeSystemInfo.kubelet_version
     """,
-    Text.WORD: """
+    TextCategory.WORD: """
         AzureDiskVolume.kind ClaimRetentionPolicy.when_deleted ClaimRetentionPolicy.when_scaled
         BudgetCondition.reason BudgetCondition.type HealthStatus.health
         AdvancedRollingUpdate.pod_update_policy AdvancedStatefulSetSpec.pod_management_policy
@@ -305,69 +305,69 @@ TEXTS: Final = {field: text for text, fields in _FIELDS.items() for field in fie
 If the field is a map of objects, the category applies to the map's keys.
 """
 
-ANNOTATIONS: Final[Mapping[str, Text]] = {
-    "controller.kubernetes.io/pod-deletion-cost": Text.NUMBER,
-    "deployment.kubernetes.io/desired-replicas": Text.NUMBER,
-    "deployment.kubernetes.io/max-replicas": Text.NUMBER,
-    "deployment.kubernetes.io/revision": Text.NUMBER,
-    DO_NOT_DISRUPT: Text.DURATION,
-    SAFE_TO_EVICT: Text.WORD,
-    "kubectl.kubernetes.io/restartedAt": Text.TIME,
-    "kubernetes.io/config.mirror": Text.PRESENCE,
-    "pv.kubernetes.io/bind-completed": Text.PRESENCE,
-    "pv.kubernetes.io/bound-by-controller": Text.PRESENCE,
-    "pv.kubernetes.io/provisioned-by": Text.PRESENCE,
-    DAEMON_POD: Text.WORD,
-    SCALE_UP_DELAY: Text.DURATION,
-    EXTENDED_RESOURCE_CLAIM: Text.WORD,
-    FARGATE_OPT_OUT[0]: Text.VALUE,
-    EXCLUSIVE_TOPOLOGY: Text.KEY,
-    SUBGROUP_EXCLUSIVE_TOPOLOGY: Text.KEY,
-    RECREATE_AFTER_START: Text.PRESENCE,
-    NO_DEFAULT_SPREAD: Text.WORD,
-    POD_PATCH: Text.PRESENCE,
-    FLUX_APPLY: Text.WORD,
-    FLUX_RECONCILE: Text.WORD,
-    GUARDS_ANNOTATION: Text.WORDS,
-    ELASTIC: Text.WORD,
-    GATED_BY: Text.NAME,
-    GROUP_SIZE: Text.NUMBER,
-    MIN_PARALLELISM: Text.NUMBER,
-    READ_AS: Text.GROUP,
-    RELEASE_NAME: Text.NAME,
-    AUTOPILOT_ADJUSTMENT: Text.PRESENCE,
-    VPA_UPDATES: Text.VPA_UPDATES,
-    STARTUP_BOOST: Text.PRESENCE,
-    NODE_WRITERS: Text.SELECTOR,
-    WRITTEN_AT: Text.TIME,
-    KIND_NAMES: Text.WORDS,
-    RELEASE_NAMESPACE: Text.NAME,
-    TRACKING_ID: Text.TRACKING_ID,
-    "scheduling.k8s.io/group-name": Text.NAME,
-    "scheduling.volcano.sh/group-min-member": Text.NUMBER,
-    "scheduling.volcano.sh/queue-name": Text.NAME,
-    "pod-group-name": Text.NAME,
-    "yunikorn.apache.org/queue": Text.NAME,
-    "yunikorn.apache.org/task-group-name": Text.NAME,
-    SCALE_DOWN_DEADLINE: Text.TIME,
-    "serving.kserve.io/stop": Text.WORD,
-    "sla-waiting-time": Text.DURATION,
-    "storage.alpha.kubernetes.io/migrated-plugins": Text.DRIVERS,
-    "storageclass.beta.kubernetes.io/is-default-class": Text.WORD,
-    "storageclass.kubernetes.io/is-default-class": Text.WORD,
-    "strimzi.io/in-place-resizing": Text.WORD,
-    "volume.beta.kubernetes.io/storage-class": Text.NAME,
-    "volcano.sh/preemptable": Text.WORD,
-    "volcano.sh/task-priority": Text.NUMBER,
-    "volcano.sh/task-spec": Text.VALUE,
-    "volume.kubernetes.io/selected-node": Text.NAME,
-    **{key: Text.WORD for key, _ in PAUSE_MARKS},
-    **dict.fromkeys((*MACHINE_ANNOTATIONS, *OWNER_ANNOTATIONS), Text.NAME),
-    **dict.fromkeys(NAMESPACE_SELECTORS, Text.SELECTOR),
-    **dict.fromkeys(reloader.SWITCHES, Text.WORD),
-    **dict.fromkeys(reloader.LISTS, Text.NAMES),
-    **dict.fromkeys(SWITCH_ANNOTATIONS, Text.WORD),
-    **dict.fromkeys(OVERRIDE_ANNOTATIONS, Text.QUANTITY),
+ANNOTATIONS: Final[Mapping[str, TextCategory]] = {
+    "controller.kubernetes.io/pod-deletion-cost": TextCategory.NUMBER,
+    "deployment.kubernetes.io/desired-replicas": TextCategory.NUMBER,
+    "deployment.kubernetes.io/max-replicas": TextCategory.NUMBER,
+    "deployment.kubernetes.io/revision": TextCategory.NUMBER,
+    DO_NOT_DISRUPT: TextCategory.DURATION,
+    SAFE_TO_EVICT: TextCategory.WORD,
+    "kubectl.kubernetes.io/restartedAt": TextCategory.TIME,
+    "kubernetes.io/config.mirror": TextCategory.PRESENCE,
+    "pv.kubernetes.io/bind-completed": TextCategory.PRESENCE,
+    "pv.kubernetes.io/bound-by-controller": TextCategory.PRESENCE,
+    "pv.kubernetes.io/provisioned-by": TextCategory.PRESENCE,
+    DAEMON_POD: TextCategory.WORD,
+    SCALE_UP_DELAY: TextCategory.DURATION,
+    EXTENDED_RESOURCE_CLAIM: TextCategory.WORD,
+    FARGATE_OPT_OUT[0]: TextCategory.VALUE,
+    EXCLUSIVE_TOPOLOGY: TextCategory.KEY,
+    SUBGROUP_EXCLUSIVE_TOPOLOGY: TextCategory.KEY,
+    RECREATE_AFTER_START: TextCategory.PRESENCE,
+    NO_DEFAULT_SPREAD: TextCategory.WORD,
+    POD_PATCH: TextCategory.PRESENCE,
+    FLUX_APPLY: TextCategory.WORD,
+    FLUX_RECONCILE: TextCategory.WORD,
+    GUARDS_ANNOTATION: TextCategory.WORDS,
+    ELASTIC: TextCategory.WORD,
+    GATED_BY: TextCategory.NAME,
+    GROUP_SIZE: TextCategory.NUMBER,
+    MIN_PARALLELISM: TextCategory.NUMBER,
+    READ_AS: TextCategory.GROUP,
+    RELEASE_NAME: TextCategory.NAME,
+    AUTOPILOT_ADJUSTMENT: TextCategory.PRESENCE,
+    VPA_UPDATES: TextCategory.VPA_UPDATES,
+    STARTUP_BOOST: TextCategory.PRESENCE,
+    NODE_WRITERS: TextCategory.SELECTOR,
+    WRITTEN_AT: TextCategory.TIME,
+    KIND_NAMES: TextCategory.WORDS,
+    RELEASE_NAMESPACE: TextCategory.NAME,
+    TRACKING_ID: TextCategory.TRACKING_ID,
+    "scheduling.k8s.io/group-name": TextCategory.NAME,
+    "scheduling.volcano.sh/group-min-member": TextCategory.NUMBER,
+    "scheduling.volcano.sh/queue-name": TextCategory.NAME,
+    "pod-group-name": TextCategory.NAME,
+    "yunikorn.apache.org/queue": TextCategory.NAME,
+    "yunikorn.apache.org/task-group-name": TextCategory.NAME,
+    SCALE_DOWN_DEADLINE: TextCategory.TIME,
+    "serving.kserve.io/stop": TextCategory.WORD,
+    "sla-waiting-time": TextCategory.DURATION,
+    "storage.alpha.kubernetes.io/migrated-plugins": TextCategory.DRIVERS,
+    "storageclass.beta.kubernetes.io/is-default-class": TextCategory.WORD,
+    "storageclass.kubernetes.io/is-default-class": TextCategory.WORD,
+    "strimzi.io/in-place-resizing": TextCategory.WORD,
+    "volume.beta.kubernetes.io/storage-class": TextCategory.NAME,
+    "volcano.sh/preemptable": TextCategory.WORD,
+    "volcano.sh/task-priority": TextCategory.NUMBER,
+    "volcano.sh/task-spec": TextCategory.VALUE,
+    "volume.kubernetes.io/selected-node": TextCategory.NAME,
+    **{key: TextCategory.WORD for key, _ in PAUSE_MARKS},
+    **dict.fromkeys((*MACHINE_ANNOTATIONS, *OWNER_ANNOTATIONS), TextCategory.NAME),
+    **dict.fromkeys(NAMESPACE_SELECTORS, TextCategory.SELECTOR),
+    **dict.fromkeys(reloader.SWITCHES, TextCategory.WORD),
+    **dict.fromkeys(reloader.LISTS, TextCategory.NAMES),
+    **dict.fromkeys(SWITCH_ANNOTATIONS, TextCategory.WORD),
+    **dict.fromkeys(OVERRIDE_ANNOTATIONS, TextCategory.QUANTITY),
 }
 """The annotations that are saved, because they affect scheduling, rollouts or ownership."""
 
@@ -377,7 +377,7 @@ Conversion = Callable[[Any], Any]
 class Rewriter:
     """Rewrites the strings in an object at every depth, according to their category."""
 
-    def __init__(self, changes: Mapping[Text, Conversion]) -> None:
+    def __init__(self, changes: Mapping[TextCategory, Conversion]) -> None:
         """Take one rewrite function per category. Strings of other categories are not changed."""
         self._changes = changes
         self._fields: dict[Any, tuple[tuple[str, Conversion], ...]] = {}
@@ -397,7 +397,7 @@ class Rewriter:
         if not isinstance(leaf, Scalar):
             return through_pod_spec(leaf, value, self)
         is_text = isinstance(value, str) and value != UNREADABLE
-        change = self._changes.get(Text(leaf.value)) if is_text else None
+        change = self._changes.get(TextCategory(leaf.value)) if is_text else None
         return change(value) if change and value else value
 
     def _fields_to_change(self, cls: Any) -> tuple[tuple[str, Conversion], ...]:
@@ -481,12 +481,12 @@ def _without_switches(annotations: StringMap) -> StringMap:
     return {key: value for key, value in _allowed_annotations(annotations).items() if key in known}
 
 
-def _allowed_value(text: Text, value: str) -> str:
-    if text is Text.VPA_UPDATES:
+def _allowed_value(text: TextCategory, value: str) -> str:
+    if text is TextCategory.VPA_UPDATES:
         return VpaUpdates.parse(value).text
-    if text is Text.QUANTITY:
+    if text is TextCategory.QUANTITY:
         return value if is_quantity(value) else ""
-    return "true" if text is Text.PRESENCE else value
+    return "true" if text is TextCategory.PRESENCE else value
 
 
 def _allowed_condition(condition: PodCondition) -> PodCondition:
@@ -500,16 +500,16 @@ def _allowed_configuration(data: StringMap) -> StringMap:
     return trim_to_volcano_settings(data) | trim_to_status(data) | trim_to_kueue_settings(data)
 
 
-_ALLOWED: Final[Mapping[Text, Conversion]] = {
-    Text.ANNOTATIONS: _allowed_annotations,
-    Text.CONFIGURATION: _allowed_configuration,
-    Text.MESSAGE: lambda message: "",
-    Text.PHRASES: only_phrases,
-    Text.POD_CONDITION: _allowed_condition,
+_ALLOWED: Final[Mapping[TextCategory, Conversion]] = {
+    TextCategory.ANNOTATIONS: _allowed_annotations,
+    TextCategory.CONFIGURATION: _allowed_configuration,
+    TextCategory.MESSAGE: lambda message: "",
+    TextCategory.PHRASES: only_phrases,
+    TextCategory.POD_CONDITION: _allowed_condition,
 }
 apply_allow_list: Final = Rewriter(_ALLOWED)
 """Rewriter that removes from an object everything that a snapshot file may not contain."""
-apply_older_allow_list: Final = Rewriter({**_ALLOWED, Text.ANNOTATIONS: _without_switches})
+apply_older_allow_list: Final = Rewriter({**_ALLOWED, TextCategory.ANNOTATIONS: _without_switches})
 """The same for a snapshot that `lacks_switches`."""
-keep_messages: Final = Rewriter({**_ALLOWED, Text.PHRASES: without_credentials})
+keep_messages: Final = Rewriter({**_ALLOWED, TextCategory.PHRASES: without_credentials})
 """The same for --with-messages, which keeps whole messages without their credentials."""

@@ -107,14 +107,14 @@ class CustomResource(Object, frozen=True, kw_only=True):
 
 
 @lru_cache(maxsize=4096)
-def steps_of(path: str) -> tuple[str, ...]:
+def split_path(path: str) -> tuple[str, ...]:
     """Split a path at its dots, except those after a backslash."""
     return tuple(step.replace("\\", "") for step in re.split(r"(?<!\\)\.", path))
 
 
 def value_at(value: Any, path: str) -> Any:
     """Return the part of plain values at a dotted path, where numbers select items, or None."""
-    for step in steps_of(path):
+    for step in split_path(path):
         if isinstance(value, list) and step.isdecimal():
             value = value[int(step)] if int(step) < len(value) else None
         else:
@@ -122,14 +122,14 @@ def value_at(value: Any, path: str) -> Any:
     return value
 
 
-def listed(value: Any) -> list[Any]:
+def list_or_empty(value: Any) -> list[Any]:
     """Return a value that should be a list, or else an empty one."""
     return value if isinstance(value, list) else []
 
 
-def mappings(value: Any) -> list[dict[str, Any]]:
+def mappings_in_list(value: Any) -> list[dict[str, Any]]:
     """Return the mappings in a list."""
-    return [each for each in listed(value) if isinstance(each, dict)]
+    return [each for each in list_or_empty(value) if isinstance(each, dict)]
 
 
 def _subclass(group: str, kind: str) -> Any:
@@ -170,7 +170,7 @@ def shape_of(group: str, kind: str) -> Shape:
             paths |= {path.replace(known.placeholder, start): leaf for path, leaf in leaves.items()}
     shape: Shape = {}
     for path, leaf in paths.items():
-        *steps, last = steps_of(path)
+        *steps, last = split_path(path)
         place: Any = shape
         for step in steps:
             inner: Any = {}

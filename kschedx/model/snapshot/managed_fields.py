@@ -29,7 +29,7 @@ _OWN_MANAGERS: Final = ("kube", "Go-http-client")
 _NAME: Final = lazy_compile(r"[a-z0-9][a-z0-9.-]{0,62}")
 
 
-class Write(Struct, frozen=True):
+class ManagerWrite(Struct, frozen=True):
     """The last write of one field manager."""
 
     manager: str
@@ -92,19 +92,21 @@ def _decoded(original: Original | msgspec.Raw) -> _Whole:
         return _Whole()
 
 
-def _writes(entries: Iterable[_Entry]) -> Iterator[Write]:
+def _writes(entries: Iterable[_Entry]) -> Iterator[ManagerWrite]:
     for entry in entries:
         if entry.time and _TIME.fullmatch(entry.time) and (paths := tuple(entry.paths())):
-            yield Write(entry.manager if _NAME.fullmatch(entry.manager) else "", entry.time, paths)
+            yield ManagerWrite(
+                entry.manager if _NAME.fullmatch(entry.manager) else "", entry.time, paths
+            )
 
 
-def writes_in(original: Original | None) -> list[Write]:
+def writes_in(original: Original | None) -> list[ManagerWrite]:
     """Return the writes of an object's spec, labels and annotations that have a time."""
     return list(_writes(_decoded(original).metadata.managed_fields)) if original else []
 
 
 def added_taint(key: str) -> str:
-    """Return the field of the `Write` that stands for the timeAdded of a node's taint."""
+    """Return the field of the `ManagerWrite` that stands for the timeAdded of a node's taint."""
     return f"spec.taints[{key}]"
 
 
@@ -129,11 +131,11 @@ def _with_writers(node: Object, original: Original | msgspec.Raw) -> Object:
     return with_annotation(node, NODE_WRITERS, ",".join(sorted(entries))) if entries else node
 
 
-def _later_writes(node: Object, whole: _Whole) -> Iterator[Write]:
+def _later_writes(node: Object, whole: _Whole) -> Iterator[ManagerWrite]:
     """Yield the writes since the node has joined. Of its fields, only those of scheduling count."""
     entries = (each for each in whole.metadata.managed_fields if each.manager != "kubelet")
     added = (
-        Write("", taint.time_added, (added_taint(taint.key),))
+        ManagerWrite("", taint.time_added, (added_taint(taint.key),))
         for taint in whole.spec.taints
         if taint.time_added and _TIME.fullmatch(taint.time_added)
     )
@@ -154,11 +156,11 @@ def _is_after_joining(time: str, node: Object) -> bool:
         return False
 
 
-def later_writes_of(node: Object) -> tuple[Write, ...]:
+def later_writes_of(node: Object) -> tuple[ManagerWrite, ...]:
     """Return the writes of a node since it has joined. An empty field stands for any others."""
     if LATER_WRITES not in node.metadata.annotations:
         return ()
-    return decode_annotation(node, LATER_WRITES, tuple[Write, ...]) or ()
+    return decode_annotation(node, LATER_WRITES, tuple[ManagerWrite, ...]) or ()
 
 
 SUMMARIES: Final[Mapping[type[Object], Callable[[Object, Original | msgspec.Raw], Object]]] = {

@@ -11,7 +11,7 @@ from msgspec import DecodeError, json
 from msgspec.structs import force_setattr
 
 from kschedx.base.caching import cached_for_last
-from kschedx.base.overlay import Overlay, changed_keys, updated
+from kschedx.base.overlay import Overlay, changed_keys, updated_mapping
 from kschedx.base.record import Record, field, replace
 from kschedx.model.api.meta import Object, Struct
 from kschedx.model.snapshot import kinds
@@ -322,11 +322,11 @@ class Snapshot(Record):
         of_all = self.rewritten.get((kind, namespace, ""))
         return self.rewritten.get((kind, namespace, name), of_all)
 
-    def unknown_of(self, item: Object) -> frozenset[str]:
+    def unknown_fields_of(self, item: Object) -> frozenset[str]:
         """Return the fields of this object that the input leaves out."""
         return self.unknown.get((type(item), key_of(item)), frozenset())
 
-    def unknown_in(self, kind: type[Object]) -> frozenset[str]:
+    def unknown_fields_in(self, kind: type[Object]) -> frozenset[str]:
         """Return the fields that the input leaves out of any object of this kind."""
         return _unknown_by_kind(self.unknown).get(kind, frozenset())
 
@@ -350,7 +350,7 @@ class Snapshot(Record):
         new: dict[type[Object], dict[str, Object]] = {}
         for item in items:
             new.setdefault(type(item), {})[key_of(item)] = item
-        changed = {kind: updated(self.all(kind), by_key) for kind, by_key in new.items()}
+        changed = {kind: updated_mapping(self.all(kind), by_key) for kind, by_key in new.items()}
         return replace(self, objects={**self.objects, **changed}, as_stored=False)
 
     def without_object(self, kind: type[Object], *keys: str) -> Snapshot:
@@ -358,4 +358,6 @@ class Snapshot(Record):
         for key in keys:
             if key not in self.all(kind):
                 raise KeyError(key)
-        return replace(self, objects={**self.objects, kind: updated(self.all(kind), {}, keys)})
+        return replace(
+            self, objects={**self.objects, kind: updated_mapping(self.all(kind), {}, keys)}
+        )

@@ -3,7 +3,7 @@
 from enum import Enum
 
 
-class Text(Enum):
+class TextCategory(Enum):
     """The category of a string in an object, such as a label key or an image name.
 
     When a snapshot is redacted, the enum value becomes the prefix of the string's pseudonym.

@@ -10,7 +10,7 @@ from urllib.parse import quote
 import msgspec
 
 from kschedx.findings.findings import Finding
-from kschedx.findings.rules import RULES, Rule
+from kschedx.findings.rules import RULES, CheckRule
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.output.reports.check import CheckReport
 
@@ -45,7 +45,7 @@ def render_sarif(report: CheckReport, version: str) -> str:
     return msgspec.json.format(msgspec.json.encode(log), indent=2).decode() + "\n"
 
 
-def _rule(rule: Rule) -> dict[str, Any]:
+def _rule(rule: CheckRule) -> dict[str, Any]:
     return {
         "id": rule.code,
         "name": "".join(part.capitalize() for part in rule.code.split("-")),

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from kschedx.changes.verdicts.risk import Verdict
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.changes.verdicts.risk import Verdict
 from kschedx.findings.findings import Severity
 
 if TYPE_CHECKING:

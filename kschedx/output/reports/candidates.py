@@ -7,7 +7,7 @@ from kschedx.base.published import Hidden, NodeNames
 from kschedx.base.record import Record
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import Victim, victims_of
 from kschedx.model.cluster.references import PodReference
-from kschedx.replay.engine.attempt import Candidate
+from kschedx.replay.engine.attempt import PreemptionCandidate
 
 _PRIORITY_OFFSET: Final = 2**31
 """The offset that the scheduler adds to each victim's priority before summing the priorities.
@@ -43,7 +43,7 @@ class RankedCandidate(Record):
     """The scheduler's values for this node, in the order of its criteria. Higher is better."""
 
     @classmethod
-    def of(cls, candidate: Candidate, *, chosen: bool) -> Self:
+    def of(cls, candidate: PreemptionCandidate, *, chosen: bool) -> Self:
         victims = candidate.victims
         highest = max((victim.priority for victim in victims), default=0)
         starts = [v.pod.status.start_time for v in victims if v.priority == highest]

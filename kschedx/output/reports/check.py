@@ -7,12 +7,13 @@ from typing import Final, Self
 from kschedx.advice.fix import Fix, RejectedFix
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
-from kschedx.base.words import agree, capitalized, format_count, join_all, join_names
+from kschedx.base.words import capitalized, format_count, inflect, join_all, join_names
 from kschedx.changes.deploy.manifests.plan import deletions
+from kschedx.changes.detection.new_pods.additions import AssumedAddition
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.assumption import Assumption
 from kschedx.changes.verdicts.risk import Doubt, RiskCode, Verdict
-from kschedx.changes.detection.new_pods.additions import AssumedAddition
+from kschedx.diagnosis.rows.row import Row
 from kschedx.findings.accept import not_accepted
 from kschedx.findings.fail_on import FailOn, Strictness
 from kschedx.findings.findings import (
@@ -24,7 +25,6 @@ from kschedx.findings.findings import (
     position,
 )
 from kschedx.findings.rules import NOT_CHECKED, RULE
-from kschedx.diagnosis.rows.row import Row
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.files.field_path import ManifestField
 from kschedx.model.snapshot.files.repository_parts import PartState, RepositoryPart
@@ -185,10 +185,10 @@ class Coverage(Record):
     def sentence(self) -> str:
         total = self.rendered + self.not_rendered
         share = f"{self.rendered} of {total}" if self.not_rendered else str(total)
-        parts = agree(total, "kustomization or chart", "kustomizations and charts")
+        parts = inflect(total, "kustomization or chart", "kustomizations and charts")
         clusters = f", for {self.clusters} separate clusters" if self.clusters > 1 else ""
         rendered = f"Rendered {share} {parts}{clusters}." if total else ""
-        others = agree(self.unchanged, "part of the repository is", "parts of the repository are")
+        others = inflect(self.unchanged, "part of the repository is", "parts of the repository are")
         unchanged = f"{self.unchanged} other {others} unchanged." if self.unchanged else ""
         return f"{rendered} {unchanged}".strip()
 

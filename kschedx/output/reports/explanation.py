@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from kschedx.advice.fix import Fixes
 from kschedx.base.published import Facts, Hidden, NodeNames, published
 from kschedx.base.record import Record, field, replace
-from kschedx.base.words import as_sentence, end_sentence, few_names
+from kschedx.base.words import as_sentence, end_sentence, join_few_names
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import NOTHING, PreemptionSummary, WhatIf
@@ -34,7 +34,7 @@ from kschedx.diagnosis.explain.rejections.blockers import (
     node_results,
     traces_of_all,
 )
-from kschedx.diagnosis.explain.rejections.funnel import Stage
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
 from kschedx.diagnosis.explain.rejections.funnel_rows import (
     ClosestNode,
     FunnelRow,
@@ -303,7 +303,7 @@ class Explanation(Record):
         if ignored and self.situation is not Situation.NOT_CHECKED:
             # A further rule cannot give a node to a pod that the others reject.
             may_matter = self.winners or self.solves_itself
-            text = f"this answer ignores {few_names(ignored)}"
+            text = f"this answer ignores {join_few_names(ignored)}"
             yield Row(Label.UNSURE, text, is_detail=not may_matter)
 
     def ignored_fields(self) -> Iterator[Row]:
@@ -489,7 +489,7 @@ def complete_outline(
     is_real = pod.metadata.uid and not cluster.snapshot.has_what_if_changes
     return replace(
         outline,
-        usable=attempt.winners or evidence.funnel.left_nodes,
+        usable=attempt.winners or evidence.funnel.remaining_nodes,
         funnel=funnel_rows(evidence),
         closest=ClosestNode.of(*short, evidence) if short is not None else None,
         retry=attempt.retry if situation is Situation.FITS_NOW and is_real else "",
@@ -507,9 +507,9 @@ def complete_outline(
 
 
 def _room_lack(evidence: Evidence) -> RoomLack | None:
-    if not any(group.stage is Stage.CAPACITY for group in evidence.left):
+    if not any(group.stage is FunnelStage.CAPACITY for group in evidence.left):
         return None
-    nodes = evidence.funnel.unavailable.union(evidence.funnel.left_nodes)
+    nodes = evidence.funnel.unavailable.union(evidence.funnel.remaining_nodes)
     preempts = evidence.situation is Situation.PREEMPTION_WILL_HELP
     has_cordon = any(is_cordon(group.cause) for group in evidence.left)
     return RoomLack(nodes, preempts, evidence.gets_new_node, has_cordon)

@@ -2,7 +2,7 @@
 
 from kschedx.advice.fix import Fix, Fixes, fix_by_number
 from kschedx.base.published import Hidden, published
-from kschedx.base.words import agree, format_count
+from kschedx.base.words import format_count, inflect
 from kschedx.diagnosis.explain.gangs import GroupExplanation
 from kschedx.diagnosis.rows.row import Label, Row, in_label_order
 from kschedx.model.cluster.units import Unit
@@ -77,12 +77,12 @@ class QueueReport(BatchReport, kw_only=True):
     def message(self) -> str:
         """The answer in one sentence."""
         count, name = len(self.groups), self.queue.name
-        waits = f"{format_count(count, 'PodGroup')} {agree(count, 'waits', 'wait')}"
+        waits = f"{format_count(count, 'PodGroup')} {inflect(count, 'waits', 'wait')}"
         waits = waits if count else "no PodGroup waits"
         if self.queue.state != "Open":
             return f"Queue {name} is {self.queue.state or 'not open'}, and {waits} in it."
         if self.reason:
-            waits = agree(count, f"PodGroup {self.groups[0].name} waits", waits)
+            waits = inflect(count, f"PodGroup {self.groups[0].name} waits", waits)
             return f"In queue {name}, {waits}: {self.reason}."
         return f"In queue {name}, {waits}{', for different reasons' if count else ''}."
 

@@ -8,12 +8,12 @@ from kschedx.advice.fix import Fix, Fixes, fix_by_number
 from kschedx.base.published import Hidden, NodeNames, published
 from kschedx.base.record import Record
 from kschedx.base.words import (
-    agree,
     begin_sentence,
     best_names,
-    few_names,
     format_count,
     format_range,
+    inflect,
+    join_few_names,
     join_names,
 )
 from kschedx.diagnosis.explain.history.change import RecentChange
@@ -225,7 +225,7 @@ class PreemptReport(PodReport, kw_only=True):
         if not victims:
             return f"{state}, and kschedx found no record that it has preempted one."
         pods = format_count(sum(victim.preempted_count for victim in victims), "pod")
-        names = few_names([victim.workload.key for victim in victims])
+        names = join_few_names([victim.workload.key for victim in victims])
         return f"{state}, and has preempted {pods} of {names}."
 
     @property
@@ -233,7 +233,7 @@ class PreemptReport(PodReport, kw_only=True):
         """Words such as "the outage to shop/cart", for the workloads of `left_short`."""
         down = [effect for effect in self.left_short if effect.ends_down]
         others = [effect for effect in self.left_short if not effect.ends_down]
-        names = few_names([effect.workload.key for effect in (*down, *others)])
+        names = join_few_names([effect.workload.key for effect in (*down, *others)])
         return f"the {'outage' if down else 'shortage'} to {names}"
 
     @property
@@ -254,7 +254,7 @@ class PreemptReport(PodReport, kw_only=True):
             has = f"{self._subject} has preempted {format_count(count, 'pod')} on {waits.node}"
             if not waits.fits_after:
                 return f"No: {has}, but that is not enough."
-            return f"Yes: {has}, and waits for {agree(count, 'it', 'them')} to stop."
+            return f"Yes: {has}, and waits for {inflect(count, 'it', 'them')} to stop."
         if not self.eligible:
             return f"No: {self._subject} may not preempt, because of {self.ineligible_cause}."
         if self.undecided_by:
@@ -310,7 +310,7 @@ class PreemptReport(PodReport, kw_only=True):
     def _about_kueue(self, queued: AdmissionExplanation) -> str:
         name = queued.subject or queued.workloads[0]
         if queued.evicts:
-            victims = few_names([self._holder(each) for each in queued.evicts])
+            victims = join_few_names([self._holder(each) for each in queued.evicts])
             has_evicted = queued.diagnosis.code == "victims-not-leaving"
             evicts = "has evicted" if has_evicted else "would evict"
             return f"Yes: Kueue {evicts} {victims} for {name}."
@@ -409,7 +409,7 @@ class PreemptReport(PodReport, kw_only=True):
         )
         yield from _groups(Topic.NO_HELP, "", self.not_helpful)
         if self.nothing_to_evict:
-            verb = agree(len(self.nothing_to_evict), "has", "have")
+            verb = inflect(len(self.nothing_to_evict), "has", "have")
             yield (
                 Topic.NO_VICTIMS,
                 f"{join_names(self.nothing_to_evict)} {verb} no pods of lower priority",

@@ -5,7 +5,7 @@ from typing import Self
 
 from kschedx.base.published import published
 from kschedx.base.record import Record
-from kschedx.base.words import agree, format_count
+from kschedx.base.words import format_count, inflect
 from kschedx.model.api.quantity import show
 from kschedx.output.reports.report import Report
 from kschedx.replay.engine.batch import QueueState
@@ -148,8 +148,8 @@ class QueuesReport(Report, kw_only=True):
         waiting = sum(queue.waiting for queue in self.cluster_queues)
         return (
             f"Kueue has {format_count(len(self.cluster_queues), 'ClusterQueue')}: "
-            f"{format_count(admitted, 'Workload')} {agree(admitted, 'has', 'have')} quota, "
-            f"and {waiting} {agree(waiting, 'waits', 'wait')}."
+            f"{format_count(admitted, 'Workload')} {inflect(admitted, 'has', 'have')} quota, "
+            f"and {waiting} {inflect(waiting, 'waits', 'wait')}."
         )
 
     @property
@@ -158,6 +158,6 @@ class QueuesReport(Report, kw_only=True):
         waiting = sum(queue.waiting + queue.pending for queue in self.queues)
         return (
             f"Volcano has {format_count(len(self.queues), 'queue')}: "
-            f"{format_count(running, 'PodGroup')} {agree(running, 'runs', 'run')}, "
-            f"and {waiting} {agree(waiting, 'waits', 'wait')}."
+            f"{format_count(running, 'PodGroup')} {inflect(running, 'runs', 'run')}, "
+            f"and {waiting} {inflect(waiting, 'waits', 'wait')}."
         )

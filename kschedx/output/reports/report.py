@@ -5,7 +5,7 @@ from typing import Final
 
 from kschedx.base.published import NodeNames, published
 from kschedx.base.record import Record
-from kschedx.base.words import agree, as_sentence, join_names
+from kschedx.base.words import as_sentence, inflect, join_names
 from kschedx.base.work import SearchKind
 from kschedx.diagnosis.explain.rejections.blockers import ReportedCause
 from kschedx.diagnosis.explain.remark import ignored_fields_sentence
@@ -61,7 +61,7 @@ class Report(Record, kw_only=True):
 
 def not_replayed(plugins: Sequence[str]) -> str:
     """Return a phrase such as "Coscheduling is not replayed"."""
-    return f"{join_names(plugins)} {agree(len(plugins), 'is', 'are')} not replayed"
+    return f"{join_names(plugins)} {inflect(len(plugins), 'is', 'are')} not replayed"
 
 
 class PodReport(Report, kw_only=True):

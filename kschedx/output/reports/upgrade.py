@@ -6,9 +6,7 @@ from typing import Final
 from kschedx.advice.fix import Fix, fix_by_number
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, field
-from kschedx.base.words import agree, few_names, format_count, join_names
-from kschedx.changes.verdicts.assessment import Assessment, counted_verdicts
-from kschedx.changes.verdicts.risk import Doubt, Verdict
+from kschedx.base.words import format_count, inflect, join_few_names, join_names
 from kschedx.changes.scenarios.rollout.report import (
     ArrivalSearch,
     FailedEdits,
@@ -20,6 +18,8 @@ from kschedx.changes.scenarios.rollout.report import (
     Search,
     TimelineEntry,
 )
+from kschedx.changes.verdicts.assessment import Assessment, counted_verdicts
+from kschedx.changes.verdicts.risk import Doubt, Verdict
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.references import ObjectName
 from kschedx.output.reports.report import Report
@@ -145,7 +145,7 @@ class RolloutReport(SimulationReport, kw_only=True):
             lines.append(run.undo.message)
         lines += run.notes
         if run.displaced:
-            verb = agree(len(run.displaced), "is", "are")
+            verb = inflect(len(run.displaced), "is", "are")
             lines.append(f"{join_names(run.displaced)} {verb} Pending at the end")
         return tuple(lines)
 
@@ -330,7 +330,10 @@ class RolloutList(Report, kw_only=True):
 
 def unchecked_objects(objects: Sequence[ObjectName], why: str = "") -> tuple[Doubt, ...]:
     """Return the doubt about the objects of a change that are not simulated, if it has any."""
-    clause = f"{few_names(list(map(str, objects)))} {agree(len(objects), 'is', 'are')} not checked"
+    clause = (
+        f"{join_few_names(list(map(str, objects)))} "
+        f"{inflect(len(objects), 'is', 'are')} not checked"
+    )
     return (
         (Doubt(f"{clause}: {why}" if why else clause, is_about_outcome=False),) if objects else ()
     )

@@ -6,7 +6,7 @@ from typing import Final
 
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, field
-from kschedx.base.words import Paragraph, agree, format_count
+from kschedx.base.words import Paragraph, format_count, inflect
 from kschedx.diagnosis.explain.rejections.blockers import ReportedCause
 from kschedx.diagnosis.explain.reported.agreement import AgreementStatus
 from kschedx.model.cluster.references import PodReference
@@ -99,7 +99,7 @@ class VerifyReport(Report, kw_only=True):
             return "Drift: no pod was checked against its node"
         if not self.drifted:
             return f"Drift: none, {format_count(self.placed, 'pod')} checked"
-        verb = agree(len(self.drifted), "fits its node", "fit their node")
+        verb = inflect(len(self.drifted), "fits its node", "fit their node")
         pods = f"{len(self.drifted)} of {format_count(self.placed, 'pod')}"
         return f"Drift: {pods} no longer {verb}"
 

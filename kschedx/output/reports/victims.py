@@ -3,7 +3,7 @@
 from kschedx.base.published import Hidden, NodeNames, published
 from kschedx.base.record import Record
 from kschedx.base.words import format_count, join_names
-from kschedx.diagnosis.explain.forecasts.higher_priority import class_in_words
+from kschedx.diagnosis.explain.forecasts.higher_priority import describe_class
 from kschedx.model.cluster.references import ObjectName, PodReference
 from kschedx.model.cluster.statements import Origin
 from kschedx.replay.simulate.outcome import Outcome
@@ -55,7 +55,7 @@ class HigherPriority(Record):
     @property
     def words(self) -> str:
         """The priority as in "PriorityClass standard (1000)"."""
-        return class_in_words(self.priority_class, self.priority)
+        return describe_class(self.priority_class, self.priority)
 
 
 class RecordedVictim(Record):

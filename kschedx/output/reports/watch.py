@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kschedx.base.record import Record
-from kschedx.base.words import agree, format_count
+from kschedx.base.words import format_count, inflect
 
 
 class PendingWorkload(Record, kw_only=True):
@@ -42,7 +42,7 @@ class PendingWorkload(Record, kw_only=True):
     @property
     def message(self) -> str:
         """One or two sentences on why the pods are Pending and on what would help."""
-        verb = agree(self.pods, "is", "are")
+        verb = inflect(self.pods, "is", "are")
         text = f"{format_count(self.pods, 'pod')} {verb} Pending: {self.reason}."
         if self.preemption_helps:
             return f"{text} Preemption makes room{self._of(self.preemption_helps)}."
@@ -75,7 +75,7 @@ class FaultyWorkload(Record):
 
     @property
     def message(self) -> str:
-        pods = f"{format_count(self.pods, 'pod')} {agree(self.pods, 'is', 'are')}"
+        pods = f"{format_count(self.pods, 'pod')} {inflect(self.pods, 'is', 'are')}"
         return f"{f'{pods} not created' if self.pods else 'It is stuck'}: {self.reason}."
 
 

@@ -6,12 +6,12 @@ from kschedx.advice.fix import Fix, fix_by_number
 from kschedx.base.errors import KschedxError
 from kschedx.base.published import Hidden, NodeNames, published
 from kschedx.base.record import Record
-from kschedx.base.words import Paragraph, as_sentence, few_names
+from kschedx.base.words import Paragraph, as_sentence, join_few_names
+from kschedx.changes.scenarios.rollout.report import Search
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.blamed_part import BlamedPart
 from kschedx.changes.verdicts.fragility import Fragility
 from kschedx.changes.verdicts.risk import ChangeOutcome, Risk, Verdict
-from kschedx.changes.scenarios.rollout.report import Search
 from kschedx.model.cluster.references import ObjectName
 from kschedx.output.reports.drain import DrainReport
 from kschedx.output.reports.simulation import SimulationReport
@@ -66,7 +66,7 @@ class TriedCommand(Record):
     @published
     def message(self) -> str:
         """The command and its outcome, in one line."""
-        words = " ".join(filter(None, (self.verb, few_names(list(map(str, self.objects))))))
+        words = " ".join(filter(None, (self.verb, join_few_names(list(map(str, self.objects))))))
         return f"line {self.line}, {words}: {self.outcome or 'not reached'}"
 
 

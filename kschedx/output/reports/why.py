@@ -10,9 +10,9 @@ from kschedx.advice.fix import LONGER_SEARCH, Fix, Fixes, fix_by_number
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import replace
 from kschedx.base.words import (
-    agree,
-    few_names,
     format_count,
+    inflect,
+    join_few_names,
     join_names,
     noun_and_names,
 )
@@ -33,7 +33,7 @@ from kschedx.output.reports.explanation import ExplainedWorkload, Explanation, R
 from kschedx.output.reports.overview import Incident, OverviewRow, overview_rows
 from kschedx.output.reports.report import Report
 from kschedx.output.reports.settled import Settled
-from kschedx.replay.simulate.effect import Effect, harmed_in
+from kschedx.replay.simulate.effect import Effect, harmed_effects
 
 _RECORDED: Final = {
     AgreementStatus.AGREES: "matching",
@@ -149,7 +149,7 @@ class WhyReport(Report, kw_only=True):
         return (
             (self.workload is not None and self.workload.is_fault)
             or bool(self.faulty)
-            or (self.is_overview and bool(harmed_in(self.effects)))
+            or (self.is_overview and bool(harmed_effects(self.effects)))
             or any(each.finding for each in self.admissions)
             or any(
                 explanation.situation.finding
@@ -266,7 +266,7 @@ class WhyReport(Report, kw_only=True):
     @property
     def has_one_answer(self) -> bool:
         """Whether all pods of a workload lack only room, and fix 1 for the first helps them all."""
-        first = self.featured
+        first = self.featured_explanation
         if first is None or self.workload is None or self.admissions or self.rejected:
             return False
         outcomes = (fix.outcome for fix in (first.fixes.items[:1] if first.fixes else ()))
@@ -294,7 +294,7 @@ class WhyReport(Report, kw_only=True):
         if not self.pod_count:
             return workload_headline(state)
         verb = _HAS_PODS.get(state.kind, "has")
-        first = self.featured or self.explanations[0]
+        first = self.featured_explanation or self.explanations[0]
         pending = (
             f"{_subject(self.asked, first.diagnosis)} {verb} {_pending_pods(self.pod_count, first)}"
         )
@@ -310,7 +310,7 @@ class WhyReport(Report, kw_only=True):
         return _with_reason(pending, reason, first)
 
     @property
-    def featured(self) -> Explanation | None:
+    def featured_explanation(self) -> Explanation | None:
         """The one explanation that is shown in full, even without --details.
 
         None if the report is an overview of all Pending pods.
@@ -414,7 +414,9 @@ def _with_reason(has_pods: str, reason: str, first: Explanation) -> str:
 
 def _clauses(*counts: tuple[int, str, str, str]) -> list[str]:
     """Return a clause for each (count, noun, singular, plural) whose count is not 0."""
-    return [f"{format_count(n, noun)} {agree(n, one, many)}" for n, noun, one, many in counts if n]
+    return [
+        f"{format_count(n, noun)} {inflect(n, one, many)}" for n, noun, one, many in counts if n
+    ]
 
 
 def workload_details(state: ExplainedWorkload) -> Iterator[TopicParagraph]:
@@ -437,13 +439,18 @@ def dead_node_rows(dead: DeadNodes, *, has_others: bool, is_said: bool) -> Itera
 
     `is_said` tells that the overview lists the workloads that wait for a Terminating pod.
     """
-    pods = f"{format_count(len(dead.pods), 'pod')} of {few_names(dead.workloads)}"
+    pods = f"{format_count(len(dead.pods), 'pod')} of {join_few_names(dead.workloads)}"
     if dead.terminating:
         count = format_count(len(dead.terminating), "Terminating pod")
-        holds = f"{agree(len(dead.nodes), 'holds', 'hold')} {count}: {few_names(dead.terminating)}"
+        holds = (
+            f"{inflect(len(dead.nodes), 'holds', 'hold')} "
+            f"{count}: {join_few_names(dead.terminating)}"
+        )
         yield Row(Label.NODES, f"{silence_of(dead.nodes)}, and {holds}", is_detail=is_said)
     if dead.waiting:
-        creates = f"{few_names(dead.waiting)} {agree(len(dead.waiting), 'creates', 'create')}"
+        creates = (
+            f"{join_few_names(dead.waiting)} {inflect(len(dead.waiting), 'creates', 'create')}"
+        )
         yield Row(
             Label.THEN, f"{creates} no replacement until the old pod is gone", is_detail=is_said
         )
@@ -454,5 +461,5 @@ def dead_node_rows(dead: DeadNodes, *, has_others: bool, is_said: bool) -> Itera
         return
     yield Row(Label.NODES, f"{silence_of(dead.nodes)}, with {pods}")
     if dead.down:
-        verb = agree(len(dead.down), "has", "have")
-        yield Row(Label.NODES, f"{few_names(dead.down)} {verb} no Ready pod on another node")
+        verb = inflect(len(dead.down), "has", "have")
+        yield Row(Label.NODES, f"{join_few_names(dead.down)} {verb} no Ready pod on another node")

@@ -1,9 +1,9 @@
 """The API versions and kinds that a release does not serve."""
 
-from kschedx.base.similar import meant_name
+from kschedx.base.similar import likely_intended_name
 from kschedx.model.api.release import NEWEST, OLDEST, Release
 from kschedx.model.api.served_kinds import best_version, is_stable, served_kinds
-from kschedx.model.api.validation import Fault, InvalidField, Remedy
+from kschedx.model.api.validation import InvalidField, RefusalAdvice, ValidationFault
 from kschedx.model.snapshot.kinds import kind_of
 from kschedx.model.snapshot.other_objects import is_custom
 
@@ -32,20 +32,20 @@ def not_served(version: str, kind: str, release: Release) -> InvalidField | None
         why = f"Kubernetes 1.{since} or newer does not serve {kind} in {version}"
     successor = best_version(kind, minor)
     action = f"Use {successor}" if successor else "Leave the object out"
-    return _refusal(why, Remedy(action, values=(("apiVersion", successor or None),)))
+    return _refusal(why, RefusalAdvice(action, values=(("apiVersion", successor or None),)))
 
 
 def _misspelt(version: str, kind: str, minor: int, *, is_group_known: bool) -> InvalidField:
     served = served_kinds(minor)
     kinds = {each for _, each in served}
     why = f"{version} has no kind {kind}" if version else "it has no apiVersion"
-    meant = kind if kind in kinds else is_group_known and meant_name(kind, kinds)
+    meant = kind if kind in kinds else is_group_known and likely_intended_name(kind, kinds)
     if not meant:
         return _refusal(why, None)
     best = version if (version, meant) in served else best_version(meant, minor)
     value = ("apiVersion", best) if meant == kind else ("kind", meant)
-    return _refusal(why, Remedy(f"Use {meant} of {best}", values=(value,)))
+    return _refusal(why, RefusalAdvice(f"Use {meant} of {best}", values=(value,)))
 
 
-def _refusal(why: str, remedy: Remedy | None) -> InvalidField:
-    return InvalidField("", why, remedy, fault=Fault.NOT_SERVED)
+def _refusal(why: str, remedy: RefusalAdvice | None) -> InvalidField:
+    return InvalidField("", why, remedy, fault=ValidationFault.NOT_SERVED)

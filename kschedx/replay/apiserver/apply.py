@@ -13,7 +13,7 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.schema import ANY, Schema, Value
 from kschedx.model.api.storage import PersistentVolume
-from kschedx.model.api.validation import Fault, InvalidField
+from kschedx.model.api.validation import InvalidField, ValidationFault
 from kschedx.model.ecosystem.deploy_tools import HELM, KUBECTL, DeployTool
 from kschedx.model.ecosystem.operators import Scalar
 from kschedx.model.snapshot.admission.field_owners import (
@@ -109,7 +109,7 @@ class Method(Record, kw_only=True):
         return bool(is_server_side) and not (is_posted or self.replaces)
 
 
-class Apply(Record, dict=True):
+class ManifestToApply(Record, dict=True):
     """A manifest, and what is known of the object that it is merged into."""
 
     manifest: Value
@@ -294,13 +294,13 @@ class Apply(Record, dict=True):
             why = (
                 f"belongs to {next(names, 'another client')}, so the apply needs --force-conflicts"
             )
-            yield InvalidField(field, why, fault=Fault.CONFLICT)
+            yield InvalidField(field, why, fault=ValidationFault.CONFLICT)
         is_known = self._managers or self._own is not None or self.last is not None
         if self._tool is KUBECTL and not (is_known or self.overwrites):
             every = {_SPEC: fields_of(self.live.get("spec"), self._schema.of("spec"))}
             for field in self._overwritten(every):
                 why = "may belong to another client, and then the apply needs --force-conflicts"
-                yield InvalidField(field, why, is_certain=False, fault=Fault.CONFLICT)
+                yield InvalidField(field, why, is_certain=False, fault=ValidationFault.CONFLICT)
                 break
 
 

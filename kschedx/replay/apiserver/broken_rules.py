@@ -10,21 +10,30 @@ from typing import Any, Final
 
 from kschedx.base.record import replace
 from kschedx.model.api.field_paths import field_at, with_field
-from kschedx.model.api.schema import Schema, Value, rows_of
+from kschedx.model.api.schema import Schema, Value, read_generated_table
 from kschedx.model.snapshot.admission.requirements import items_at
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.replay.apiserver import formats
 from kschedx.replay.apiserver.rule_table import NOT_VALIDATED, OF_EVERY_OBJECT, RULES
-from kschedx.replay.apiserver.rules import Choice, Problem, Required, Rule, Steps, Text
+from kschedx.replay.apiserver.rules import (
+    Choice,
+    Required,
+    RuleViolation,
+    Steps,
+    TextRule,
+    ValidationRule,
+)
 
 GENERATED: Final = "schema_rules.tsv"
 """The table with the columns type, path, rule, argument, first release and last release."""
-_OF_ANY_NAME: Final = Text("metadata.name", formats.PATH_SEGMENT)
-_OF_CUSTOM_NAME: Final = Text("metadata.name", formats.DNS_SUBDOMAIN)
+_OF_ANY_NAME: Final = TextRule("metadata.name", formats.PATH_SEGMENT)
+_OF_CUSTOM_NAME: Final = TextRule("metadata.name", formats.DNS_SUBDOMAIN)
 
 
-def broken_rules(document: Value, schema: Schema, minor: int) -> Iterator[tuple[Rule, Problem]]:
+def broken_rules(
+    document: Value, schema: Schema, minor: int
+) -> Iterator[tuple[ValidationRule, RuleViolation]]:
     """Yield the problems of an object whose values have the right types, each with its rule."""
     yield from _below(_as_validated(document), schema, (), minor)
     # Other servers than Kubernetes' own may have any names, as those of OpenShift do.
@@ -49,7 +58,9 @@ def _as_validated(document: Value) -> Value:
     return document
 
 
-def _below(value: Any, schema: Schema, steps: Steps, minor: int) -> Iterator[tuple[Rule, Problem]]:
+def _below(
+    value: Any, schema: Schema, steps: Steps, minor: int
+) -> Iterator[tuple[ValidationRule, RuleViolation]]:
     if schema.is_list:
         for number, item in enumerate(value):
             yield from _below({} if item is None else item, schema.item, (*steps, number), minor)
@@ -64,20 +75,20 @@ def _below(value: Any, schema: Schema, steps: Steps, minor: int) -> Iterator[tup
 
 
 @cache
-def _rules_of(name: str, minor: int) -> list[Rule]:
+def _rules_of(name: str, minor: int) -> list[ValidationRule]:
     rules = *_generated().get(name, ()), *RULES.get(name, ())
     return [rule for rule in rules if rule.since <= minor <= rule.until]
 
 
 @cache
-def _generated() -> Mapping[str, list[Rule]]:
-    rules: dict[str, list[Rule]] = {}
-    for name, path, kind, argument, first, last in rows_of(__name__, GENERATED):
-        rule: Rule = Required(path)
+def _generated() -> Mapping[str, list[ValidationRule]]:
+    rules: dict[str, list[ValidationRule]] = {}
+    for name, path, kind, argument, first, last in read_generated_table(__name__, GENERATED):
+        rule: ValidationRule = Required(path)
         if kind == "choice":
             rule = Choice(path, tuple(argument.split(",")))
         elif kind == "name":
-            rule = Text(path, formats.NAMES[argument])
+            rule = TextRule(path, formats.NAMES[argument])
         rule = replace(rule, since=int(first or rule.since), until=int(last or rule.until))
         rules.setdefault(name, []).append(rule)
     return rules

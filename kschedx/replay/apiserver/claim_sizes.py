@@ -8,8 +8,8 @@ from typing import Final
 
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass
-from kschedx.model.api.validation import InvalidField, Remedy
-from kschedx.model.cluster.claims import class_of, storage_bytes, storage_nano
+from kschedx.model.api.validation import InvalidField, RefusalAdvice
+from kschedx.model.cluster.claims import storage_bytes, storage_class_name, storage_nano
 from kschedx.model.cluster.printed_commands import compact_json, kubectl
 from kschedx.model.cluster.quotas import claim_use, quota_exceeded
 from kschedx.model.snapshot.admission.admit import Admission
@@ -17,7 +17,7 @@ from kschedx.model.snapshot.admission.admit import Admission
 SIZE: Final = "spec.resources.requests.storage"
 
 
-NEW_CLAIM: Final = Remedy(
+NEW_CLAIM: Final = RefusalAdvice(
     "Add a claim with another name and copy the data",
     "deleting this claim can delete its data",
     or_keep=True,
@@ -70,12 +70,12 @@ def _resize(
     if was == now or not (was and now):
         return
     sizes = "from {} to {}".format(*(each["storage"] for each in requests))
-    name = class_of(old if is_stored else admission.claim(old))
+    name = storage_class_name(old if is_stored else admission.claim(old))
     storage_class = snapshot.get(StorageClass, name)
     # A claim that was written by hand has no status.
     is_bound = old.status.phase == "Bound" or (old.spec.volume_name and not old.metadata.uid)
     if is_stored and not is_bound:
-        remedy = Remedy("Keep the old size until the claim is bound")
+        remedy = RefusalAdvice("Keep the old size until the claim is bound")
         yield InvalidField(SIZE, f"cannot be changed {sizes} while the claim is not bound", remedy)
     elif now < was:
         # A request may be taken back as long as the volume has not grown to it.
@@ -102,5 +102,5 @@ def _resize(
         yield InvalidField(
             SIZE,
             f"cannot grow {sizes}: StorageClass {name} does not allow expansion",
-            Remedy(action, command=command, or_keep=True),
+            RefusalAdvice(action, command=command, or_keep=True),
         )

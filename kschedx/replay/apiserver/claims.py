@@ -13,7 +13,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
 from kschedx.model.api.storage import BETA_CLASS, READ_WRITE_ONCE_POD, PersistentVolumeClaim
-from kschedx.model.api.validation import InvalidField, Remedy, shown
+from kschedx.model.api.validation import InvalidField, RefusalAdvice, shown
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -71,7 +71,9 @@ def _emptied(specs: list[Value]) -> Iterator[InvalidField]:
     for name, empty in (("storageClassName", (None,)), ("volumeName", (None, ""))):
         if any(name in spec for spec in specs) and all(spec.get(name) in empty for spec in specs):
             why = "is empty, which is refused once the cluster has set it"
-            yield InvalidField(f"spec.{name}", why, Remedy("Leave the field out"), is_certain=False)
+            yield InvalidField(
+                f"spec.{name}", why, RefusalAdvice("Leave the field out"), is_certain=False
+            )
 
 
 def _maybe_dropped(stored: PersistentVolumeClaim, stated: Value) -> Iterator[InvalidField]:
@@ -112,7 +114,7 @@ def _fixed_in_claim(update: SpecChange, minor: int) -> Iterator[InvalidField]:
         names.add("dataSourceRef")
     if not update.is_stored:  # these may be set once, and the cluster may have done that
         names |= {"storageClassName", "volumeName"}
-    unbound = Remedy("Keep the old value until the claim is bound")
+    unbound = RefusalAdvice("Keep the old value until the claim is bound")
     for name in sorted(names):
         remedy = unbound if name == "volumeAttributesClassName" else NEW_CLAIM
         yield from update.changes(remedy, name)

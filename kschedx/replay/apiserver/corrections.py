@@ -8,7 +8,7 @@ from kschedx.model.api.field_paths import Path, with_field
 from kschedx.model.cluster.references import ObjectName
 
 
-class Correction(Record):
+class FieldCorrection(Record):
     """Another value for a field of a request. Without a path, the request is not sent."""
 
     name: ObjectName
@@ -23,7 +23,7 @@ class Correction(Record):
         return f"Correction({self.name}, {self.line}, {self.path})"
 
 
-def corrected(document: Any, name: ObjectName, corrections: Iterable[Correction]) -> Any:
+def corrected(document: Any, name: ObjectName, corrections: Iterable[FieldCorrection]) -> Any:
     """Return an object's document with the corrections that are meant for it."""
     for each in corrections:
         if each.name == name and each.path:

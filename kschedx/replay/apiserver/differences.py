@@ -7,7 +7,7 @@ from typing import Any, Final
 from kschedx.base.record import Record, replace
 from kschedx.model.api.field_paths import Path
 from kschedx.model.api.schema import Schema, Value
-from kschedx.model.api.validation import dotted
+from kschedx.model.api.validation import format_path
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
 from kschedx.model.snapshot.admission.stored_template import normalize_pod_spec
 from kschedx.replay.apiserver.merge import by_merge_key, differs
@@ -32,7 +32,7 @@ class FieldChange(Record):
 
     def __repr__(self) -> str:
         """Show no value, which may be secret."""
-        return dotted(self.path)
+        return format_path(self.path)
 
     def overlaps(self, other: "FieldChange") -> bool:
         return all(one == two for one, two in zip(self.path, other.path, strict=False))

@@ -18,7 +18,7 @@ from kschedx.model.api.reply import Reply
 from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.api.schema import Value
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.api.validation import Fault, InvalidField
+from kschedx.model.api.validation import InvalidField, ValidationFault
 from kschedx.model.api.workloads.workload import INVALID_POD, PodOwner, Workload
 from kschedx.model.cluster.mutations.real_pod import RealPod
 from kschedx.model.cluster.ownership import templates_of
@@ -204,7 +204,7 @@ def with_answer(
     if refusal and question.may_fill_in and _is_about_variable(reply, question.document):
         doubt = f'it refuses a variable that may still be filled in: "{reply.message}"'
     elif refusal:
-        invalid = InvalidField("", refusal, fault=Fault.VALUE)
+        invalid = InvalidField("", refusal, fault=ValidationFault.VALUE)
         return replace(write, problems=(*write.problems, invalid), dry_run=result)
     return replace(write, dry_run=replace(result, doubt=doubt))
 

@@ -12,7 +12,7 @@ from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED, FieldOwn
 from kschedx.model.snapshot.admission.requirements import DATA_FIELDS
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import decode_annotation
-from kschedx.replay.apiserver.apply import Apply, Method
+from kschedx.replay.apiserver.apply import ManifestToApply, Method
 from kschedx.replay.apiserver.documents import containers_in, metadata_of
 from kschedx.replay.apiserver.dry_run import DryRunQuestion
 
@@ -32,7 +32,9 @@ def merge_patch_for(question: DryRunQuestion, live: Value) -> Value:
     """Return the JSON merge patch with the effect of a three-way merge, which may be empty."""
     last = question.last or decode_annotation(metadata_of(live), LAST_APPLIED, dict) or {}
     method = Method(tool=KUBECTL, server_side=False)
-    apply = Apply(question.document, live, last, FieldOwners(), method, None, is_whole=True)
+    apply = ManifestToApply(
+        question.document, live, last, FieldOwners(), method, None, is_whole=True
+    )
     patch: Value = _difference(live, apply.merged(question.document))
     return patch
 

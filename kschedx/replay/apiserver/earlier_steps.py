@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterable
 from typing import Final
 
 from kschedx.base.record import Record
-from kschedx.base.words import spellings
+from kschedx.base.words import kind_spellings
 from kschedx.model.api.reply import Reply
 from kschedx.model.cluster.references import ObjectName
 
@@ -62,7 +62,9 @@ class EarlierSteps(Record):
         if reply.says(OF_QUOTA):
             read.append("{kind} {namespace}/.*")
         others = {each.kind for each in self.written} - {name.kind}
-        words = (re.escape(word) for kind in others for word in spellings(kind.partition(".")[0]))
+        words = (
+            re.escape(word) for kind in others for word in kind_spellings(kind.partition(".")[0])
+        )
         is_named = any(reply.says(rf"(?i)\b{word}\b") for word in words)
         return self.has_changed_object or is_named or self._have_any(read, name)
 

@@ -6,14 +6,14 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from typing import Any, Final
 
-from kschedx.base.similar import meant_name
+from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import join_all
 from kschedx.model.api.numbers import MAX_INT32
 from kschedx.model.api.quantity import is_quantity, with_number
 from kschedx.model.api.schema import ANY, Schema, Value, is_base64, schema_of
-from kschedx.model.api.validation import dotted
+from kschedx.model.api.validation import format_path
 from kschedx.model.snapshot.admission.field_sets import identity
-from kschedx.replay.apiserver.rules import Problem, Steps
+from kschedx.replay.apiserver.rules import RuleViolation, Steps
 
 _METADATA: Final = schema_of("v1", "Pod").of("metadata")
 _TYPES: Final[Mapping[str, tuple[str, tuple[type, ...]]]] = {
@@ -39,11 +39,11 @@ class SchemaCheck:
     """The comparison of one object with its schema. Of a custom kind, only metadata has one."""
 
     def __init__(self, document: Value, schema: Schema) -> None:
-        self.unknown: list[Problem] = []
+        self.unknown: list[RuleViolation] = []
         """The fields that the schema lacks."""
-        self.wrong: list[Problem] = []
+        self.wrong: list[RuleViolation] = []
         """The values that have another type."""
-        self.repeated: list[Problem] = []
+        self.repeated: list[RuleViolation] = []
         """The items whose key a later item of their list has too."""
         self._document, self._schema = document, schema
         self.pruned: Value = dict(self._members(document, schema, ()))
@@ -59,18 +59,21 @@ class SchemaCheck:
             else:
                 self.unknown.append(self._unknown(path, member, schema))
 
-    def _unknown(self, path: Steps, value: Any, schema: Schema) -> Problem:
+    def _unknown(self, path: Steps, value: Any, schema: Schema) -> RuleViolation:
         key, why = str(path[-1]), "is an unknown field"
         place = _right_place(self._document, self._schema, path, partial(_fits, value))
         if place:
-            return Problem(
-                path, f"{why}, and probably belongs in {dotted(place)}", key, meant=(*place, key)
+            return RuleViolation(
+                path,
+                f"{why}, and probably belongs in {format_path(place)}",
+                key,
+                meant=(*place, key),
             )
-        if name := meant_name(key, schema.fields):
-            return Problem(
+        if name := likely_intended_name(key, schema.fields):
+            return RuleViolation(
                 path, f"{why}, and {name} was probably meant", key, meant=(*path[:-1], name)
             )
-        return Problem(path, why, key)
+        return RuleViolation(path, why, key)
 
     def _check(self, value: Any, schema: Schema, steps: Steps) -> Any:
         if value is None or schema.type == ANY.type:
@@ -79,7 +82,7 @@ class SchemaCheck:
             value = with_number(value)
         if why := _wrong_type(value, schema):
             meant = steps if why.endswith(" quotes") else ()
-            self.wrong.append(Problem(steps, why, value, meant=meant))
+            self.wrong.append(RuleViolation(steps, why, value, meant=meant))
             return value if schema.type == "byte" and isinstance(value, str) else None
         if schema.is_list:
             self.repeated += _repeated(value, schema, steps)
@@ -87,7 +90,7 @@ class SchemaCheck:
         return dict(self._members(value, schema, steps)) if isinstance(value, dict) else value
 
 
-def _repeated(items: list[Any], schema: Schema, steps: Steps) -> Iterator[Problem]:
+def _repeated(items: list[Any], schema: Schema, steps: Steps) -> Iterator[RuleViolation]:
     """Yield the last item first, so that leaving one out does not move the next."""
     is_merged = schema.keys or "merge" in schema.options
     keys = [identity(item, schema.keys) for item in items] if is_merged else []
@@ -98,7 +101,7 @@ def _repeated(items: list[Any], schema: Schema, steps: Steps) -> Iterator[Proble
             why = f"has the same {same} as item {last[key]}, which a server-side apply refuses"
             # Of two variables with one name, a container gets the later one.
             is_superfluous = schema.item.type == "EnvVar" or items[number] == items[last[key]]
-            yield Problem((*steps, number), why, is_superfluous=is_superfluous)
+            yield RuleViolation((*steps, number), why, is_superfluous=is_superfluous)
 
 
 def with_other_quotes(value: Any) -> Any:

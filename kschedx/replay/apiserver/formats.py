@@ -12,7 +12,7 @@ from kschedx.base.record import Record
 from kschedx.model.api.label_syntax import label_key_error, label_value_error
 
 
-class Format(Record):
+class StringFormat(Record):
     """A set of strings."""
 
     words: str
@@ -20,8 +20,8 @@ class Format(Record):
     accepts: Callable[[str], object]
 
 
-def _matching(words: str, pattern: str) -> Format:
-    return Format(words, lambda text: re.fullmatch(pattern, text, re.DOTALL))
+def _matching(words: str, pattern: str) -> StringFormat:
+    return StringFormat(words, lambda text: re.fullmatch(pattern, text, re.DOTALL))
 
 
 _LABEL: Final = "[a-z0-9]([-a-z0-9]*[a-z0-9])?"
@@ -47,12 +47,14 @@ HOST: Final = _matching(
 TLS_HOST: Final = _matching(HOST.words, rf"(\*\.)?{_DOMAIN}")
 EXTERNAL_NAME: Final = _matching("a host name in lower case", rf"{_DOMAIN}\.?")
 PATH_SEGMENT: Final = _matching("a name without / and %", r"(?!\.\.?$)[^/%]*")
-LABEL_KEY: Final = Format(
+LABEL_KEY: Final = StringFormat(
     f"at most 63 letters, digits, -, _ and . {_ENDS}, after an optional DOMAIN/",
     lambda text: not label_key_error(text),
 )
-ANNOTATION_KEY: Final = Format(LABEL_KEY.words, lambda text: not label_key_error(text.lower()))
-LABEL_VALUE: Final = Format(
+ANNOTATION_KEY: Final = StringFormat(
+    LABEL_KEY.words, lambda text: not label_key_error(text.lower())
+)
+LABEL_VALUE: Final = StringFormat(
     f"at most 63 letters, digits, -, _ and . {_ENDS}", lambda text: not label_value_error(text)
 )
 PORT_NAME: Final = _matching(
@@ -71,7 +73,7 @@ OLD_VARIABLE_NAME: Final = _matching(
     "letters, digits, -, _ and . that do not begin with a digit", "[-._a-zA-Z][-._a-zA-Z0-9]*"
 )
 HEADER_NAME: Final = _matching("letters, digits and -", "[-A-Za-z0-9]+")
-TRIMMED: Final = Format("without spaces at its ends", lambda text: text == text.strip())
+TRIMMED: Final = StringFormat("without spaces at its ends", lambda text: text == text.strip())
 WITH_GROUP: Final = _matching("a group and a version, such as apps/v1", "[^/]+/[^/]*")
 RELATIVE_PATH: Final = _matching("a relative path without ..", f"{_NO_PARENT}[^/].*")
 PATH_WITHOUT_PARENT: Final = _matching("a path without ..", f"{_NO_PARENT}.*")
@@ -139,7 +141,7 @@ def _is_span(text: str, numbers: range, names: list[str]) -> bool:
     )
 
 
-SCHEDULE: Final = Format('a schedule of five parts, such as "0 3 * * *"', _is_schedule)
+SCHEDULE: Final = StringFormat('a schedule of five parts, such as "0 3 * * *"', _is_schedule)
 NAMES: Final = {
     "service-name": SERVICE_NAME,
     "dns-label": DNS_LABEL,

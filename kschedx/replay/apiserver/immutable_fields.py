@@ -6,11 +6,11 @@ from typing import Any, Final
 from kschedx.base.record import replace
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import canonical
+from kschedx.model.api.quantity import canonical_quantity
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
 from kschedx.model.api.served_kinds import kind_with_group
-from kschedx.model.api.validation import InvalidField, Remedy
+from kschedx.model.api.validation import InvalidField, RefusalAdvice
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.allow_list import apply_allow_list
@@ -25,18 +25,18 @@ from kschedx.replay.apiserver.update_rules import UpdateRules, update_rules
 
 _DEFINITION: Final = "CustomResourceDefinition"
 _NEVER_DELETE: Final = {
-    _DEFINITION: Remedy(
+    _DEFINITION: RefusalAdvice(
         "Keep the old value", "deleting the definition deletes all objects of its kind"
     ),
-    "PersistentVolume": Remedy(
+    "PersistentVolume": RefusalAdvice(
         "Add a volume and a claim with other names",
         "deleting this volume can delete its data",
         or_keep=True,
     ),
     "PersistentVolumeClaim": NEW_CLAIM,
-    "ResourceClaim": Remedy("Add a claim with another name", or_keep=True),
+    "ResourceClaim": RefusalAdvice("Add a claim with another name", or_keep=True),
     "Service": NEW_SERVICE,
-    "VolumeAttributesClass": Remedy("Add a class with another name", or_keep=True),
+    "VolumeAttributesClass": RefusalAdvice("Add a class with another name", or_keep=True),
 }
 """The advice for the kinds whose deletion does harm, or waits until nothing uses the object."""
 _OF_PODS: Final = (("containers",), ("initContainers",))
@@ -63,7 +63,7 @@ def _as_quantities(change: FieldChange) -> Iterator[Any]:
     """Yield the old and the new value. The resources of a pod were compared in billionths."""
     is_amount = change.path[1:2] in _OF_PODS and "resources" in change.path
     for value in (change.old, change.new):
-        yield canonical(f"{value}n") if is_amount and isinstance(value, int) else value
+        yield canonical_quantity(f"{value}n") if is_amount and isinstance(value, int) else value
 
 
 def _from_stored(proposal: Proposal, rules: UpdateRules) -> Iterator[FieldChange]:
@@ -124,7 +124,7 @@ def _dropped_versions(old: Value, new: Value) -> Iterator[InvalidField]:
     names = [value_at(version, "name") for version in now] if isinstance(now, list) else []
     for version in was if names and isinstance(was, list) else ():
         if value_at(version, "storage") is True and (name := version.get("name")) not in names:
-            remedy = Remedy(
+            remedy = RefusalAdvice(
                 "Keep it until its objects are migrated and status.storedVersions lacks it"
             )
             yield InvalidField("spec.versions", f"cannot lose the stored version {name}", remedy)
@@ -134,7 +134,7 @@ def _with_advice(refused: InvalidField, name: ObjectName) -> InvalidField:
     if refused.remedy or name.kind in _NEVER_DELETE:
         return replace(refused, remedy=refused.remedy or _NEVER_DELETE[name.kind])
     namespace = ("-n", name.namespace) if name.namespace else ()
-    remedy = Remedy(
+    remedy = RefusalAdvice(
         f"Delete the {name.kind} before you apply",
         command=kubectl("delete", f"{name.kind.lower()}/{name.name}", *namespace),
         or_keep=True,

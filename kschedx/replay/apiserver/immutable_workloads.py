@@ -13,7 +13,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
 from kschedx.model.api.served_kinds import kind_with_group
-from kschedx.model.api.validation import RECREATE_IT, InvalidField, Remedy
+from kschedx.model.api.validation import RECREATE_IT, InvalidField, RefusalAdvice
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import Rollable, Workload
 from kschedx.model.snapshot.admission.stored_template import normalize_spec
@@ -49,7 +49,7 @@ def immutable_in_workload(
     # The base may differ in further fields, which the cluster has already.
     if names := names.intersection(update.template_fields) or names:
         why = f"of a {before.kind_name} cannot change its {join_names(sorted(names))}"
-        remedy = Remedy(f"Give the {before.kind_name} another name, or delete it first")
+        remedy = RefusalAdvice(f"Give the {before.kind_name} another name, or delete it first")
         yield InvalidField("spec.template", why, remedy, needs_recreation=True)
     first = {change.path[1]: change for change in reversed(found) if change.path[1] != "template"}
     for _, first_change in sorted(first.items()):
@@ -118,7 +118,9 @@ def immutable_in_pod(proposal: Proposal, release: Release) -> Iterator[InvalidFi
     )
     if names := sorted(set(map(_field_of_pod, found))):
         why = f"of a pod cannot change its {join_names(names)}"
-        yield InvalidField("spec", why, Remedy("Delete the pod first"), needs_recreation=True)
+        yield InvalidField(
+            "spec", why, RefusalAdvice("Delete the pod first"), needs_recreation=True
+        )
 
 
 def _follows_image(change: FieldChange, specs: list[Value]) -> bool:

@@ -11,7 +11,7 @@ from typing import Final
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import OLDEST, Release, is_older
 from kschedx.model.api.schema import Value
-from kschedx.model.api.validation import Fault, InvalidField, dotted
+from kschedx.model.api.validation import InvalidField, ValidationFault, format_path
 from kschedx.model.cluster.ownership import templates_of
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE
@@ -41,7 +41,7 @@ def invalid_label_keys(proposal: Proposal, release: Release) -> list[InvalidFiel
     found = list(_of_object(proposal.after, release))
     known = list(_of_object(proposal.before or {}, release))
     if old is not None and templates_of(old) != templates_of(new):
-        known = [each for each in known if each.fault is not Fault.OF_PODS]
+        known = [each for each in known if each.fault is not ValidationFault.OF_PODS]
     return [each for each in found if each not in known]
 
 
@@ -56,7 +56,9 @@ def _of_object(document: Value, release: Release) -> Iterator[InvalidField]:
             for number, key in enumerate(term.get(_MATCH) or ()):
                 # Where the server merges, it refuses a key only once a selector has it twice.
                 if key in _selected_keys(term) and (key in labels or not is_merged):
-                    fault = Fault.OF_PODS if is_merged and template else Fault.VALUE
+                    fault = (
+                        ValidationFault.OF_PODS if is_merged and template else ValidationFault.VALUE
+                    )
                     yield _invalid((*steps, _MATCH, number), "is also in labelSelector", fault)
 
 
@@ -86,5 +88,7 @@ def _selected_keys(term: Value) -> list[str]:
     return [*(value_at(term, "labelSelector.matchLabels") or ()), *keys]
 
 
-def _invalid(steps: Steps, why: str, fault: Fault = Fault.VALUE) -> InvalidField:
-    return InvalidField(dotted(steps), why, path=steps, fault=fault)
+def _invalid(
+    steps: Steps, why: str, fault: ValidationFault = ValidationFault.VALUE
+) -> InvalidField:
+    return InvalidField(format_path(steps), why, path=steps, fault=fault)

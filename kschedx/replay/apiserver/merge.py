@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final
 
-from kschedx.model.api.quantity import is_quantity, nano
+from kschedx.model.api.quantity import is_quantity, to_nano
 from kschedx.model.api.schema import Schema
 from kschedx.model.snapshot.admission.field_sets import (
     ITSELF,
@@ -205,5 +205,5 @@ def overwritten_fields(
 def differs(live: Any, new: Any) -> bool:
     """Return whether two values differ. Quantities are compared by their amount."""
     if all(isinstance(each, str | int | float) and is_quantity(each) for each in (live, new)):
-        return nano(live) != nano(new)
+        return to_nano(live) != to_nano(new)
     return bool(live != new)

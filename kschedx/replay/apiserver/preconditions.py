@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.model.api.schema import Value
-from kschedx.model.api.validation import Fault, InvalidField, Remedy
+from kschedx.model.api.validation import InvalidField, RefusalAdvice, ValidationFault
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
 from kschedx.model.snapshot.custom_resources import value_at
@@ -60,7 +60,7 @@ def uid_without_object(manifest: Value) -> Iterator[InvalidField]:
 
 def _superfluous(field: str, why: str) -> InvalidField:
     path = tuple(field.split("."))
-    return InvalidField(field, why, path=path, fault=Fault.VALUE, is_superfluous=True)
+    return InvalidField(field, why, path=path, fault=ValidationFault.VALUE, is_superfluous=True)
 
 
 def dropped_version(named: Named, stored: Value) -> Iterator[InvalidField]:
@@ -71,7 +71,7 @@ def dropped_version(named: Named, stored: Value) -> Iterator[InvalidField]:
     last = decode_annotation(metadata_of(stored), LAST_APPLIED, dict)
     if value_at(last, _VERSION) and not value_at(named.manifest, _VERSION):
         place = ("-n", name.namespace) if name.namespace else ()
-        remedy = Remedy(
+        remedy = RefusalAdvice(
             "Remove the annotation with the last manifest before you apply",
             note="that apply then removes no field that only the last manifest has",
             command=kubectl("annotate", name.kind.lower(), name.name, *place, f"{LAST_APPLIED}-"),

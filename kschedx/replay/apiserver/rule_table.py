@@ -22,14 +22,14 @@ from kschedx.replay.apiserver.rules import (
     Keys,
     Length,
     OneOf,
-    Relation,
+    RelationRule,
     Required,
-    Rule,
-    Text,
+    TextRule,
     Unique,
+    ValidationRule,
 )
 
-Rules = tuple[Rule, ...]
+Rules = tuple[ValidationRule, ...]
 _MAX_PORT: Final = 65535
 _MAX_MODE: Final = 0o777
 _VOLUME: Final = schema_of("v1", "Pod").of("spec").of("volumes").item
@@ -37,19 +37,19 @@ _SECURITY: Final = r"metadata.labels.pod-security\.kubernetes\.io"
 
 
 def _labels(path: str, **options: Any) -> Rules:
-    return Keys(path, LABEL_KEY, **options), Text(f"{path}.*", LABEL_VALUE, **options)
+    return Keys(path, LABEL_KEY, **options), TextRule(f"{path}.*", LABEL_VALUE, **options)
 
 
 def _port(path: str, lowest: int = 1) -> Rules:
-    return Between(path, lowest, _MAX_PORT), Text(path, formats.NAMED_PORT)
+    return Between(path, lowest, _MAX_PORT), TextRule(path, formats.NAMED_PORT)
 
 
 def _not_negative(names: str) -> Rules:
     return tuple(map(Between, names.split()))
 
 
-def _counts(name: str, share: formats.Format = formats.PERCENTAGE) -> Rules:
-    return Between(name), Text(name, share)
+def _counts(name: str, share: formats.StringFormat = formats.PERCENTAGE) -> Rules:
+    return Between(name), TextRule(name, share)
 
 
 def _ids(names: str) -> Rules:
@@ -62,8 +62,8 @@ _MARKS: Final[Rules] = (
 )
 OF_EVERY_OBJECT: Final[Rules] = (
     *_MARKS,
-    Relation(relations.size_of_annotations),
-    Text("metadata.finalizers.*", LABEL_KEY),
+    RelationRule(relations.size_of_annotations),
+    TextRule("metadata.finalizers.*", LABEL_KEY),
 )
 NOT_VALIDATED: Final = frozenset({("autoscaling.v2.MetricIdentifier", "selector")})
 """The fields in which the server looks only at the types."""
@@ -74,28 +74,28 @@ _VALUES_OF_OPERATOR: Final[Rules] = (
 )
 _KEY_OF_DATA: Final[Rules] = (
     Required("name"),
-    Text("name", DNS_SUBDOMAIN),
-    Text("key", formats.DATA_KEY),
+    TextRule("name", DNS_SUBDOMAIN),
+    TextRule("key", formats.DATA_KEY),
 )
-_WHOLE_DATA: Final[Rules] = Required("name"), Text("name", formats.NAME_PREFIX)
+_WHOLE_DATA: Final[Rules] = Required("name"), TextRule("name", formats.NAME_PREFIX)
 _NO_OWN_PROFILE: Final = Forbidden("localhostProfile", when="type=RuntimeDefault|Unconfined")
 _HAS_SPEC: Final = Required("spec")
-_PROFILES: Final = Relation(relations.apparmor_containers)
+_PROFILES: Final = RelationRule(relations.apparmor_containers)
 
 _CONTAINERS: Final[Mapping[str, Rules]] = {
     "Container": (
-        Text("name", DNS_LABEL),
+        TextRule("name", DNS_LABEL),
         Required("image"),
         Choice("restartPolicy", ("Always", "Never", "OnFailure")),
         Unique("ports"),
         Unique("volumeMounts", "mountPath"),
-        Relation(relations.mount_propagation),
+        RelationRule(relations.mount_propagation),
         Between("livenessProbe.successThreshold", 0, 1),
         Between("startupProbe.successThreshold", 0, 1),
         Forbidden("readinessProbe.terminationGracePeriodSeconds"),
     ),
     "ContainerPort": (
-        Text("name", formats.PORT_NAME),
+        TextRule("name", formats.PORT_NAME),
         Between("containerPort", 1, _MAX_PORT),
         Between("hostPort", 0, _MAX_PORT),
     ),
@@ -104,19 +104,19 @@ _CONTAINERS: Final[Mapping[str, Rules]] = {
         Keys("requests", formats.RESOURCE_NAME),
         Amount("limits.*"),
         Amount("requests.*"),
-        Relation(relations.whole_devices),
+        RelationRule(relations.whole_devices),
     ),
     "EnvVar": (
-        Text("name", formats.VARIABLE_NAME),
-        Text("name", formats.OLD_VARIABLE_NAME, until=31),
+        TextRule("name", formats.VARIABLE_NAME),
+        TextRule("name", formats.OLD_VARIABLE_NAME, until=31),
         OneOf("value valueFrom", is_optional=True),
     ),
     "EnvVarSource": (
         OneOf("configMapKeyRef fieldRef fileKeyRef resourceFieldRef secretKeyRef"),
-        Text("fieldRef.fieldPath", formats.FIELD_OF_VARIABLE),
+        TextRule("fieldRef.fieldPath", formats.FIELD_OF_VARIABLE),
     ),
     "ObjectFieldSelector": (Choice("apiVersion", ("", "v1")),),
-    "ResourceFieldSelector": (Required("resource"), Text("resource", formats.RESOURCE_FIELD)),
+    "ResourceFieldSelector": (Required("resource"), TextRule("resource", formats.RESOURCE_FIELD)),
     "ConfigMapKeySelector": _KEY_OF_DATA,
     "SecretKeySelector": _KEY_OF_DATA,
     "EnvFromSource": (OneOf("configMapRef secretRef"),),
@@ -132,7 +132,7 @@ _CONTAINERS: Final[Mapping[str, Rules]] = {
     "ExecAction": (Required("command"),),
     "GRPCAction": (Between("port", 1, _MAX_PORT),),
     "HTTPGetAction": _port("port"),
-    "HTTPHeader": (Text("name", formats.HEADER_NAME),),
+    "HTTPHeader": (TextRule("name", formats.HEADER_NAME),),
     "SleepAction": (Between("seconds"),),
     "TCPSocketAction": _port("port"),
     "SecurityContext": (
@@ -140,16 +140,16 @@ _CONTAINERS: Final[Mapping[str, Rules]] = {
         Forbidden("privileged", when="allowPrivilegeEscalation=false"),
     ),
     "AppArmorProfile": (_NO_OWN_PROFILE, Required("localhostProfile", when="type=Localhost")),
-    "SeccompProfile": (_NO_OWN_PROFILE, Text("localhostProfile", formats.RELATIVE_PATH)),
+    "SeccompProfile": (_NO_OWN_PROFILE, TextRule("localhostProfile", formats.RELATIVE_PATH)),
     "VolumeMount": (
-        Text("subPath", formats.RELATIVE_PATH),
-        Text("subPathExpr", formats.RELATIVE_PATH),
+        TextRule("subPath", formats.RELATIVE_PATH),
+        TextRule("subPathExpr", formats.RELATIVE_PATH),
         OneOf("subPath subPathExpr", is_optional=True),
     ),
 }
 _VOLUMES: Final[Mapping[str, Rules]] = {
     "Volume": (
-        Text("name", DNS_LABEL),
+        TextRule("name", DNS_LABEL),
         OneOf(" ".join(sorted(_VOLUME.fields.keys() - {"name"})), is_optional=True),
     ),
     "ConfigMapVolumeSource": (Required("name"), Between("defaultMode", 0, _MAX_MODE)),
@@ -160,21 +160,21 @@ _VOLUMES: Final[Mapping[str, Rules]] = {
         Required("configMap.name"),
         Required("secret.name"),
     ),
-    "KeyToPath": (Text("path", formats.RELATIVE_PATH), Between("mode", 0, _MAX_MODE)),
+    "KeyToPath": (TextRule("path", formats.RELATIVE_PATH), Between("mode", 0, _MAX_MODE)),
     "DownwardAPIVolumeFile": (
-        Text("path", formats.RELATIVE_PATH),
+        TextRule("path", formats.RELATIVE_PATH),
         OneOf("fieldRef resourceFieldRef"),
-        Text("fieldRef.fieldPath", formats.FIELD_OF_FILE),
+        TextRule("fieldRef.fieldPath", formats.FIELD_OF_FILE),
         Required("resourceFieldRef.containerName"),
     ),
     "ServiceAccountTokenProjection": (
         Between("expirationSeconds", 600),
-        Text("path", formats.RELATIVE_PATH),
+        TextRule("path", formats.RELATIVE_PATH),
     ),
     "EmptyDirVolumeSource": (Amount("sizeLimit"),),
     "EphemeralVolumeSource": (Required("volumeClaimTemplate"),),
     "HostPathVolumeSource": (
-        Text("path", formats.PATH_WITHOUT_PARENT),
+        TextRule("path", formats.PATH_WITHOUT_PARENT),
         Choice(
             "type",
             (
@@ -189,7 +189,7 @@ _VOLUMES: Final[Mapping[str, Rules]] = {
             ),
         ),
     ),
-    "NFSVolumeSource": (Text("path", formats.ABSOLUTE_PATH),),
+    "NFSVolumeSource": (TextRule("path", formats.ABSOLUTE_PATH),),
     "v1/PersistentVolumeClaim": (_HAS_SPEC,),
     "PersistentVolumeClaimSpec": (
         Required("accessModes"),
@@ -197,64 +197,64 @@ _VOLUMES: Final[Mapping[str, Rules]] = {
         Required("resources.requests"),
         Required("resources.requests.storage"),
         Amount("resources.requests.storage", allows_zero=False),
-        Text("storageClassName", DNS_SUBDOMAIN),
+        TextRule("storageClassName", DNS_SUBDOMAIN),
     ),
 }
 _PODS: Final[Mapping[str, Rules]] = {
     "v1/Pod": (
         _HAS_SPEC,
-        Relation(relations.mounts_of_pod),
+        RelationRule(relations.mounts_of_pod),
         _PROFILES,
-        Text("spec.containers.*.image", formats.TRIMMED),
-        Text("spec.initContainers.*.image", formats.TRIMMED),
+        TextRule("spec.containers.*.image", formats.TRIMMED),
+        TextRule("spec.initContainers.*.image", formats.TRIMMED),
     ),
     "PodTemplateSpec": (*_MARKS, _HAS_SPEC, _PROFILES, Forbidden("spec.ephemeralContainers")),
     "PodSpec": (
-        Relation(relations.container_names),
-        Relation(relations.host_ports),
-        Relation(relations.sleeps),
-        Relation(relations.init_containers),
+        RelationRule(relations.container_names),
+        RelationRule(relations.host_ports),
+        RelationRule(relations.sleeps),
+        RelationRule(relations.init_containers),
         Forbidden("containers.*.restartPolicy", until=33),
         Unique("volumes"),
         Unique("topologySpreadConstraints", "topologyKey whenUnsatisfiable"),
         Between("activeDeadlineSeconds", 1),
         *_labels("nodeSelector"),
-        Text("hostname", DNS_LABEL),
-        Text("subdomain", DNS_LABEL),
-        Text("nodeName", DNS_SUBDOMAIN),
-        Text("priorityClassName", DNS_SUBDOMAIN),
-        Text("runtimeClassName", DNS_SUBDOMAIN, may_be_empty=False),
-        Text("serviceAccountName", DNS_SUBDOMAIN),
-        Text("serviceAccount", DNS_SUBDOMAIN, when="!serviceAccountName"),
-        Text("readinessGates.*.conditionType", LABEL_KEY),
+        TextRule("hostname", DNS_LABEL),
+        TextRule("subdomain", DNS_LABEL),
+        TextRule("nodeName", DNS_SUBDOMAIN),
+        TextRule("priorityClassName", DNS_SUBDOMAIN),
+        TextRule("runtimeClassName", DNS_SUBDOMAIN, may_be_empty=False),
+        TextRule("serviceAccountName", DNS_SUBDOMAIN),
+        TextRule("serviceAccount", DNS_SUBDOMAIN, when="!serviceAccountName"),
+        TextRule("readinessGates.*.conditionType", LABEL_KEY),
         Required("dnsConfig", when="dnsPolicy=None"),
         Required("dnsConfig.nameservers", when="dnsPolicy=None"),
         Forbidden("hostPID", when="shareProcessNamespace=true"),
     ),
     "PodDNSConfig": (
         Length("nameservers", 3),
-        Text("nameservers.*", formats.IP_ADDRESS),
+        TextRule("nameservers.*", formats.IP_ADDRESS),
         Required("options.*.name"),
     ),
-    "HostAlias": (Text("ip", formats.IP_ADDRESS), Text("hostnames.*", DNS_SUBDOMAIN)),
+    "HostAlias": (TextRule("ip", formats.IP_ADDRESS), TextRule("hostnames.*", DNS_SUBDOMAIN)),
     "PodSecurityContext": (
         *_ids("fsGroup runAsGroup runAsUser supplementalGroups.*"),
-        Text("sysctls.*.name", formats.SYSCTL),
+        TextRule("sysctls.*.name", formats.SYSCTL),
         Unique("sysctls"),
     ),
     "Toleration": (
-        Text("key", LABEL_KEY),
+        TextRule("key", LABEL_KEY),
         Required("key", when="operator=|Equal"),
-        Text("value", LABEL_VALUE, when="operator=|Equal"),
+        TextRule("value", LABEL_VALUE, when="operator=|Equal"),
         Forbidden("value", when="operator=Exists"),
         Forbidden("tolerationSeconds", when="!effect=NoExecute"),
     ),
     "NodeSelectorTerm": (
-        Text("matchExpressions.*.key", LABEL_KEY),
+        TextRule("matchExpressions.*.key", LABEL_KEY),
         Choice("matchFields.*.key", ("metadata.name",)),
         Choice("matchFields.*.operator", ("In", "NotIn")),
         Length("matchFields.*.values", 1),
-        Text("matchFields.*.values.*", DNS_SUBDOMAIN),
+        TextRule("matchFields.*.values.*", DNS_SUBDOMAIN),
     ),
     "NodeSelectorRequirement": (
         Choice("operator", ("In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt")),
@@ -263,7 +263,7 @@ _PODS: Final[Mapping[str, Rules]] = {
         Length("values", 1, when="operator=Gt|Lt"),
     ),
     "NodeAffinity": (
-        Text(
+        TextRule(
             "requiredDuringSchedulingIgnoredDuringExecution"
             ".nodeSelectorTerms.*.matchExpressions.*.values.*",
             LABEL_VALUE,
@@ -272,7 +272,7 @@ _PODS: Final[Mapping[str, Rules]] = {
     ),
     "PreferredSchedulingTerm": (Between("weight", 1, 100),),
     "WeightedPodAffinityTerm": (Between("weight", 1, 100),),
-    "PodAffinityTerm": (Text("topologyKey", LABEL_KEY), Text("namespaces.*", DNS_LABEL)),
+    "PodAffinityTerm": (TextRule("topologyKey", LABEL_KEY), TextRule("namespaces.*", DNS_LABEL)),
     "TopologySpreadConstraint": (
         Between("maxSkew", 1),
         Between("minDomains", 1),
@@ -282,15 +282,15 @@ _PODS: Final[Mapping[str, Rules]] = {
     "meta.v1.LabelSelectorRequirement": (
         Required("key"),
         Required("operator"),
-        Text("key", LABEL_KEY),
+        TextRule("key", LABEL_KEY),
         Choice("operator", ("In", "NotIn", "Exists", "DoesNotExist")),
-        Text("values.*", LABEL_VALUE),
+        TextRule("values.*", LABEL_VALUE),
         *_VALUES_OF_OPERATOR,
     ),
 }
 _KEEPS_PODS: Final[Rules] = (
-    Relation(relations.selects_some),
-    Relation(relations.mounts_of_template),
+    RelationRule(relations.selects_some),
+    RelationRule(relations.mounts_of_template),
     Between("minReadySeconds"),
     Forbidden("template.spec.activeDeadlineSeconds"),
 )
@@ -304,14 +304,14 @@ _WORKLOADS: Final[Mapping[str, Rules]] = {
     "apps.v1.RollingUpdateDaemonSet": (*_counts("maxSurge"), *_counts("maxUnavailable")),
     "apps.v1.StatefulSetSpec": (
         *_KEEPS_PODS,
-        Text("serviceName", DNS_LABEL, since=33),
+        TextRule("serviceName", DNS_LABEL, since=33),
         *_not_negative("ordinals.start updateStrategy.rollingUpdate.partition"),
         Choice("persistentVolumeClaimRetentionPolicy.whenDeleted", ("", "Delete", "Retain")),
         Choice("persistentVolumeClaimRetentionPolicy.whenScaled", ("", "Delete", "Retain")),
     ),
     "batch/v1/Job": (_HAS_SPEC, Length("metadata.name", 63, when="!spec.manualSelector=true")),
     "batch.v1.JobSpec": (
-        Relation(relations.mounts_of_template),
+        RelationRule(relations.mounts_of_template),
         Required("template.spec.restartPolicy"),
         Choice("template.spec.restartPolicy", ("OnFailure", "Never")),
         Choice("template.spec.restartPolicy", ("Never",), when="podFailurePolicy"),
@@ -321,8 +321,8 @@ _WORKLOADS: Final[Mapping[str, Rules]] = {
     ),
     "batch/v1/CronJob": (_HAS_SPEC, Required("spec.jobTemplate.spec"), Length("metadata.name", 52)),
     "batch.v1.CronJobSpec": (
-        Text("schedule", formats.SCHEDULE),
-        Text("timeZone", formats.TIME_ZONE),
+        TextRule("schedule", formats.SCHEDULE),
+        TextRule("timeZone", formats.TIME_ZONE),
         *_not_negative("failedJobsHistoryLimit startingDeadlineSeconds successfulJobsHistoryLimit"),
     ),
     "policy.v1.PodDisruptionBudgetSpec": (
@@ -335,11 +335,11 @@ _IS_IN_GROUP: Final = "!scaleTargetRef.kind=ReplicationController"
 _REPLICAS: Final[Rules] = (
     Between("minReplicas"),
     Between("maxReplicas", 1),
-    Relation(relations.replica_limits),
-    Text("scaleTargetRef.kind", formats.PATH_SEGMENT),
-    Text("scaleTargetRef.name", formats.PATH_SEGMENT),
+    RelationRule(relations.replica_limits),
+    TextRule("scaleTargetRef.kind", formats.PATH_SEGMENT),
+    TextRule("scaleTargetRef.name", formats.PATH_SEGMENT),
     Required("scaleTargetRef.apiVersion", when=_IS_IN_GROUP, since=34),
-    Text("scaleTargetRef.apiVersion", formats.WITH_GROUP, when=_IS_IN_GROUP, since=34),
+    TextRule("scaleTargetRef.apiVersion", formats.WITH_GROUP, when=_IS_IN_GROUP, since=34),
 )
 _USE_OF_RESOURCE: Final[Rules] = (
     Required("target.averageValue", when="!target.averageUtilization"),
@@ -360,15 +360,15 @@ _AUTOSCALERS: Final[Mapping[str, Rules]] = {
     "autoscaling.v2.ResourceMetricSource": _USE_OF_RESOURCE,
     "autoscaling.v2.ContainerResourceMetricSource": (
         *_USE_OF_RESOURCE,
-        Text("container", DNS_LABEL),
-        Text("name", formats.RESOURCE_NAME),
+        TextRule("container", DNS_LABEL),
+        TextRule("name", formats.RESOURCE_NAME),
     ),
     "autoscaling.v2.ExternalMetricSource": (
         Required("target.value", when="!target.averageValue"),
         Forbidden("target.value", when="target.averageValue"),
     ),
     "autoscaling.v2.ObjectMetricSource": (Required("target.value", when="!target.averageValue"),),
-    "autoscaling.v2.MetricIdentifier": (Text("name", formats.PATH_SEGMENT),),
+    "autoscaling.v2.MetricIdentifier": (TextRule("name", formats.PATH_SEGMENT),),
     "autoscaling.v2.MetricTarget": (
         Choice("type", ("AverageValue", "Utilization", "Value")),
         Between("averageUtilization", 1),
@@ -388,61 +388,64 @@ _AUTOSCALERS: Final[Mapping[str, Rules]] = {
 _NETWORKS: Final[Mapping[str, Rules]] = {
     "ServiceSpec": (
         *_labels("selector"),
-        Text("clusterIP", formats.CLUSTER_IP),
+        TextRule("clusterIP", formats.CLUSTER_IP),
         Choice("externalTrafficPolicy", ("", "Cluster", "Local")),
-        Text("externalIPs.*", formats.IP_ADDRESS),
-        Text("loadBalancerSourceRanges.*", formats.NETWORK),
+        TextRule("externalIPs.*", formats.IP_ADDRESS),
+        TextRule("loadBalancerSourceRanges.*", formats.NETWORK),
         Required("externalName", when="type=ExternalName"),
-        Text("externalName", formats.EXTERNAL_NAME, when="type=ExternalName"),
+        TextRule("externalName", formats.EXTERNAL_NAME, when="type=ExternalName"),
     ),
     "ServicePort": (
-        Text("name", DNS_LABEL),
+        TextRule("name", DNS_LABEL),
         Between("port", 1, _MAX_PORT),
         *_port("targetPort", 0),
         Between("nodePort", -MAX_INT32 - 1, _MAX_PORT),
-        Text("appProtocol", LABEL_KEY),
+        TextRule("appProtocol", LABEL_KEY),
     ),
     "networking.k8s.io/v1/Ingress": (_HAS_SPEC,),
     "networking.v1.IngressSpec": (
         Required("rules", when="!defaultBackend"),
-        Text("ingressClassName", DNS_SUBDOMAIN),
-        Text("rules.*.host", formats.HOST),
+        TextRule("ingressClassName", DNS_SUBDOMAIN),
+        TextRule("rules.*.host", formats.HOST),
     ),
     "networking.v1.IngressTLS": (
-        Text("hosts.*", formats.TLS_HOST),
-        Text("secretName", DNS_SUBDOMAIN),
+        TextRule("hosts.*", formats.TLS_HOST),
+        TextRule("secretName", DNS_SUBDOMAIN),
     ),
     "networking.v1.HTTPIngressPath": (
         Required("backend"),
         Required("path", when="pathType=Exact|Prefix"),
-        Text("path", formats.ABSOLUTE_PATH),
+        TextRule("path", formats.ABSOLUTE_PATH),
     ),
     "networking.v1.IngressBackend": (OneOf("resource service"),),
     "networking.v1.IngressServiceBackend": (
         Required("name"),
-        Text("name", DNS_LABEL),
+        TextRule("name", DNS_LABEL),
         Required("port"),
     ),
     "networking.v1.ServiceBackendPort": (
         OneOf("name number"),
-        Text("name", formats.PORT_NAME),
+        TextRule("name", formats.PORT_NAME),
         Between("number", 0, _MAX_PORT),
     ),
     "networking.v1.NetworkPolicyPort": _port("port"),
     "networking.v1.NetworkPolicyPeer": (OneOf("ipBlock podSelector", when="!namespaceSelector"),),
-    "networking.v1.IPBlock": (Text("cidr", formats.NETWORK), Text("except.*", formats.NETWORK)),
+    "networking.v1.IPBlock": (
+        TextRule("cidr", formats.NETWORK),
+        TextRule("except.*", formats.NETWORK),
+    ),
 }
 _RBAC: Final = "rbac.authorization.k8s.io"
 _OTHERS: Final[Mapping[str, Rules]] = {
     "v1/ConfigMap": (
         Keys("data", formats.DATA_KEY),
         Keys("binaryData", formats.DATA_KEY),
-        Relation(relations.size_of_data),
+        RelationRule(relations.size_of_data),
     ),
     "v1/Secret": (
         Keys("data", formats.DATA_KEY),
         Keys("stringData", formats.DATA_KEY),
-        Relation(relations.keys_of_type),
+        RelationRule(relations.keys_of_type),
     ),
     "v1/Namespace": (
         *(
@@ -450,12 +453,12 @@ _OTHERS: Final[Mapping[str, Rules]] = {
             for mode in ("audit", "enforce", "warn")
         ),
         *(
-            Text(f"{_SECURITY}/{mode}-version", formats.SECURITY_VERSION)
+            TextRule(f"{_SECURITY}/{mode}-version", formats.SECURITY_VERSION)
             for mode in ("audit", "enforce", "warn")
         ),
     ),
     "NodeSpec": (Unique("taints", "key effect"),),
-    "Taint": (Text("key", LABEL_KEY), Text("value", LABEL_VALUE)),
+    "Taint": (TextRule("key", LABEL_KEY), TextRule("value", LABEL_VALUE)),
     "TypedLocalObjectReference": (Required("kind"), Required("name")),
     "ResourceQuotaSpec": (Amount("hard.*"),),
     "scheduling.k8s.io/v1/PriorityClass": (
@@ -468,7 +471,7 @@ _OTHERS: Final[Mapping[str, Rules]] = {
     ),
     f"{_RBAC}/v1/ClusterRoleBinding": (
         Choice("roleRef.kind", ("ClusterRole",)),
-        Relation(relations.accounts_have_namespaces),
+        RelationRule(relations.accounts_have_namespaces),
     ),
     f"{_RBAC}/v1/Role": (Forbidden("rules.*.nonResourceURLs"),),
     "rbac.v1.PolicyRule": (
@@ -480,11 +483,11 @@ _OTHERS: Final[Mapping[str, Rules]] = {
     "rbac.v1.RoleRef": (
         Choice("apiGroup", ("", _RBAC)),
         Choice("kind", ("ClusterRole", "Role")),
-        Text("name", formats.PATH_SEGMENT),
+        TextRule("name", formats.PATH_SEGMENT),
     ),
     "rbac.v1.Subject": (
         Choice("kind", ("Group", "ServiceAccount", "User")),
-        Text("name", DNS_SUBDOMAIN, when="kind=ServiceAccount"),
+        TextRule("name", DNS_SUBDOMAIN, when="kind=ServiceAccount"),
         Forbidden("apiGroup", when="kind=ServiceAccount"),
         Choice("apiGroup", ("", _RBAC), when="kind=Group|User"),
     ),

@@ -9,16 +9,16 @@ from typing import Any
 
 from kschedx.base.record import Record
 from kschedx.base.words import join_all
-from kschedx.model.api.quantity import nano
+from kschedx.model.api.quantity import to_nano
 from kschedx.model.api.release import NEWEST, OLDEST
 from kschedx.model.api.schema import Value
-from kschedx.model.snapshot.custom_resources import steps_of, value_at
-from kschedx.replay.apiserver.formats import Format
+from kschedx.model.snapshot.custom_resources import split_path, value_at
+from kschedx.replay.apiserver.formats import StringFormat
 
 Steps = tuple[str | int, ...]
 
 
-class Problem(Record):
+class RuleViolation(Record):
     """What a rule has found."""
 
     steps: Steps
@@ -34,7 +34,7 @@ class Problem(Record):
     """Whether the object means the same without the value."""
 
 
-class Rule(Record, kw_only=True):
+class ValidationRule(Record, kw_only=True):
     """One rule, which holds from Kubernetes 1.`since` to 1.`until`."""
 
     when: str = ""
@@ -49,11 +49,11 @@ class Rule(Record, kw_only=True):
     def holds_always(self) -> bool:
         return (self.since, self.until) == (OLDEST, NEWEST)
 
-    def problems(self, value: Value) -> Iterator[Problem]:
+    def problems(self, value: Value) -> Iterator[RuleViolation]:
         if not self.when or _holds(self.when, value):
             yield from self._problems(value)
 
-    def _problems(self, value: Value) -> Iterator[Problem]:
+    def _problems(self, value: Value) -> Iterator[RuleViolation]:
         raise NotImplementedError
 
     @property
@@ -86,7 +86,7 @@ def values_at(value: Any, path: str) -> Iterator[tuple[Steps, Any]]:
 
     Only the last field is also yielded if it is absent.
     """
-    return _below(value, steps_of(path), ())
+    return _below(value, split_path(path), ())
 
 
 def _below(value: Any, keys: tuple[str, ...], steps: Steps) -> Iterator[tuple[Steps, Any]]:
@@ -99,61 +99,63 @@ def _below(value: Any, keys: tuple[str, ...], steps: Steps) -> Iterator[tuple[St
             yield from _below(part, keys[1:], (*steps, step))
 
 
-class Text(Rule):
+class TextRule(ValidationRule):
     """A string has a format. An empty one counts as absent, unless it is an item of a list."""
 
     path: str
-    format: Format
+    format: StringFormat
     may_be_empty: bool = True
     """False for a pointer, in which Go can tell an empty string from none."""
 
-    def _problems(self, value: Value) -> Iterator[Problem]:
+    def _problems(self, value: Value) -> Iterator[RuleViolation]:
         for steps, text in values_at(value, self.path):
             is_stated = isinstance(text, str) and (text or isinstance(steps[-1], int))
             if text == "" and not self.may_be_empty:
-                yield Problem(steps, "must not be empty", is_superfluous=True)
+                yield RuleViolation(steps, "must not be empty", is_superfluous=True)
             elif is_stated and not self.format.accepts(text):
-                yield Problem(steps, f"must be {self.format.words}{self._condition}", text)
+                yield RuleViolation(steps, f"must be {self.format.words}{self._condition}", text)
 
 
-class Keys(Rule):
+class Keys(ValidationRule):
     """The keys of a map have a format."""
 
     path: str
-    format: Format
+    format: StringFormat
 
-    def _problems(self, value: Value) -> Iterator[Problem]:
+    def _problems(self, value: Value) -> Iterator[RuleViolation]:
         for steps, _ in values_at(value, f"{self.path}.*"):
             if not self.format.accepts(key := str(steps[-1])):
-                yield Problem(steps, f"has an invalid key, which must be {self.format.words}", key)
+                yield RuleViolation(
+                    steps, f"has an invalid key, which must be {self.format.words}", key
+                )
 
 
-class Choice(Rule):
+class Choice(ValidationRule):
     """A string is one of some words. It may be empty only if that is one of them."""
 
     path: str
     words: tuple[str, ...]
 
-    def _problems(self, value: Value) -> Iterator[Problem]:
+    def _problems(self, value: Value) -> Iterator[RuleViolation]:
         for steps, text in values_at(value, self.path):
             if text is not None and text not in self.words:
                 allowed = _either(filter(None, self.words))
-                yield Problem(steps, f"must be {allowed}{self._condition}", text)
+                yield RuleViolation(steps, f"must be {allowed}{self._condition}", text)
 
 
-class Between(Rule):
+class Between(ValidationRule):
     """A whole number is within limits."""
 
     path: str
     lowest: int = 0
     highest: int | None = None
 
-    def _problems(self, value: Value) -> Iterator[Problem]:
+    def _problems(self, value: Value) -> Iterator[RuleViolation]:
         for steps, number in values_at(value, self.path):
             if not isinstance(number, int | float):
                 continue
             if number < self.lowest or (self.highest is not None and number > self.highest):
-                yield Problem(steps, f"must {self._limits}{self._condition}")
+                yield RuleViolation(steps, f"must {self._limits}{self._condition}")
 
     @property
     def _limits(self) -> str:
@@ -164,90 +166,92 @@ class Between(Rule):
         return f"be at least {self.lowest}" if self.lowest else "not be negative"
 
 
-class Amount(Rule):
+class Amount(ValidationRule):
     """A quantity is not negative."""
 
     path: str
     allows_zero: bool = True
 
-    def _problems(self, value: Value) -> Iterator[Problem]:
+    def _problems(self, value: Value) -> Iterator[RuleViolation]:
         for steps, amount in values_at(value, self.path):
-            if amount is not None and nano(amount) < (0 if self.allows_zero else 1):
-                yield Problem(
+            if amount is not None and to_nano(amount) < (0 if self.allows_zero else 1):
+                yield RuleViolation(
                     steps, "must not be negative" if self.allows_zero else "must be positive"
                 )
 
 
-class Length(Rule):
+class Length(ValidationRule):
     """A string or a list has a maximum length."""
 
     path: str
     most: int
 
-    def _problems(self, value: Value) -> Iterator[Problem]:
+    def _problems(self, value: Value) -> Iterator[RuleViolation]:
         for steps, found in values_at(value, self.path):
             if found and len(found) > self.most:
                 noun = "characters" if isinstance(found, str) else "items"
-                yield Problem(steps, f"must have at most {self.most} {noun}", found)
+                yield RuleViolation(steps, f"must have at most {self.most} {noun}", found)
 
 
-class Required(Rule):
+class Required(ValidationRule):
     """A field is set."""
 
     path: str
 
-    def _problems(self, value: Value) -> Iterator[Problem]:
+    def _problems(self, value: Value) -> Iterator[RuleViolation]:
         for steps, found in values_at(value, self.path):
             if not is_set(found):
-                yield Problem(steps, f"is required{self._condition}", is_absence=found is None)
+                yield RuleViolation(
+                    steps, f"is required{self._condition}", is_absence=found is None
+                )
 
 
-class Forbidden(Rule):
+class Forbidden(ValidationRule):
     """A field is not set, or is false."""
 
     path: str
 
-    def _problems(self, value: Value) -> Iterator[Problem]:
+    def _problems(self, value: Value) -> Iterator[RuleViolation]:
         for steps, found in values_at(value, self.path):
             if is_set(found) and found is not False:
-                yield Problem(steps, f"is not allowed{self._condition or ' here'}")
+                yield RuleViolation(steps, f"is not allowed{self._condition or ' here'}")
 
 
-class OneOf(Rule):
+class OneOf(ValidationRule):
     """Exactly one of some fields is set, or at most one."""
 
     names: str
     is_optional: bool = False
 
-    def _problems(self, value: Value) -> Iterator[Problem]:
+    def _problems(self, value: Value) -> Iterator[RuleViolation]:
         stated = [name for name in self.names.split() if is_set(value.get(name))]
         stated = [name for name in stated if value[name] != 0]
         if stated[1:]:
-            yield Problem((stated[1],), f"is not allowed beside {stated[0]}")
+            yield RuleViolation((stated[1],), f"is not allowed beside {stated[0]}")
         elif not (stated or self.is_optional):
-            yield Problem((), f"needs {_either(self.names.split())}", is_absence=True)
+            yield RuleViolation((), f"needs {_either(self.names.split())}", is_absence=True)
 
 
-class Unique(Rule):
+class Unique(ValidationRule):
     """No two items of a list have the same values in some fields."""
 
     path: str
     names: str = "name"
 
-    def _problems(self, value: Value) -> Iterator[Problem]:
+    def _problems(self, value: Value) -> Iterator[RuleViolation]:
         seen, names = [], self.names.split()
         for steps, item in values_at(value, f"{self.path}.*"):
             key = [value_at(item, name) for name in names]
             if any(key) and key in seen:
                 why = f"is not unique: an earlier item has the same {join_all(names)}"
-                yield Problem((*steps, names[0]), why)
+                yield RuleViolation((*steps, names[0]), why)
             seen.append(key)
 
 
-class Relation(Rule):
+class RelationRule(ValidationRule):
     """Several fields agree, as a function tests."""
 
-    test: Callable[[Value], Iterator[Problem]]
+    test: Callable[[Value], Iterator[RuleViolation]]
 
-    def _problems(self, value: Value) -> Iterator[Problem]:
+    def _problems(self, value: Value) -> Iterator[RuleViolation]:
         return self.test(value)

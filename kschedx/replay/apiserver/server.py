@@ -16,7 +16,7 @@ from kschedx.model.api.release import Release, is_older
 from kschedx.model.api.reply import Reply
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.model.api.schema import Value
-from kschedx.model.api.validation import Fault, InvalidField
+from kschedx.model.api.validation import InvalidField, ValidationFault
 from kschedx.model.api.workloads.workload import (
     CHANGED_FIELDS,
     INVALID_POD,
@@ -36,7 +36,7 @@ from kschedx.model.snapshot.files.convert import WrongTypeError
 from kschedx.model.snapshot.kinds import APPLIED, WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation, key_of
 from kschedx.replay.apiserver.api_versions import not_served
-from kschedx.replay.apiserver.apply import Apply, Method
+from kschedx.replay.apiserver.apply import ManifestToApply, Method
 from kschedx.replay.apiserver.controller_state import with_state_of_stored
 from kschedx.replay.apiserver.cron_jobs import with_marked_template
 from kschedx.replay.apiserver.differences import WRITABLE
@@ -162,7 +162,7 @@ class Server:
         check, known = (SchemaCheck(each, schema_in(before)) for each in (document, before))
         wrong = [as_invalid(each) for each in check.wrong if each not in known.wrong]
         unknown = (each for each in check.unknown if each not in known.unknown)
-        ignored = tuple(as_invalid(each, Fault.UNKNOWN_FIELD) for each in unknown)
+        ignored = tuple(as_invalid(each, ValidationFault.UNKNOWN_FIELD) for each in unknown)
         name, namespace = (value_at(document, f"metadata.{key}") for key in ("name", "namespace"))
         if (name, namespace or old.namespace) != (old.name, old.namespace):
             wrong.append(InvalidField("", "its name and namespace cannot be changed"))
@@ -233,7 +233,7 @@ class Server:
         problems += map(as_invalid, wrong)
         seen = self._seen_fields(named, method) if check.unknown else ()
         unknown = tuple(
-            as_invalid(e, Fault.UNKNOWN_FIELD) for e in check.unknown if e.steps in seen
+            as_invalid(e, ValidationFault.UNKNOWN_FIELD) for e in check.unknown if e.steps in seen
         )
         if check.repeated and method.is_server_side_apply(self._owners(named)):
             problems += map(as_invalid, check.repeated)
@@ -335,7 +335,7 @@ class Server:
         judged = proposal if judged is None else judged.typed(self.snapshot, self.release)
         problems = problems_of(judged, self.snapshot, self.release, self.leaving)
         if write.is_malformed:  # the other rules have seen the object without those values
-            problems = [each for each in problems if each.fault is not Fault.VALUE]
+            problems = [each for each in problems if each.fault is not ValidationFault.VALUE]
         write = replace(
             write,
             new=proposal.new,
@@ -396,7 +396,9 @@ class Server:
         )
         if isinstance(new, Workload) and is_rolled_out and write.dry_run.is_accepted:
             new = with_real_pod(new, write.dry_run)
-        of_pods = (each for each in write.problems if each.fault is Fault.OF_PODS and each.path)
+        of_pods = (
+            each for each in write.problems if each.fault is ValidationFault.OF_PODS and each.path
+        )
         if isinstance(new, PodOwner) and (invalid := next(of_pods, None)):
             new = new.with_template_annotation(INVALID_POD, invalid.message)
         self.known.store(write.name, Known(proposal.after, proposal.is_whole))
@@ -410,12 +412,14 @@ def _proposed(
     method: Method,
     stored: tuple[Object | None, Known | None, FieldOwners],
     last: Value | None,
-) -> tuple[Proposal, Apply | None]:
+) -> tuple[Proposal, ManifestToApply | None]:
     """Return the version that a manifest makes of an object, and the apply if it is an update."""
     (old, known, owners), manifest = stored, dict(named.manifest or {})
     proposal, apply = Proposal(named=named, after=manifest, method=method, last=last), None
     if known is not None:
-        apply = Apply(manifest, known.document, last, owners, method, named.type, known.is_whole)
+        apply = ManifestToApply(
+            manifest, known.document, last, owners, method, named.type, known.is_whole
+        )
         proposal = replace(
             proposal,
             after=apply.merged(_comparable(manifest, old, known, last)),
@@ -455,5 +459,5 @@ def _add_saved(spec: Value, saved: Value) -> None:
 
 
 def _with_wrong_type(write: Write, error: WrongTypeError) -> Write:
-    refusal = InvalidField("", str(error), fault=Fault.VALUE)
+    refusal = InvalidField("", str(error), fault=ValidationFault.VALUE)
     return replace(write, problems=write.problems or (refusal,), is_malformed=True)

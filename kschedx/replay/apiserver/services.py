@@ -10,16 +10,16 @@ from typing import Final
 from kschedx.base.record import replace
 from kschedx.model.api.core import HEADLESS, Service, ServiceSpec
 from kschedx.model.api.policy import ResourceQuota
-from kschedx.model.api.quantity import whole
+from kschedx.model.api.quantity import to_whole_units
 from kschedx.model.api.schema import Value
-from kschedx.model.api.validation import Fault, InvalidField, Remedy
+from kschedx.model.api.validation import InvalidField, RefusalAdvice, ValidationFault
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.spec_changes import MAYBE_DROPPED, SpecChange
 
-NEW_SERVICE: Final = Remedy(
+NEW_SERVICE: Final = RefusalAdvice(
     "Add a Service with another name",
     "if you delete this one first, clients cannot reach its pods until it is applied again",
     or_keep=True,
@@ -104,7 +104,9 @@ def taken_node_ports(
         if key != key_of(service) and (taken := other.spec.node_ports.intersection(wanted)):
             field = InvalidField("spec.ports.nodePort", f"{min(taken)} is taken by Service {key}")
             stays = ObjectName.of(other) not in leaving
-            yield replace(field, remedy=Remedy("Choose another port, or none"), is_certain=stays)
+            yield replace(
+                field, remedy=RefusalAdvice("Choose another port, or none"), is_certain=stays
+            )
     lacks_ports = (not (each.spec.type or each.spec.ports) for each in stored.values())
     if wanted and key_of(service) not in stored and any(lacks_ports):
         why = "may be taken, which only a newer snapshot shows"
@@ -128,9 +130,9 @@ def over_service_quota(
                 _quota_usage(old, allocates=allocates)[name] if old else 0
             ):
                 limit = quota.spec.hard[name]
-                if need + sum(_quota_usage(each)[name] for each in others) > whole(limit):
+                if need + sum(_quota_usage(each)[name] for each in others) > to_whole_units(limit):
                     why = f"ResourceQuota {quota.name} allows only {limit} {name}"
-                    yield InvalidField("", why, fault=Fault.VALUE)
+                    yield InvalidField("", why, fault=ValidationFault.VALUE)
 
 
 def _quota_usage(service: Service, *, allocates: bool = False) -> dict[str, int]:

@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from kschedx.base.record import Record
 from kschedx.model.api.json_patch import as_document
-from kschedx.model.api.validation import IMMUTABLE, InvalidField, Remedy, shown
+from kschedx.model.api.validation import IMMUTABLE, InvalidField, RefusalAdvice, shown
 
 _FILLED_IN: Final = frozenset(
     {"storageClassName", "volumeName"}
@@ -26,7 +26,7 @@ class SpecChange(Record):
     Otherwise it lacks the values that the cluster sets.
     """
 
-    def changes(self, remedy: Remedy, *names: str) -> Iterator[InvalidField]:
+    def changes(self, remedy: RefusalAdvice, *names: str) -> Iterator[InvalidField]:
         """Yield a refusal for each of these fields of the spec that changes."""
         old, new = as_document(self.old.spec), as_document(self.new.spec)
         for name in names:

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from kschedx.base.record import Record, field
 from kschedx.model.api.field_paths import Path
-from kschedx.model.api.schema import Value, rows_of
+from kschedx.model.api.schema import Value, read_generated_table
 from kschedx.model.snapshot.admission.stored_template import normalize_pod_spec
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.replay.apiserver.differences import FieldChange
@@ -171,7 +171,7 @@ def update_rules(kind: str, minor: int) -> UpdateRules:
     refused: dict[str, dict[Path, list[str]]] = {}
     defaults: dict[Path, Value] = {}
     keeps_empty = set()
-    for its_kind, state, dotted, fact, value, minors in rows_of(__name__, UPDATES):
+    for its_kind, state, dotted, fact, value, minors in read_generated_table(__name__, UPDATES):
         if its_kind != kind or str(minor) not in minors.split(","):
             continue
         path = tuple(dotted.split("."))

@@ -14,12 +14,12 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.optional import LOCAL_QUEUE, QUEUE_LABEL
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget, ResourceQuota
-from kschedx.model.api.quantity import milli
+from kschedx.model.api.quantity import to_milli
 from kschedx.model.api.release import NEWEST, OLDEST, Release
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.model.api.schema import Value
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.api.validation import Fault, InvalidField, dotted
+from kschedx.model.api.validation import InvalidField, ValidationFault, format_path
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import PodOwner, Scalable, Workload
 from kschedx.model.cluster.pod_creation import invalid_resources
@@ -32,7 +32,7 @@ from kschedx.replay.apiserver.immutable_fields import refused_changes
 from kschedx.replay.apiserver.immutable_workloads import immutable_in_pod, immutable_in_workload
 from kschedx.replay.apiserver.label_keys import invalid_label_keys
 from kschedx.replay.apiserver.proposal import Proposal
-from kschedx.replay.apiserver.rules import Problem
+from kschedx.replay.apiserver.rules import RuleViolation
 from kschedx.replay.apiserver.services import (
     needs_dual_stack,
     over_service_quota,
@@ -51,10 +51,12 @@ _PLACEHOLDER: Final = lazy_compile(
 """What envsubst, Flux, templates, sed, Argo CD's Vault plugin, SOPS and vals replace."""
 
 
-def as_invalid(problem: Problem, fault: Fault = Fault.VALUE) -> InvalidField:
+def as_invalid(
+    problem: RuleViolation, fault: ValidationFault = ValidationFault.VALUE
+) -> InvalidField:
     """Return a problem of one field as a refusal."""
     return InvalidField(
-        dotted(problem.steps),
+        format_path(problem.steps),
         problem.why,
         path=problem.steps,
         fault=fault,
@@ -93,21 +95,28 @@ def problems_of(
     if new and is_new_set and len(new.name) > _LONGEST_SET_NAME and not is_placeholder(new.name):
         why = f"has more than {_LONGEST_SET_NAME} characters, too many for the labels of its pods"
         found.append(
-            InvalidField("metadata.name", why, path=("metadata", "name"), fault=Fault.OF_PODS)
+            InvalidField(
+                "metadata.name", why, path=("metadata", "name"), fault=ValidationFault.OF_PODS
+            )
         )
     found += invalid_label_keys(proposal, release)
     said = {each.field for each in found}
     for problem in _of_fields(proposal, release):
-        if said.isdisjoint(dotted(problem.steps[:n]) for n in range(2, len(problem.steps) + 1)):
+        if said.isdisjoint(
+            format_path(problem.steps[:n]) for n in range(2, len(problem.steps) + 1)
+        ):
             found.append(as_invalid(problem))
     if proposal.after.get("kind") == StatefulSet.kind_name and not release.since(_VALIDATES_SETS):
-        return [replace(each, fault=Fault.OF_PODS) if _is_of_pods(each) else each for each in found]
+        return [
+            replace(each, fault=ValidationFault.OF_PODS) if _is_of_pods(each) else each
+            for each in found
+        ]
     return found
 
 
 def _is_of_pods(invalid: InvalidField) -> bool:
-    if invalid.fault is not Fault.VALUE:
-        return invalid.fault is Fault.RESOURCES
+    if invalid.fault is not ValidationFault.VALUE:
+        return invalid.fault is ValidationFault.RESOURCES
     is_in_pod = invalid.field.startswith(("spec.template.spec", "spec.volumeClaimTemplates"))
     return is_in_pod and invalid.field != "spec.template.spec.activeDeadlineSeconds"
 
@@ -156,17 +165,17 @@ def invalid_settings(item: Object) -> Iterator[InvalidField]:
     if isinstance(item, Pod | PodOwner) and not BY_TYPE[type(item)].custom:
         pod = item if isinstance(item, Pod) else Pod(spec=item.template.spec)
         for refusal in invalid_resources(pod):
-            yield InvalidField("", refusal.message, fault=Fault.RESOURCES)
+            yield InvalidField("", refusal.message, fault=ValidationFault.RESOURCES)
 
 
-def _of_fields(proposal: Proposal, release: Release) -> Iterator[Problem]:
+def _of_fields(proposal: Proposal, release: Release) -> Iterator[RuleViolation]:
     """Yield the first problem of each field, unless the stored object has it too."""
     from kschedx.replay.apiserver.broken_rules import broken_rules  # `why --with` needs no table
 
-    def broken_in(document: Value, minor: int) -> list[Problem]:
+    def broken_in(document: Value, minor: int) -> list[RuleViolation]:
         return [each for _, each in broken_rules(document, schema_in(document), minor)]
 
-    def problems(document: Value) -> list[Problem]:
+    def problems(document: Value) -> list[RuleViolation]:
         """If the release is not known, return only what the oldest and the newest refuse too."""
         found = broken_in(document, release.minor)
         for minor in (OLDEST, NEWEST) if release.is_assumed and found else ():
@@ -193,7 +202,7 @@ def _of_fields(proposal: Proposal, release: Release) -> Iterator[Problem]:
 
 def _of_admission(item: Object, cluster: Snapshot) -> Iterator[InvalidField]:
     """Yield why a new object is refused beside those of the cluster."""
-    invalid = InvalidField("metadata.name", "", fault=Fault.VALUE)
+    invalid = InvalidField("metadata.name", "", fault=ValidationFault.VALUE)
     if isinstance(item, PriorityClass):
         if item.name.startswith("system-") and item.name not in SYSTEM_PRIORITIES:
             yield replace(invalid, why="must not begin with system-, which is reserved")
@@ -207,6 +216,6 @@ def _of_admission(item: Object, cluster: Snapshot) -> Iterator[InvalidField]:
     for quota in quotas if kind.namespaced and not isinstance(item, Pod) else ():
         count = len(cluster.in_namespace(kind.type, item.namespace))
         for name in filter(quota.spec.hard.__contains__, names):
-            if milli(count) >= milli(limit := quota.spec.hard[name]):
+            if to_milli(count) >= to_milli(limit := quota.spec.hard[name]):
                 why = f"ResourceQuota {quota.name} allows only {limit} {kind.plural}"
                 yield replace(invalid, field="", why=why)

@@ -11,7 +11,7 @@ from kschedx.base.record import Record, field, replace
 from kschedx.base.words import join_names
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object
-from kschedx.model.api.quantity import canonical, nano
+from kschedx.model.api.quantity import canonical_quantity, to_nano
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.kruise import IN_PLACE, IN_PLACE_FIELDS, UNSEEN_CHANGE
@@ -137,7 +137,9 @@ def _changes(item: Object, old: Value, new: Value) -> tuple[set[str], set[str]]:
 
     The result is a pair: the fields outside the pod template, and the fields inside it.
     """
-    quantity = nano if isinstance(item, Workload) and item.compares_amounts else canonical
+    quantity = (
+        to_nano if isinstance(item, Workload) and item.compares_amounts else canonical_quantity
+    )
     inner = {
         name
         for path in (item if isinstance(item, Workload) else Workload).template_paths

@@ -7,7 +7,7 @@ from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.schema import Schema, Value, schema_of
-from kschedx.model.api.validation import Fault, InvalidField
+from kschedx.model.api.validation import InvalidField, ValidationFault
 from kschedx.model.api.workloads.workload import Rollable, Workload
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import saved_options
@@ -91,7 +91,9 @@ class Write(Record):
     @property
     def refusals(self) -> list[InvalidField]:
         return [
-            each for each in self.problems if each.is_certain and each.fault is not Fault.OF_PODS
+            each
+            for each in self.problems
+            if each.is_certain and each.fault is not ValidationFault.OF_PODS
         ]
 
     @property

@@ -7,7 +7,7 @@ from typing import Final
 from kschedx.base.record import Record, replace
 from kschedx.model.api.karpenter import Amounts, EC2NodeClass, InstanceType, NodePool, Offering
 from kschedx.model.api.node import Node
-from kschedx.model.api.quantity import CPU, whole
+from kschedx.model.api.quantity import CPU, to_whole_units
 from kschedx.model.api.selectors import EXISTS, IN, NodeSelectorRequirement
 from kschedx.model.ecosystem.karpenter import (
     AWS,
@@ -135,7 +135,7 @@ def _zones(node_pool: NodePool, snapshot: Snapshot) -> tuple[str, ...]:
 
 def _is_offered(item: InstanceType, sold: Ec2Types) -> bool:
     size = item.name.partition(".")[2]
-    return size not in sold.left_out_sizes and whole(item.capacity[CPU]) >= sold.min_cpu
+    return size not in sold.left_out_sizes and to_whole_units(item.capacity[CPU]) >= sold.min_cpu
 
 
 def _with_provider_settings(item: InstanceType, sold: Ec2Types) -> InstanceType:
@@ -145,7 +145,7 @@ def _with_provider_settings(item: InstanceType, sold: Ec2Types) -> InstanceType:
     pods are capped at the provider's maximum.
     """
     if sold.max_pods is not None and item.allocatable is not None:
-        pods = min(whole(item.allocatable.get("pods", sold.max_pods)), sold.max_pods)
+        pods = min(to_whole_units(item.allocatable.get("pods", sold.max_pods)), sold.max_pods)
         item = replace(item, allocatable={**item.allocatable, "pods": pods})
     return _with_label_domains(item, {sold.domain})
 

@@ -38,7 +38,7 @@ class NodeScore(Record):
         return sum(self.weighted.values())
 
 
-class Candidate(Record):
+class PreemptionCandidate(Record):
     """A node where the pod fits after evicting other pods. Upstream: preemption Candidate."""
 
     node: str
@@ -73,7 +73,7 @@ class Preemption(Record):
     ineligible_cause: str = ""
     """What that message blames, such as "preemptionPolicy=Never"."""
     tried_nodes: tuple[str, ...] = ()
-    candidates: Mapping[str, Candidate] = field(default_factory=dict)
+    candidates: Mapping[str, PreemptionCandidate] = field(default_factory=dict)
     still_rejected: Mapping[str, NodeTrace] = field(default_factory=dict)
     """Nodes that would still reject the pod after all lower-priority pods were evicted."""
     no_victims: tuple[str, ...] = ()

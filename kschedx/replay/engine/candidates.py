@@ -11,7 +11,7 @@ from typing import Final
 from kschedx.base.record import replace
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
-from kschedx.replay.engine.attempt import Candidate
+from kschedx.replay.engine.attempt import PreemptionCandidate
 from kschedx.replay.engine.causes.cause import NotModelled
 from kschedx.replay.engine.traces import NodeTrace
 
@@ -22,7 +22,7 @@ Nodes are ranked by the sum of these priorities. Without the offset, a negative 
 the sum.
 """
 
-Criterion = tuple[str, Callable[[Candidate], float]]
+Criterion = tuple[str, Callable[[PreemptionCandidate], float]]
 """A criterion for choosing the node on which to preempt pods, as (name, function).
 
 The function rates a candidate node. A higher rating is better.
@@ -46,13 +46,13 @@ Every kube-scheduler release uses these.
 """
 
 
-def with_rank(candidate: Candidate, criteria: Sequence[Criterion]) -> Candidate:
+def with_rank(candidate: PreemptionCandidate, criteria: Sequence[Criterion]) -> PreemptionCandidate:
     """Return a copy of the preemption candidate with its `rank` filled in."""
     return replace(candidate, rank=tuple(figure(candidate) for _, figure in criteria))
 
 
 def best_candidates(
-    candidates: Mapping[str, Candidate], criteria: Sequence[Criterion]
+    candidates: Mapping[str, PreemptionCandidate], criteria: Sequence[Criterion]
 ) -> tuple[tuple[str, ...], str]:
     """Return the best nodes for preemption, and the name of the deciding criterion.
 

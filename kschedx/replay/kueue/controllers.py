@@ -24,7 +24,7 @@ from kschedx.model.api.kueue import (
 from kschedx.model.api.optional import GATED_BY
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.kueue.cycle import settle
-from kschedx.replay.kueue.queues import Applicant, CohortTree, QueueState
+from kschedx.replay.kueue.queues import Applicant, ClusterQueueState, CohortTree
 from kschedx.replay.kueue.quota import QuotaNode
 from kschedx.replay.kueue.requests import RequestCounter, held_quota, wanted_counts
 from kschedx.replay.kueue.results import Inactivity, PodSetQuota, QueueObstacle, WorkloadEviction
@@ -47,7 +47,7 @@ class KueueState:
 
     def __init__(self, snapshot: Snapshot, settings: KueueSettings) -> None:
         self.snapshot, self.settings = snapshot, settings
-        self.queues: dict[str, QueueState] = {}
+        self.queues: dict[str, ClusterQueueState] = {}
         self.circular: set[str] = set()
         self.trees: dict[QuotaNode, CohortTree] = {}
         self._build_trees(
@@ -59,7 +59,7 @@ class KueueState:
         )
         self.now = _seconds(snapshot.taken_at) or max(map(_seconds, stamps), default=0.0)
         self._counter = RequestCounter(snapshot, settings.resources)
-        self._matches: dict[tuple[QueueState, str], bool] = {}
+        self._matches: dict[tuple[ClusterQueueState, str], bool] = {}
         self.applicants = {
             workload.key: self._add(workload) for workload in workloads if not workload.finished
         }
@@ -97,7 +97,7 @@ class KueueState:
         depths = {n: d for name in sorted(named) for d, n in enumerate(_from_root(name, specs))}
         cohorts = {name: QuotaNode(name, specs.get(name, CohortSpec())) for name in depths}
         for name, item in items:
-            queue = self.queues[name] = QueueState(item, tuple(self._inactivity(item)))
+            queue = self.queues[name] = ClusterQueueState(item, tuple(self._inactivity(item)))
             if parent := cohorts.get(item.spec.cohort_name):
                 queue.join(parent, active=not queue.inactive)
             elif item.spec.cohort_name:
@@ -196,7 +196,7 @@ class KueueState:
                 queue.enqueue(applicant)
 
     def _queue_obstacle(
-        self, workload: KueueWorkload, local: LocalQueue | None, queue: QueueState | None
+        self, workload: KueueWorkload, local: LocalQueue | None, queue: ClusterQueueState | None
     ) -> QueueObstacle | None:
         if local is None:
             # A file with LocalQueues of other namespaces only is taken to have all of them.
@@ -212,7 +212,7 @@ class KueueState:
             return QueueObstacle.CLUSTER_QUEUE_INACTIVE
         return QueueObstacle.NOT_READ if queue.name in self.circular else None
 
-    def _admits_namespace(self, queue: QueueState, name: str) -> bool:
+    def _admits_namespace(self, queue: ClusterQueueState, name: str) -> bool:
         """Return whether a queue's selector matches. It is taken to match an unread namespace."""
         if (queue, name) not in self._matches:
             selector, namespace = queue.spec.namespace_selector, self.snapshot.get(Namespace, name)
@@ -226,7 +226,7 @@ class KueueState:
         return self._matches[queue, name]
 
 
-def needs_labels(queue: QueueState) -> bool:
+def needs_labels(queue: ClusterQueueState) -> bool:
     """Return whether a queue's namespaceSelector reads more than the name of a namespace."""
     selector = queue.spec.namespace_selector
     keys = (

@@ -12,10 +12,10 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from kschedx.base.record import replace
-from kschedx.base.work import Units, charge, stop_if_out_of_work
+from kschedx.base.work import Units, charge_work, stop_if_out_of_work
 from kschedx.replay.kueue.flavors import FlavorChoice, nominate
-from kschedx.replay.kueue.preemption import Target, without
-from kschedx.replay.kueue.queues import Applicant, CohortTree, QueueState
+from kschedx.replay.kueue.preemption import PreemptionTarget, without
+from kschedx.replay.kueue.queues import Applicant, ClusterQueueState, CohortTree
 from kschedx.replay.kueue.quota import QuotaNode, members_above
 from kschedx.replay.kueue.results import QueueObstacle, Slot, Usage, WorkloadEviction
 
@@ -29,7 +29,7 @@ class QueueHead(NamedTuple):
     """The first Workload of a queue, with what the cycle proposes for it."""
 
     applicant: Applicant
-    queue: QueueState
+    queue: ClusterQueueState
     choice: FlavorChoice
 
 
@@ -43,7 +43,7 @@ def settle(tree: CohortTree, now: float) -> None:
         seen: set[Hashable] = set()
         heads = _heads(tree)
         while heads:
-            charge(Units.WORKLOAD_QUEUED * len(heads))
+            charge_work(Units.WORKLOAD_QUEUED * len(heads))
             stop_if_out_of_work()
             tree.cycles += 1
             if _AdmissionCycle(tree, now).run(
@@ -62,7 +62,7 @@ def settle(tree: CohortTree, now: float) -> None:
             return
 
 
-def _heads(tree: CohortTree) -> list[tuple[Applicant, QueueState]]:
+def _heads(tree: CohortTree) -> list[tuple[Applicant, ClusterQueueState]]:
     return [(head, queue) for queue in tree.queues if (head := queue.head())]
 
 
@@ -73,7 +73,7 @@ def _state(applicant: Applicant) -> Hashable:
     return applicant, status, *applicant.starts.items()
 
 
-def _nominated(applicant: Applicant, queue: QueueState) -> QueueHead:
+def _nominated(applicant: Applicant, queue: ClusterQueueState) -> QueueHead:
     cycle, generation = applicant.tried_at
     if queue.tree.cycles > cycle + 1 and queue.generation > generation:
         applicant.starts = {}  # it missed a cycle and its queue has changed: lastAssignmentOutdated
@@ -87,9 +87,9 @@ def _nominated(applicant: Applicant, queue: QueueState) -> QueueHead:
 class _AdmissionCycle:
     def __init__(self, tree: CohortTree, now: float) -> None:
         self.tree, self.now = tree, now
-        self.claims: list[tuple[Applicant, QueueState, Usage]] = []
+        self.claims: list[tuple[Applicant, ClusterQueueState, Usage]] = []
         """The quota that heads have taken or set aside in this cycle."""
-        self.targets: list[Target] = []
+        self.targets: list[PreemptionTarget] = []
         self.preemptors: dict[Applicant, str] = {}
         """The key of the head that evicts each victim."""
 
@@ -110,7 +110,7 @@ class _AdmissionCycle:
         return sum(self._apply(*head, obstacle) for head, obstacle in decided) > 0
 
     def _decide(
-        self, applicant: Applicant, queue: QueueState, choice: FlavorChoice
+        self, applicant: Applicant, queue: ClusterQueueState, choice: FlavorChoice
     ) -> QueueObstacle | None:
         obstacle, usage = choice.result.obstacle, choice.usage
         applicant.behind = ""
@@ -142,7 +142,7 @@ class _AdmissionCycle:
     def _apply(
         self,
         applicant: Applicant,
-        queue: QueueState,
+        queue: ClusterQueueState,
         choice: FlavorChoice,
         obstacle: QueueObstacle | None,
     ) -> bool:
@@ -178,12 +178,12 @@ def _is_refused(head: QueueHead) -> bool:
     return head.choice.result.obstacle in _REFUSED
 
 
-def _short(queue: QueueState, usage: Usage, gone: Sequence[Target]) -> list[Slot]:
+def _short(queue: ClusterQueueState, usage: Usage, gone: Sequence[PreemptionTarget]) -> list[Slot]:
     with without([target for target in gone if not usage.keys().isdisjoint(target.victim.usage)]):
         return [slot for slot, value in usage.items() if value and value > queue.free(slot)]
 
 
-def _set_aside(queue: QueueState, choice: FlavorChoice) -> Usage:
+def _set_aside(queue: ClusterQueueState, choice: FlavorChoice) -> Usage:
     """Return the quota that a head without victims keeps from the heads after it."""
     aside = {}
     for slot, value in choice.usage.items():

@@ -15,8 +15,8 @@ from kschedx.model.api.pod import PodSpec
 from kschedx.model.api.quantity import PODS
 from kschedx.model.api.selectors import NodeSelectorTerm, NodeTerm
 from kschedx.model.cluster.placement import untolerated_taints
-from kschedx.replay.kueue.preemption import Target, find_targets, without
-from kschedx.replay.kueue.queues import Applicant, QueueState, Starts, usage_of
+from kschedx.replay.kueue.preemption import PreemptionTarget, find_targets, without
+from kschedx.replay.kueue.queues import Applicant, ClusterQueueState, Starts, usage_of
 from kschedx.replay.kueue.quota import slot_of
 from kschedx.replay.kueue.requests import resource_order
 from kschedx.replay.kueue.results import (
@@ -57,10 +57,10 @@ class FlavorChoice(Record):
     level: int = 0
     starts: Starts = field(default_factory=dict)
     """Where the next search starts, if this one does not lead to admission or evictions."""
-    targets: tuple[Target, ...] = ()
+    targets: tuple[PreemptionTarget, ...] = ()
 
 
-def nominate(applicant: Applicant, queue: QueueState, starts: Starts) -> FlavorChoice:
+def nominate(applicant: Applicant, queue: ClusterQueueState, starts: Starts) -> FlavorChoice:
     """Find flavors, and victims if quota is short, without changing anything."""
     if not applicant.namespace_matches:
         return FlavorChoice(AdmissionTry(QueueObstacle.NAMESPACE))
@@ -89,7 +89,7 @@ def _works(choice: FlavorChoice) -> bool:
 
 
 class _FlavorSearch:
-    def __init__(self, applicant: Applicant, queue: QueueState, starts: Starts) -> None:
+    def __init__(self, applicant: Applicant, queue: ClusterQueueState, starts: Starts) -> None:
         self.applicant, self.queue, self.starts = applicant, queue, starts
         self.settings, self.fungibility = queue.tree.settings, queue.spec.flavor_fungibility
         policy = queue.spec.preemption
@@ -109,7 +109,7 @@ class _FlavorSearch:
                 break
         usage = usage_of(pod_sets)
         level = max((level for _, (_, level) in grades), default=0)
-        obstacle, targets = None, tuple[Target, ...]()
+        obstacle, targets = None, tuple[PreemptionTarget, ...]()
         if not pod_sets or (pod_sets[-1].misfits and not pod_sets[-1].flavors):
             obstacle = QueueObstacle.NO_FLAVOR
         elif any(pod_set.misfits for pod_set in pod_sets):

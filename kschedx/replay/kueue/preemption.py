@@ -14,7 +14,7 @@ from itertools import takewhile
 from typing import Any, Final, NamedTuple
 
 from kschedx.model.api.kueue import NEVER
-from kschedx.replay.kueue.queues import Applicant, CohortTree, QueueState
+from kschedx.replay.kueue.queues import Applicant, ClusterQueueState, CohortTree
 from kschedx.replay.kueue.quota import QuotaNode, members_above
 from kschedx.replay.kueue.results import Slot, Usage
 
@@ -25,21 +25,21 @@ _NEWER: Final = "LowerOrNewerEqualPriority"
 _FINAL_SHARE: Final = "LessThanOrEqualToFinalShare"
 _STRATEGIES: Final = (_FINAL_SHARE, "LessThanInitialShare")
 
-_Offers = Mapping[QueueState, Sequence[Applicant]]
+_Offers = Mapping[ClusterQueueState, Sequence[Applicant]]
 _Rank = tuple[Any, ...]
 """A sort key whose last item is the cohort or queue that it ranks."""
 
 
-class Target(NamedTuple):
+class PreemptionTarget(NamedTuple):
     """A Workload to evict, with its queue and Kueue's reason."""
 
     victim: Applicant
-    queue: QueueState
+    queue: ClusterQueueState
     reason: str
 
 
 @contextmanager
-def without(targets: Sequence[Target]) -> Iterator[None]:
+def without(targets: Sequence[PreemptionTarget]) -> Iterator[None]:
     """Count the quota of these Workloads as given back, for the time of the block."""
     for victim, queue, _ in targets:
         queue.add(victim.usage, -1)
@@ -49,8 +49,8 @@ def without(targets: Sequence[Target]) -> Iterator[None]:
 
 
 def find_targets(
-    applicant: Applicant, queue: QueueState, needed: Usage, short: frozenset[Slot]
-) -> tuple[Target, ...]:
+    applicant: Applicant, queue: ClusterQueueState, needed: Usage, short: frozenset[Slot]
+) -> tuple[PreemptionTarget, ...]:
     """Return the evictions that make room for `needed`, or none. Victims must use `short`."""
     policy, tree = queue.spec.preemption, queue.tree
     if policy.within_cluster_queue == policy.reclaim_within_cohort == NEVER:
@@ -63,10 +63,10 @@ def find_targets(
 
 def _borrowers(
     tree: CohortTree, short: frozenset[Slot], below: float
-) -> list[tuple[Applicant, QueueState]]:
+) -> list[tuple[Applicant, ClusterQueueState]]:
     """Return the Workloads below a priority that use `short` in queues that borrow it, in order."""
 
-    def collect() -> list[tuple[Applicant, QueueState]]:
+    def collect() -> list[tuple[Applicant, ClusterQueueState]]:
         if below < math.inf:
             return [pair for pair in _borrowers(tree, short, math.inf) if pair[0].priority < below]
         queues = {queue for queue in tree.queues if queue.borrows(short)}
@@ -75,7 +75,7 @@ def _borrowers(
             pair for pair in holders if pair[1] in queues and not short.isdisjoint(pair[0].usage)
         ]
 
-    def in_order() -> list[tuple[Applicant, QueueState]]:
+    def in_order() -> list[tuple[Applicant, ClusterQueueState]]:
         holders = ((applicant, queue) for queue in tree.queues for applicant in queue.holders)
         return sorted(holders, key=lambda pair: pair[0].victim_order())
 
@@ -84,7 +84,7 @@ def _borrowers(
 
 class _VictimSearch:
     def __init__(
-        self, applicant: Applicant, queue: QueueState, needed: Usage, short: frozenset[Slot]
+        self, applicant: Applicant, queue: ClusterQueueState, needed: Usage, short: frozenset[Slot]
     ) -> None:
         self.applicant, self.queue, self.needed, self.short = applicant, queue, needed, short
         self.policy = queue.spec.preemption
@@ -106,7 +106,7 @@ class _VictimSearch:
         ]
         self.mates = sorted(candidates, key=Applicant.victim_order)
         """The candidates in the preemptor's own queue."""
-        self.taken: list[Target] = []
+        self.taken: list[PreemptionTarget] = []
 
     def fits(self, *, borrowing: bool = True) -> bool:
         return self.queue.fits(self.needed) and (borrowing or self.queue.holds(self.needed))
@@ -121,11 +121,11 @@ class _VictimSearch:
                 return False
         return True
 
-    def take(self, target: Target) -> None:
+    def take(self, target: PreemptionTarget) -> None:
         target.queue.add(target.victim.usage, -1)
         self.taken.append(target)
 
-    def finish(self, *, found: bool, borrowing: bool = True) -> tuple[Target, ...]:
+    def finish(self, *, found: bool, borrowing: bool = True) -> tuple[PreemptionTarget, ...]:
         """Spare the victims that are not needed, the latest first, and restore all usage."""
         taken, self.taken = self.taken, []
         for index in reversed(range(len(taken) - 1 if found else 0)):
@@ -152,7 +152,7 @@ class _VictimSearch:
 
 
 class _Classical(_VictimSearch):
-    def run(self) -> tuple[Target, ...]:
+    def run(self) -> tuple[PreemptionTarget, ...]:
         queue, rest = self.queue, self.needed
         self.others = _borrowers(queue.tree, self.short, self.below)
         self.entitled = len(queue.path)
@@ -179,22 +179,22 @@ class _Classical(_VictimSearch):
             self.finish(found=False)
         return ()
 
-    def _candidates(self, *, borrowing: bool) -> Iterator[Target]:
+    def _candidates(self, *, borrowing: bool) -> Iterator[PreemptionTarget]:
         evicted = list(takewhile(lambda pair: pair[0].eviction, self.others))
         for leaving, others in ((True, evicted), (False, self.others[len(evicted) :])):
             yield from self._from_others(others, entitled=True)
             yield from self._from_others(others, entitled=False, borrowing=borrowing)
             for mate in self.mates:
                 if (mate.eviction is not None) == leaving:
-                    yield Target(mate, self.queue, _OWN_QUEUE)
+                    yield PreemptionTarget(mate, self.queue, _OWN_QUEUE)
 
     def _from_others(
         self,
-        others: Iterable[tuple[Applicant, QueueState]],
+        others: Iterable[tuple[Applicant, ClusterQueueState]],
         *,
         entitled: bool,
         borrowing: bool = False,
-    ) -> Iterator[Target]:
+    ) -> Iterator[PreemptionTarget]:
         """Yield Workloads of branches that still borrow.
 
         The preemptor is `entitled` to their quota if a node below the common cohort holds its
@@ -215,13 +215,13 @@ class _Classical(_VictimSearch):
                     node.borrows(self.short) for node in branch
                 ):
                     lower = other.priority < below
-                    yield Target(
+                    yield PreemptionTarget(
                         other, queue, "InCohortReclaimWhileBorrowing" if lower else _RECLAIM
                     )
 
 
 class _Fair(_VictimSearch):
-    def run(self) -> tuple[Target, ...]:
+    def run(self) -> tuple[PreemptionTarget, ...]:
         queue, tree, settings = self.queue, self.queue.tree, self.queue.tree.settings.fair_sharing
         strategies = (settings and settings.preemption_strategies) or _STRATEGIES
         offers, self.ranks = tree.remember(("offers", self.short, self.below), self._offers)
@@ -237,13 +237,15 @@ class _Fair(_VictimSearch):
 
     def _offers(self) -> tuple[_Offers, Mapping[QuotaNode, list[_Rank]]]:
         """Return the candidates of each borrowing queue, and the ranked members of each cohort."""
-        offers: dict[QueueState, list[Applicant]] = {}
+        offers: dict[ClusterQueueState, list[Applicant]] = {}
         for other, queue in _borrowers(self.queue.tree, self.short, self.below):
             offers.setdefault(queue, []).append(other)
         cohorts = members_above(offers).items()
         return offers, {c: sorted(_rank(n, offers, None) for n in nodes) for c, nodes in cohorts}
 
-    def _first_pass(self, left: dict[QueueState, Sequence[Applicant]], strategy: str) -> bool:
+    def _first_pass(
+        self, left: dict[ClusterQueueState, Sequence[Applicant]], strategy: str
+    ) -> bool:
         for queue in self._by_share(self.queue.tree.root, left):
             freely = queue is self.queue or self.within_nominal
             reason = _OWN_QUEUE if queue is self.queue else _RECLAIM if freely else _FAIR_SHARING
@@ -256,7 +258,7 @@ class _Fair(_VictimSearch):
                     break
         return False
 
-    def _second_pass(self, left: dict[QueueState, Sequence[Applicant]]) -> bool:
+    def _second_pass(self, left: dict[ClusterQueueState, Sequence[Applicant]]) -> bool:
         for victim, queue, _ in self.taken:
             left[queue] = [other for other in left[queue] if other is not victim]
         for queue in self._by_share(self.queue.tree.root, left):
@@ -266,11 +268,11 @@ class _Fair(_VictimSearch):
                 return True
         return False
 
-    def _evict(self, victim: Applicant, queue: QueueState, reason: str) -> bool:
-        self.take(Target(victim, queue, reason))
+    def _evict(self, victim: Applicant, queue: ClusterQueueState, reason: str) -> bool:
+        self.take(PreemptionTarget(victim, queue, reason))
         return all(self.queue.free(slot) >= 0 for slot in self.needed)  # `needed` counts as used
 
-    def _is_fair(self, victim: Applicant, queue: QueueState, strategy: str) -> bool:
+    def _is_fair(self, victim: Applicant, queue: ClusterQueueState, strategy: str) -> bool:
         """Compare the shares of the preemptor's branch and the victim's, below their cohort."""
         common, branch = self.branches(queue)
         share, theirs = self.queue.path[common - 1].share(), branch[-1]
@@ -281,7 +283,7 @@ class _Fair(_VictimSearch):
         queue.add(victim.usage)
         return share <= final
 
-    def _by_share(self, node: QuotaNode, left: _Offers) -> Iterator[QueueState]:
+    def _by_share(self, node: QuotaNode, left: _Offers) -> Iterator[ClusterQueueState]:
         """Yield the queue with the highest share, from `node` down, while it has candidates.
 
         An eviction changes the shares of its own branch only, so the others keep their rank.
@@ -293,9 +295,9 @@ class _Fair(_VictimSearch):
         ranked = [rank for rank in self.ranks.get(node, ()) if rank[-1] not in moved]
         for child in moved:
             insort(ranked, _rank(child, left, self.queue))
-        branches: dict[QuotaNode, Iterator[QueueState]] = {}
+        branches: dict[QuotaNode, Iterator[ClusterQueueState]] = {}
         while node in path or node.borrows(node.total):
-            if isinstance(node, QueueState) and left.get(node):
+            if isinstance(node, ClusterQueueState) and left.get(node):
                 yield node
                 continue
             if not ranked:
@@ -308,10 +310,10 @@ class _Fair(_VictimSearch):
                 insort(ranked, _rank(child, left, self.queue))
 
 
-def _rank(node: QuotaNode, left: _Offers, preemptor: QueueState | None) -> _Rank:
+def _rank(node: QuotaNode, left: _Offers, preemptor: ClusterQueueState | None) -> _Rank:
     """Return a key that sorts the highest share first, then cohorts, then the better candidate."""
     without_weight, share = node.share()
-    if isinstance(node, QueueState) and left.get(node):
+    if isinstance(node, ClusterQueueState) and left.get(node):
         staying, *rest = left[node][0].victim_order()
         return not without_weight, -share, 1, staying, node is preemptor, rest, node
-    return not without_weight, -share, 0, node.name, isinstance(node, QueueState), node
+    return not without_weight, -share, 0, node.name, isinstance(node, ClusterQueueState), node

@@ -32,7 +32,7 @@ class Applicant:
     def __init__(self, workload: KueueWorkload, created: float) -> None:
         self.workload, self.key, self.priority = workload, workload.key, workload.spec.priority
         self.created = self.queued = created
-        self.queue: QueueState | None = None
+        self.queue: ClusterQueueState | None = None
         self.barred: QueueObstacle | None = None
         """What keeps it from being tried at all, once it has no quota."""
         self.namespace_matches = True
@@ -61,7 +61,7 @@ class Applicant:
         return self.eviction is None, self.priority, -self.reserved_at, uid, self.key
 
 
-class QueueState(QuotaNode):
+class ClusterQueueState(QuotaNode):
     """A ClusterQueue with the Workloads that wait in it and those that hold its quota."""
 
     tree: CohortTree
@@ -158,7 +158,7 @@ class CohortTree:
         self, root: QuotaNode, settings: KueueSettings, flavors: Mapping[str, ResourceFlavorSpec]
     ) -> None:
         self.root, self.settings, self.flavors = root, settings, flavors
-        self.queues: list[QueueState] = []
+        self.queues: list[ClusterQueueState] = []
         """The active queues."""
         self.wakes = False
         """Whether Kueue brings the parked Workloads back once its cycles have come to rest."""

@@ -11,7 +11,7 @@ from functools import cache
 
 from kschedx.base.record import cached_property
 from kschedx.model.api.kueue import ClusterQueueSpec, CohortSpec
-from kschedx.model.api.quantity import CPU, milli, nano, whole
+from kschedx.model.api.quantity import CPU, to_milli, to_nano, to_whole_units
 from kschedx.replay.kueue.results import Slot, Usage
 
 Share = tuple[bool, float]
@@ -29,7 +29,7 @@ class QuotaNode:
 
     def __init__(self, name: str, spec: CohortSpec | ClusterQueueSpec) -> None:
         self.name = name
-        self.weight = nano(spec.fair_sharing.weight) / 10**9
+        self.weight = to_nano(spec.fair_sharing.weight) / 10**9
         self.parent: QuotaNode | None = None
         self.children: list[QuotaNode] = []
         self.height = 0
@@ -39,7 +39,7 @@ class QuotaNode:
         for flavor in (flavor for group in spec.resource_groups for flavor in group.flavors):
             for resource in flavor.resources:
                 to_units = (
-                    milli if resource.name == CPU else whole
+                    to_milli if resource.name == CPU else to_whole_units
                 )  # no overflow: 1E means unlimited
                 for amounts, quantity in (
                     (self.nominal, resource.nominal_quota),

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from functools import cache
 from typing import Final
 
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.kueue import (
     AdmissionCheck,
@@ -27,7 +27,7 @@ from kschedx.model.snapshot.kueue_settings import kueue_settings
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.kueue.controllers import KueueState, needs_labels
 from kschedx.replay.kueue.flavors import nominate
-from kschedx.replay.kueue.queues import Applicant, CohortTree, QueueState
+from kschedx.replay.kueue.queues import Applicant, ClusterQueueState, CohortTree
 from kschedx.replay.kueue.quota import QuotaNode
 from kschedx.replay.kueue.results import (
     AdmissionReplay,
@@ -54,7 +54,7 @@ def replay_admission(snapshot: Snapshot) -> AdmissionReplay:
         queue.status.fair_sharing is not None for queue in snapshot.all(ClusterQueue).values()
     )
     settings = stated or KueueSettings(fair_sharing=FairSharingSettings() if fair else None)
-    charge(Units.WORKLOAD_QUEUED * len(snapshot.all(KueueWorkload)))
+    charge_work(Units.WORKLOAD_QUEUED * len(snapshot.all(KueueWorkload)))
     state = KueueState(snapshot, settings)
     gaps = GapFinder(state, has_settings=stated is not None)
     first = _run_round(state, gaps)
@@ -94,7 +94,7 @@ def _run_round(state: KueueState, gaps: GapFinder) -> AdmissionRound:
     return AdmissionRound(workloads, queues)
 
 
-def _standing(queue: QueueState, lent: Usage, gaps: GapFinder) -> QueueStanding:
+def _standing(queue: ClusterQueueState, lent: Usage, gaps: GapFinder) -> QueueStanding:
     without_weight, share = queue.share()
     rounded = _MAX_SHARE if without_weight else math.ceil(share)
     line = sorted(queue.line, key=lambda applicant: applicant is not queue.preemptor)
@@ -150,7 +150,7 @@ def _obstacle(applicant: Applicant) -> tuple[QueueObstacle | None, str]:
     return applicant.last_try.obstacle if applicant.last_try else None, applicant.behind
 
 
-def _accounts(node: QueueState, lent: Usage) -> Iterator[QuotaAccount]:
+def _accounts(node: ClusterQueueState, lent: Usage) -> Iterator[QuotaAccount]:
     for slot in dict.fromkeys((*node.total, *(slot for slot, used in node.used.items() if used))):
         yield QuotaAccount(
             *slot,
@@ -226,7 +226,7 @@ class GapFinder:
             for name, queue in state.queues.items()
         }
 
-    def _of_queue(self, queue: QueueState) -> Iterator[UncheckedPart]:
+    def _of_queue(self, queue: ClusterQueueState) -> Iterator[UncheckedPart]:
         snapshot, spec = self._snapshot, queue.spec
         if queue.name in self._state.circular:
             yield UncheckedPart(KueueGap.COHORT_CIRCLE, spec.cohort_name)

@@ -12,7 +12,7 @@ from kschedx.base.record import Record, replace
 from kschedx.model.api.kueue import KueueWorkload, ResourceSettings
 from kschedx.model.api.pod import Container, Pod, PodSpec, ResourceList, ResourceRequirements
 from kschedx.model.api.policy import LimitRange, LimitRangeItem
-from kschedx.model.api.quantity import amount, from_thousandths, nano
+from kschedx.model.api.quantity import from_thousandths, scheduler_amount, to_nano
 from kschedx.model.api.scheduling import RuntimeClass
 from kschedx.model.cluster.accounting import Accounting, pod_requests
 from kschedx.model.ecosystem.kueue_integrations import pod_shape
@@ -85,7 +85,7 @@ class RequestCounter:
         for rule in (rule for rule in self._settings.transformations if rule.input in asked):
             factor = asked[rule.input] * asked.get(rule.multiply_by, 1000)
             for name, each in rule.outputs.items():
-                made[name] = made.get(name, 0) - (-factor * nano(each) // 10**12)
+                made[name] = made.get(name, 0) - (-factor * to_nano(each) // 10**12)
             if rule.strategy == "Replace":
                 counted.pop(rule.input, None)
         for name, value in made.items():
@@ -109,7 +109,8 @@ def held_quota(workload: KueueWorkload) -> Iterator[PodSetQuota]:
     for assignment in admission.pod_set_assignments if admission else ():
         count = stated.get(assignment.name, 0) if assignment.count is None else assignment.count
         held = {
-            name: amount(name, quantity) for name, quantity in assignment.resource_usage.items()
+            name: scheduler_amount(name, quantity)
+            for name, quantity in assignment.resource_usage.items()
         }
         if (left := wanted.get(assignment.name, count)) < count:
             held, count = {name: value // count * left for name, value in held.items()}, left
@@ -145,7 +146,11 @@ def _merged(first: LimitRangeItem, second: LimitRangeItem) -> LimitRangeItem:
 
 
 def _above(amounts: ResourceList, bounds: ResourceList) -> set[str]:
-    return {n for n in amounts if n in bounds and amount(n, amounts[n]) > amount(n, bounds[n])}
+    return {
+        n
+        for n in amounts
+        if n in bounds and scheduler_amount(n, amounts[n]) > scheduler_amount(n, bounds[n])
+    }
 
 
 def _containers(spec: PodSpec) -> Iterator[tuple[str, ResourceRequirements]]:
@@ -180,5 +185,5 @@ def _outside(
 
 def _shape(spec: PodSpec) -> str:
     ports = [container.ports for container in (*spec.init_containers, *spec.containers)]
-    whole = spec.resources and sorted((n, nano(q)) for n, q in spec.resources.requests.items())
+    whole = spec.resources and sorted((n, to_nano(q)) for n, q in spec.resources.requests.items())
     return repr((pod_shape(spec), ports, whole))

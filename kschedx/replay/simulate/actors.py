@@ -7,7 +7,7 @@ from kschedx.model.cluster.needs import Need
 from kschedx.model.cluster.ownership import Owner
 
 
-class Failure(NamedTuple):
+class ActorFailure(NamedTuple):
     """The reason why an actor may not provide what a simulated pod needs."""
 
     message: str
@@ -21,7 +21,7 @@ class Failure(NamedTuple):
 class Actors:
     """An input of simulations. In this base class, all actors work."""
 
-    def failure(self, need: Need, pod: Pod) -> Failure | None:
+    def failure(self, need: Need, pod: Pod) -> ActorFailure | None:
         """Return why the pod may not get what it needs; None if nothing speaks against that."""
         return None
 
@@ -33,7 +33,7 @@ class Actors:
         """Return the actor's own workload, if it fails only because it has no pod on a node."""
         return None
 
-    def network_failure(self, node: str) -> Failure | None:
+    def network_failure(self, node: str) -> ActorFailure | None:
         """Return why a Ready node may give a new pod no network; None if nothing suggests that."""
         return None
 

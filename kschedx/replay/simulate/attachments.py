@@ -46,9 +46,9 @@ class Attachments:
             if attachment is None:
                 attachment = self._attached[disk.volume] = Attached(node, {})
             attachment.users.setdefault(node, {})[pod.key] = None
-        return self.elsewhere(pod, snapshot)
+        return self.attached_elsewhere(pod, snapshot)
 
-    def elsewhere(self, pod: Pod, snapshot: Snapshot) -> tuple[AttachedElsewhere, ...]:
+    def attached_elsewhere(self, pod: Pod, snapshot: Snapshot) -> tuple[AttachedElsewhere, ...]:
         """Return the pod's volumes that are attached to another node and so block its start."""
         return tuple(attached_elsewhere(pod, snapshot, self._attached))
 

@@ -46,7 +46,7 @@ from kschedx.replay.engine.causes.simulation import CannotStart, Unknown
 from kschedx.replay.simulate import nodes
 from kschedx.replay.simulate.events import AUTOSCALER
 from kschedx.replay.simulate.live_pod import LivePod
-from kschedx.replay.simulate.other_pods import may_get
+from kschedx.replay.simulate.other_pods import may_run_on
 from kschedx.replay.simulate.stopped_actors import autoscaler_failure
 from kschedx.replay.simulate.world import World
 
@@ -110,7 +110,7 @@ def _is_doomed(world: World, live: LivePod) -> bool:
     """Return whether no new node helps a pod, as a failed one has its disk."""
     if not world.failed_nodes:
         return False
-    disks = world.attachments.elsewhere(live.pod, world.snapshot)
+    disks = world.attachments.attached_elsewhere(live.pod, world.snapshot)
     return any(disk.node in world.failed_nodes for disk in disks)
 
 
@@ -125,7 +125,7 @@ def _unknown_group_that_matters(world: World, live: LivePod) -> str:
         return ordered.get(live.node, ("", ()))[0] if is_expendable else ""
     for name, (group, owners) in ordered.items():
         node = world.cache.node(name)
-        if group and node and owners != {owner} and may_get(live.view, node):
+        if group and node and owners != {owner} and may_run_on(live.view, node):
             return group
     return ""
 
@@ -173,7 +173,7 @@ def _least_favourable_first(
     one_of_each = {live.owner: live.view for live in own.values()}.values()
 
     def merit(plan: Sequence[AddedNode]) -> tuple[int, int]:
-        usable = (any(may_get(pod, NodeView(each.node)) for pod in one_of_each) for each in plan)
+        usable = (any(may_run_on(pod, NodeView(each.node)) for pod in one_of_each) for each in plan)
         return sum(key in own for each in plan for key in each.pods), -sum(usable)
 
     return sorted(plans, key=merit) if plans[1:] else plans

@@ -21,7 +21,7 @@ from kschedx.replay.simulate.end_state import by_workload
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Choices, seed_of
-from kschedx.replay.simulate.other_pods import may_get
+from kschedx.replay.simulate.other_pods import may_run_on
 from kschedx.replay.simulate.outcome import Harm, Outcome
 from kschedx.replay.simulate.world import World
 
@@ -163,7 +163,7 @@ def _with_all_at_risk(outcome: Outcome, pods: Sequence[PodView], before: Initial
 def _exposed(pods: Sequence[PodView], before: InitialState) -> Iterator[LivePod]:
     """Yield the pods that have a lower priority than one of `pods`, on a node that it may get."""
     for node in before.cluster.nodes.values():
-        priorities = [pod.priority for pod in pods if may_get(pod, node)]
+        priorities = [pod.priority for pod in pods if may_run_on(pod, node)]
         lower = (view for view in node.pods if priorities and view.priority < max(priorities))
         yield from (before.store.pods[view.key] for view in lower if not view.terminating)
 

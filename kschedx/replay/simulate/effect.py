@@ -128,14 +128,14 @@ class LastingLoss(Record):
     """The fewest Ready pods that it has in the end, while any drained nodes are still cordoned."""
 
 
-def harmed_in(effects: Iterable[Effect]) -> tuple[Effect, ...]:
+def harmed_effects(effects: Iterable[Effect]) -> tuple[Effect, ...]:
     """Return the effects for which `--fail-on harm` fails."""
     return tuple(each for each in effects if each.is_harmed)
 
 
 def lasting_losses(effects: Iterable[Effect]) -> tuple[LastingLoss, ...]:
-    """Return the published form of `harmed_in`."""
-    return tuple(LastingLoss(e.workload, e.before, e.after.min) for e in harmed_in(effects))
+    """Return the published form of `harmed_effects`."""
+    return tuple(LastingLoss(e.workload, e.before, e.after.min) for e in harmed_effects(effects))
 
 
 def worse_than(effects: Iterable[Effect], anyway: Iterable[Effect]) -> list[Effect]:
@@ -172,7 +172,7 @@ def worst_of_each(effects: Iterable[Effect]) -> tuple[Effect, ...]:
     return worst_first(found.values())
 
 
-def across_orders(orders: Sequence[Sequence[Effect]]) -> tuple[Effect, ...]:
+def combine_across_orders(orders: Sequence[Sequence[Effect]]) -> tuple[Effect, ...]:
     """Combine the effects of several orders of events into ranges."""
     by_owner: dict[Owner, list[Effect]] = {}
     for effect in (effect for order in orders for effect in order):

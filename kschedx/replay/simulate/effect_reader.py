@@ -8,7 +8,7 @@ from typing import Final
 
 from kschedx.base.record import Record, cached_property
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.budgets import health
+from kschedx.model.cluster.budgets import budget_health
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.operators import operator_of
 from kschedx.model.cluster.ownership import Owner, is_one_per_node, workload_kind
@@ -22,7 +22,7 @@ from kschedx.replay.simulate.events import Disruption, SimulationEvent
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.other_pods import Anyway
-from kschedx.replay.simulate.placing import ample_node, any_node
+from kschedx.replay.simulate.placing import find_ample_node, find_fitting_node
 from kschedx.replay.simulate.store import ObjectStore
 from kschedx.replay.simulate.world import World
 
@@ -93,9 +93,9 @@ class EffectReader(Record, dict=True):
 
     def _read(self, owner: Owner) -> Effect:
         world, events = self.world, self._events.get(owner, ())
-        first, last = pods_under(owner, self.before.store), pods_under(owner, world.store)
+        first, last = active_pods_of(owner, self.before.store), active_pods_of(owner, world.store)
         before, wanted = len(self.ready_in(first)), self._wanted(owner, first)
-        ready = self.ready_in(pods_under(owner, world.initial.store))
+        ready = self.ready_in(active_pods_of(owner, world.initial.store))
         counts, after = ready_counts(ready, events)
         lowest = min(before, *(count for _, count in counts))
         stopped = [event for event in events if event.disruption and event.pod.node]
@@ -127,7 +127,7 @@ class EffectReader(Record, dict=True):
         if owner in self.world.store.workloads:
             return controller_of(self.world, owner).desired_pods()
         if owner.kind == BARE_POD and owner in self.subjects:
-            return len(pods_under(owner, self.world.store))
+            return len(active_pods_of(owner, self.world.store))
         is_deleted = owner in self.world.deleted_workloads
         return 0 if is_deleted else len(first)
 
@@ -148,8 +148,8 @@ class EffectReader(Record, dict=True):
         ample = max(len(stopped), _MIN_AMPLE_NODES)
         for event in stopped:
             view, cluster = cluster.with_replacement(self.before.store.pods[event.pod.key].pod)
-            node = ample_node(view, cluster, world.scheduler, ample)
-            if node := node or any_node(view, cluster, world.scheduler):
+            node = find_ample_node(view, cluster, world.scheduler, ample)
+            if node := node or find_fitting_node(view, cluster, world.scheduler):
                 cluster = world.scheduler.bind(view, cluster, node)
             found[owner_in(event)] += not node
         return found
@@ -177,7 +177,7 @@ class EffectReader(Record, dict=True):
         world, item = self.world, self.world.store.workloads.get(owner)
         if owner not in self.subjects or item is None or item.members:
             return ()  # an operator moves roles and budgets as it goes
-        ready = [live for live in pods_under(owner, world.initial.store) if live.ready]
+        ready = [live for live in active_pods_of(owner, world.initial.store) if live.ready]
         wanted = controller_of(world, owner).desired_pods()
         if lowest >= len(ready) or not wanted:
             return ()
@@ -188,7 +188,7 @@ class EffectReader(Record, dict=True):
                 covered = sum(p.active and p.ready for p in world.initial.covered_pods(key))
                 others = max(covered - len(ready), 0)
                 expected = others + min(wanted, len(ready))
-                if others + lowest < health(spec, 0, expected).desired:
+                if others + lowest < budget_health(spec, 0, expected).desired:
                     broken.append(key)
         return tuple(sorted(broken))
 
@@ -252,7 +252,7 @@ def owner_in(event: SimulationEvent) -> Owner:
     return event.workload or Owner(BARE_POD, *event.pod.key.split("/", 1))
 
 
-def pods_under(owner: Owner, store: ObjectStore) -> list[LivePod]:
+def active_pods_of(owner: Owner, store: ObjectStore) -> list[LivePod]:
     """Return the active pods of a workload, which may be a pod without a controller."""
     bare = store.pods.get(f"{owner.namespace}/{owner.name}") if owner.kind == BARE_POD else None
     return [live for live in ([bare] if bare else store.pods_of_workload(owner)) if live.active]

@@ -20,9 +20,9 @@ from kschedx.replay.simulate.controllers.kinds import controller_of
 from kschedx.replay.simulate.effect import BARE_POD, Effect, Range, worst_first
 from kschedx.replay.simulate.effect_reader import (
     EffectReader,
+    active_pods_of,
     name_of,
     owner_in,
-    pods_under,
     ready_counts,
 )
 from kschedx.replay.simulate.events import Disruption, SimulationEvent
@@ -97,7 +97,7 @@ class EndState(Record, dict=True):
     # The workload
 
     def _pods_in(self, store: ObjectStore) -> list[LivePod]:
-        return pods_under(self.owner, store)
+        return active_pods_of(self.owner, store)
 
     @cached_property
     def _controller(self) -> Controller[Workload] | None:
@@ -180,7 +180,7 @@ class EndState(Record, dict=True):
     def _why_not_started(self, live: LivePod) -> str:
         if obstacle := self.world.cannot_start.get(live.uid):
             return obstacle.clause
-        volumes = self.world.attachments.elsewhere(live.pod, self.world.snapshot)
+        volumes = self.world.attachments.attached_elsewhere(live.pod, self.world.snapshot)
         return volumes[0].sentence(live.pod.namespace) if volumes else ""
 
     def _why_not_checked(self) -> str:
@@ -248,7 +248,9 @@ class EndState(Record, dict=True):
 
     def _awaited_by(self, owner: Owner) -> str:
         """Return the autoscaler whose node a new pod of the workload gets; empty if none does."""
-        new = (live for live in pods_under(owner, self.world.store) if not self.before.has(live))
+        new = (
+            live for live in active_pods_of(owner, self.world.store) if not self.before.has(live)
+        )
         nodes = filter(None, (self.world.scaled_up.get(live.node) for live in new))
         return next(map(autoscaler_of_node, nodes), "")
 
@@ -333,7 +335,7 @@ def _differ(one: NodeView, other: NodeView) -> bool:
 
 
 def _count_with_node(owner: Owner, store: ObjectStore) -> int:
-    return sum(bool(live.node) for live in pods_under(owner, store))
+    return sum(bool(live.node) for live in active_pods_of(owner, store))
 
 
 def by_workload(pods: Iterable[LivePod], before: InitialState) -> dict[Owner, Evictions]:
@@ -383,7 +385,7 @@ def with_moves(
 
 def _with_move(known: Effect | None, owner: Owner, move: Evictions, before: InitialState) -> Effect:
     """Return the effect on a workload whose pods were moved, and may be preempted as well."""
-    pods, count = pods_under(owner, before.store), len(move.pods)
+    pods, count = active_pods_of(owner, before.store), len(move.pods)
     ready = sum(live.ready for live in pods)
     if known is None:
         after = Range.of(max(0, ready - move.left_pending))

@@ -34,7 +34,7 @@ from kschedx.replay.simulate.conditions import Conditions
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.kinds import controller_of, why_not_simulated
 from kschedx.replay.simulate.effect import BARE_POD, Range
-from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.end_state import GroupEndState, read_outcome
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.orders import Choices
@@ -141,7 +141,7 @@ class Experiment(Record, dict=True):
 
     def to_its_end(self) -> Result:
         """Simulate one order of events, also beyond the point from which it is sure to complete."""
-        return self._run(Choices(), by_age=True).result.then(Settle())
+        return self._run(Choices(), by_age=True).result.continue_with(Settle())
 
     def outcome_in(self, world: World) -> Outcome:
         """Return the outcome in a simulation that has ended."""
@@ -151,7 +151,7 @@ class Experiment(Record, dict=True):
             pods = filter(None, map(world.store.pods.get, sorted(self.group)))
             mark_unknown_scale_ups(world, [*pods, *replacements])
             return GroupEndState(world, self.owner, self.before, keys=self.group).outcome()
-        mark_unknown_scale_ups(world, [*pods_under(self.owner, world.store), *replacements])
+        mark_unknown_scale_ups(world, [*active_pods_of(self.owner, world.store), *replacements])
         outcome = read_outcome(world, self.owner, self.before)
         others = (read_outcome(world, Owner.of(each), self.before) for each in self.others)
         return replace(
@@ -216,7 +216,7 @@ class Experiment(Record, dict=True):
         """
         if first.victims or first.replaces_pods or not first.reaches_goal:
             return True
-        own = {live.key: live.view.priority for live in pods_under(self.owner, world.store)}
+        own = {live.key: live.view.priority for live in active_pods_of(self.owner, world.store)}
         lowest = min(own.values(), default=0)
         return any(
             (event.code == "bound" and event.at > 0 and event.pod.key in own)
@@ -252,7 +252,7 @@ class Experiment(Record, dict=True):
         store = self.control_plane.initial_state(self.snapshot).store
         stored = store.workloads.get(self.owner)
         item: Workload | None = self.item
-        own = {live.key: live for live in pods_under(self.owner, store)}
+        own = {live.key: live for live in active_pods_of(self.owner, store)}
         setup: list[Step] = [Cordon((*self.in_turn, *late))]
         if (
             stored
@@ -335,8 +335,10 @@ def next_rollout(result: Result, item: Rollable) -> Stop | None:
     owner = Owner.of(item)
     if not item.replaces_pods or not world.is_idle:
         return None
-    result.then(Apply((with_restart_annotation(item),)), Settle(_first_pod_is_ready(world, owner)))
-    mark_unknown_scale_ups(world, pods_under(owner, world.store))
+    result.continue_with(
+        Apply((with_restart_annotation(item),)), Settle(_first_pod_is_ready(world, owner))
+    )
+    mark_unknown_scale_ups(world, active_pods_of(owner, world.store))
     after = read_outcome(world, owner)
     if after.stop is None or after.stop.code not in LACKS:
         return None

@@ -107,7 +107,7 @@ class InitialState(Record, dict=True):
     def evicted_by_taints(self) -> tuple[LivePod, ...]:
         """The pods that do not tolerate a NoExecute taint of their node, or only for a while."""
         found = []
-        for node, names in self.cluster.alike():
+        for node, names in self.cluster.group_alike_nodes():
             taints = [taint for taint in node.node.spec.taints if taint.effect == NO_EXECUTE]
             pods = (view for name in names for view in self.cluster.nodes[name].pods)
             for view in pods if taints else ():

@@ -9,14 +9,14 @@ from typing import Final
 
 from kschedx.model.api.node import NO_EXECUTE
 from kschedx.model.api.pod import FAILED, SUCCEEDED
-from kschedx.model.api.quantity import show_each
+from kschedx.model.api.quantity import format_amounts
 from kschedx.model.cluster.host_ports import ports_overlap
 from kschedx.model.cluster.needs import Need, NeedKind
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.model.cluster.start_obstacles import StartObstacle
 from kschedx.replay.engine.causes.simulation import CannotStart, KubeletRejects
-from kschedx.replay.simulate.actors import Failure
+from kschedx.replay.simulate.actors import ActorFailure
 from kschedx.replay.simulate.controllers.persistent_volumes import provisioners_of
 from kschedx.replay.simulate.events import ARRIVES, ATTACHED, GONE, STARTED, STOPPED
 from kschedx.replay.simulate.live_pod import LivePod
@@ -39,7 +39,7 @@ def admission_failure(live: LivePod, node: NodeView) -> tuple[str, str] | None:
         used = others.requested.get(name, 0)
         is_checked = name in others.allocatable or "/" not in name
         if wanted > 0 and is_checked and wanted > capacity - used:
-            need, in_use, total = show_each(name, wanted, used, capacity)
+            need, in_use, total = format_amounts(name, wanted, used, capacity)
             return f"OutOf{name}", KubeletRejects.RESOURCE.of(need, name, in_use, total)
     if len(others.pods) + 1 > others.allocatable.get("pods", 0):
         return "OutOfpods", KubeletRejects.PODS.of(len(others.pods))
@@ -130,7 +130,7 @@ def _obstacle(world: World, live: LivePod) -> StartObstacle | None:
     return None
 
 
-def _failures(world: World, live: LivePod) -> Iterator[tuple[NeedKind, Failure, str]]:
+def _failures(world: World, live: LivePod) -> Iterator[tuple[NeedKind, ActorFailure, str]]:
     """Yield what the pod needs from actors that fail, each with a clause on that."""
     needs_plugin = not (live.pod.spec.host_network or live.node in world.new_nodes)
     if needs_plugin and (failure := world.actors.network_failure(live.node)):

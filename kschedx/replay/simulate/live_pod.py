@@ -5,7 +5,7 @@ from kschedx.model.api.numbers import parse_integer
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import REVISION_LABEL
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.ownership import Owner, ordinal
+from kschedx.model.cluster.ownership import Owner, ordinal_of
 from kschedx.model.cluster.pod_view import PodView
 
 
@@ -78,7 +78,7 @@ class LivePod(Record, dict=True):
 
     @cached_property
     def ordinal(self) -> int | None:
-        return ordinal(self.pod)
+        return ordinal_of(self.pod)
 
     @cached_property
     def revision(self) -> str:

@@ -24,7 +24,7 @@ from kschedx.model.cluster.operators import Operated, operator_of_pod, whole_res
 from kschedx.model.cluster.ownership import Owner, owner_of
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.ecosystem.operator_pods import POD_RULES, PodRules
-from kschedx.model.ecosystem.pod_replacement import UNLISTED, Replacement, replacement_of
+from kschedx.model.ecosystem.pod_replacement import UNLISTED, PodReplacement, replacement_of
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.controllers.facts import Basis
@@ -66,7 +66,7 @@ def named_pods(snapshot: Snapshot, pods: Iterable[Pod] | None = None) -> list[Na
     return [item for item in items if owners[Owner.of(item)] == 1]
 
 
-def replacement_for(item: NamedPods) -> Replacement:
+def replacement_for(item: NamedPods) -> PodReplacement:
     """Return the row that says how the workload's operator replaces pods."""
     return replacement_of(item.group, item.resource_kind) or UNLISTED
 
@@ -127,7 +127,7 @@ def _stateful_set_of(pod: Pod, snapshot: Snapshot) -> StatefulSet | None:
     return snapshot.get(StatefulSet, f"{owner.namespace}/{owner.name}")
 
 
-def _named_pod(pod: Pod, stateful_set: StatefulSet | None, row: Replacement) -> NamedPod:
+def _named_pod(pod: Pod, stateful_set: StatefulSet | None, row: PodReplacement) -> NamedPod:
     controller = next(each for each in pod.metadata.owner_references if each.controller)
     metadata = ObjectMeta(labels=pod.labels, annotations=pod.metadata.annotations)
     template = PodTemplate(metadata=metadata, spec=replace(pod.spec, node_name=""))

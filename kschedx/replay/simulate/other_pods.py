@@ -5,7 +5,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import Final, Self
 
 from kschedx.base.record import Record
-from kschedx.model.cluster.new_nodes import lasting_taints
+from kschedx.model.cluster.new_nodes import permanent_taints
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.placement import RequiredNodeAffinity, untolerated_taints
@@ -71,16 +71,16 @@ def _contested_nodes(world: World) -> Iterator[str]:
         fullest = NodeView(node.node, (*first, *came))
         arrivals = [event.pod.view for event in new if event.node == name]
         for pod in pods:
-            if not may_get(pod, node):
+            if not may_run_on(pod, node):
                 continue
             if not fullest.has_room_for(pod) or any(_interacts(pod, each) for each in arrivals):
                 yield name
             fullest = fullest.with_pod(pod)
 
 
-def may_get(pod: PodView, node: NodeView) -> bool:
+def may_run_on(pod: PodView, node: NodeView) -> bool:
     """Return whether the node's labels and lasting taints allow the pod."""
-    taints = untolerated_taints(lasting_taints(node.node), pod.pod.spec.tolerations)
+    taints = untolerated_taints(permanent_taints(node.node), pod.pod.spec.tolerations)
     return not taints and RequiredNodeAffinity.of(pod.pod).matches(node)
 
 

@@ -10,7 +10,7 @@ from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.references import ObjectName
-from kschedx.replay.simulate.effect import BARE_POD, Effect, across_orders
+from kschedx.replay.simulate.effect import BARE_POD, Effect, combine_across_orders
 
 
 class StopCode(enum.StrEnum):
@@ -402,7 +402,7 @@ class Outcome(Record):
         possible = lost.union(*(run.evicted_instead for run in runs))
         certain = {each.workload for each in worst.preempted}
         instead, cascades = tuple(sorted(possible - certain)), any(run.cascades for run in runs)
-        effects = across_orders([run.effects for run in runs])
+        effects = combine_across_orders([run.effects for run in runs])
         worst = replace(worst, evicted_instead=instead, cascades=cascades, effects=effects)
         harm, lowest = Harm.across(runs), min(run.lowest_ready for run in runs)
         varies = harm.figures != worst.harm.figures

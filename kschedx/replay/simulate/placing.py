@@ -6,7 +6,7 @@ from itertools import islice
 from typing import Final
 
 from kschedx.base.work import MAX_EXTRA_WORK, Units
-from kschedx.model.cluster.new_nodes import lasting_taints
+from kschedx.model.cluster.new_nodes import permanent_taints
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.placement import HOSTNAME, RequiredNodeAffinity, untolerated_taints
 from kschedx.model.cluster.pod_view import PodView
@@ -38,18 +38,18 @@ def _open_with_room(pod: PodView, cluster: ClusterView) -> Iterator[NodeView]:
     return (node for node in map(cluster.nodes.__getitem__, names) if node.has_room_for(pod))
 
 
-def any_node(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> str:
+def find_fitting_node(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> str:
     """Return a node that the pod may get without preemption; "" if there is none.
 
     If many nodes of a large cluster fit, none is scored.
     """
     can_sample = len(cluster.nodes) >= _SAMPLED_FROM_NODES
-    if can_sample and (node := ample_node(pod, cluster, scheduler, _SAMPLE)):
+    if can_sample and (node := find_ample_node(pod, cluster, scheduler, _SAMPLE)):
         return node
     return next(iter(quick_attempt(pod, cluster, scheduler).winners), "")
 
 
-def ample_node(pod: PodView, cluster: ClusterView, scheduler: Scheduler, others: int) -> str:
+def find_ample_node(pod: PodView, cluster: ClusterView, scheduler: Scheduler, others: int) -> str:
     """Return a node that the pod fits, without scores, if it fits so many others too; else ""."""
     can_filter = len(cluster.nodes) > others and Ability.FILTER_NODE in scheduler.abilities
     if can_filter and (rules := scheduler.rules_if_tried(pod, cluster)):
@@ -109,7 +109,7 @@ def may_use(pod: PodView, node: NodeView) -> bool:
         not (pod.terminating or pod.is_nominated)
         and node.has_room_for(pod)
         and RequiredNodeAffinity.of(pod.pod).matches(node)
-        and not untolerated_taints(lasting_taints(node.node), pod.pod.spec.tolerations)
+        and not untolerated_taints(permanent_taints(node.node), pod.pod.spec.tolerations)
     )
 
 

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import filterfalse
 
 from kschedx.base.caching import LazyDict
-from kschedx.base.overlay import updated
+from kschedx.base.overlay import updated_mapping
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.snapshot.snapshot import in_namespace
@@ -105,7 +105,7 @@ class PodTable:
     def objects(self) -> Mapping[str, Pod]:
         """Return the Pod objects by key, as a snapshot holds them."""
         changed = {key: live.view.pod for key, live in self._changed.items()}
-        return updated(self._base.objects, changed, sorted(self._removed))
+        return updated_mapping(self._base.objects, changed, sorted(self._removed))
 
     def as_in_snapshot(self, owner: Owner) -> list[LivePod]:
         """Return the pods that an owner had before any change."""

@@ -23,12 +23,12 @@ from kschedx.model.cluster.mutations.example import stored_workload
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.named_objects import NAMED, names_in
 from kschedx.model.cluster.ownership import Owner, template_of, templates_of
-from kschedx.model.cluster.pod_creation import CreationRefusal, dry_run_refusal, refusals
+from kschedx.model.cluster.pod_creation import CreationRefusal, creation_refusals, dry_run_refusal
 from kschedx.model.cluster.quotas import QuotaRefusal, replica_set_refusal
 from kschedx.model.cluster.replayed_refusals import is_replayed
 from kschedx.model.cluster.reported_refusals import RECORDED, WEBHOOK_FAILS, lasts, refusal_in
 from kschedx.model.cluster.revisions import changes_since, revisions_of, template_changes
-from kschedx.model.cluster.workload import NO_REPLICA_SET, has_failure_on_record, state_of
+from kschedx.model.cluster.workload import NO_REPLICA_SET, has_failure_on_record, workload_state
 from kschedx.model.cluster.workload_progress import has_unseen_change
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.unread_fields import REAL_POD
@@ -72,7 +72,7 @@ class Refusals:
 
         `source` is the version or revision that it is of.
         """
-        replayed = list(refusals(pod, admission, source))
+        replayed = list(creation_refusals(pod, admission, source))
         yield from replayed
         tried = self._tried(owner, source, admission.snapshot)
         if tried and (tried.pod_refusal or tried.doubt):
@@ -134,7 +134,7 @@ class Refusals:
         stored = snapshot.get(kind, f"{owner.namespace}/{owner.name}") if kind else None
         if stored is None or not has_failure_on_record(snapshot, stored):
             return None
-        causes = state_of(snapshot, stored, self._server).not_created
+        causes = workload_state(snapshot, stored, self._server).not_created
         # A simulation counts the pods itself, so only the record tells of a wrong count.
         found = (
             each for each in causes if not (isinstance(each, QuotaRefusal) and each.is_miscounted)

@@ -16,7 +16,7 @@ from itertools import pairwise
 from typing import Any, Self
 
 from kschedx.base.record import Record, cached_property, field, replace
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Rollable, Workload
 from kschedx.model.cluster.attachments import AttachedElsewhere
@@ -363,7 +363,7 @@ class SimulatedRollout(Record, dict=True):
         if (evicted := self.world.initial.evicted_by_taints) and not self.world.not_checked:
             later = replace(self.rollout, after_taint_evictions=True)
             if later.simulate(self.choices.repeat()).succeeds != self.succeeds:
-                nodes = few_names(sorted({live.node for live in evicted}))
+                nodes = join_few_names(sorted({live.node for live in evicted}))
                 why = Unknown.TAINT_EVICTS.of(nodes)
                 self.world.not_checked[str(self.owner)] = why
 
@@ -387,7 +387,11 @@ class SimulatedRollout(Record, dict=True):
 
     def blocking_volumes(self, live: LivePod) -> tuple[AttachedElsewhere, ...]:
         """Return the pod's volumes that are attached to another node and so block its start."""
-        return self.world.attachments.elsewhere(live.pod, self.world.snapshot) if live.node else ()
+        return (
+            self.world.attachments.attached_elsewhere(live.pod, self.world.snapshot)
+            if live.node
+            else ()
+        )
 
     def unstopped_obstacles(self) -> list[LivePod]:
         """Return the pods that never stop and are the workload's own, or hold what it waits for."""

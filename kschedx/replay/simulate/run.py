@@ -69,7 +69,7 @@ class Result(Record, dict=True):
         pods = {key: _as_stored(live) for key, live in self.world.store.pods.items()}
         return snapshot_of(self.world, pods)
 
-    def then(self, *steps: Step) -> Result:
+    def continue_with(self, *steps: Step) -> Result:
         """Take further steps. That changes the world, so this result is then outdated."""
         start = work_done() - self.work
         ends = [step.perform(self.simulation) for step in steps]
@@ -90,7 +90,7 @@ def run(
     if conditions.queued_later is not None:
         world.queued_later = conditions.queued_later(world)
     simulation.start(conditions.is_late)
-    return Result(change, simulation).then(*change.steps)
+    return Result(change, simulation).continue_with(*change.steps)
 
 
 def snapshot_of(world: World, pods: Mapping[str, Pod]) -> Snapshot:

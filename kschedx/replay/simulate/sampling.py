@@ -6,7 +6,7 @@ from typing import Final
 from kschedx.base.record import Record
 from kschedx.base.work import MAX_EXTRA_WORK, spare_limit
 from kschedx.replay.simulate import chance
-from kschedx.replay.simulate.effect import Effect, across_orders
+from kschedx.replay.simulate.effect import Effect, combine_across_orders
 from kschedx.replay.simulate.events import Disruption
 from kschedx.replay.simulate.orders import Choices, seed_of
 from kschedx.replay.simulate.run import Result
@@ -48,7 +48,7 @@ def sample_effects(
     """
     orders, is_large = list(known), len(first.world.initial.cluster.nodes) > chance.MAX_NODES
     is_large |= any(first.world.unsimulated_pods.values())  # a workload is at the limit of pods
-    effects = across_orders(orders)
+    effects = combine_across_orders(orders)
     if not may_vary(effects):
         return Sampled(effects)
     if is_large and first.work > _SHARE_IF_LARGE * MAX_EXTRA_WORK:
@@ -62,7 +62,7 @@ def sample_effects(
         if (found := simulate(choices)) is None:
             continue
         orders.append(found)
-        before, effects = effects, across_orders(orders)
+        before, effects = effects, combine_across_orders(orders)
         if _figures(effects) != _figures(before):
             last_change = number + 1
     return Sampled(effects, is_one_of_many=len(orders) == 1)

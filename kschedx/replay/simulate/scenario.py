@@ -12,7 +12,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.change import Apply, Change, Step
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.effect import Effect
-from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.run import Result, run
 from kschedx.replay.simulate.world import World
@@ -100,5 +100,6 @@ class SimulatedChange(Record):
         """Whether all pods of the changed workloads are Ready."""
         subjects = (each for each in self.effects if each.is_subject)
         return all(
-            e.after.min == e.wanted == len(pods_under(e.owner, self.world.store)) for e in subjects
+            e.after.min == e.wanted == len(active_pods_of(e.owner, self.world.store))
+            for e in subjects
         )

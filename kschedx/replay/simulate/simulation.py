@@ -13,7 +13,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import replace
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.model.api.feature_gates import RESIZE_PREEMPTION
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.accounting import resize_may_evict
@@ -86,7 +86,7 @@ def reconcile(world: World) -> bool:
         if world.choices.lags():
             world.event_queue.add(world.now + _LAG_SECONDS, RESYNC, owner)
             continue
-        charge(Units.CONTROLLER_SYNCED)
+        charge_work(Units.CONTROLLER_SYNCED)
         controller_of(world, owner).sync()
         world.blocked.finish_sync(owner, world.now)
         synced += 1
@@ -223,7 +223,7 @@ class Simulation:
     def _settle(self) -> None:
         """Run scheduler and controllers until both are idle, without advancing the clock."""
         for _ in range(MAX_EVENTS):
-            charge(Units.SIMULATION_STEP)
+            charge_work(Units.SIMULATION_STEP)
             self._ephemeral_volumes.sync()
             tried = scheduling.run(self.world)
             synced = reconcile(self.world)

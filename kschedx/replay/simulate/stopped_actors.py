@@ -18,7 +18,7 @@ from kschedx.model.cluster.ownership import Owner
 from kschedx.model.ecosystem.node_groups import CLUSTER_AUTOSCALER, has_too_many_unready
 from kschedx.model.ecosystem.taints import ETCD_ROLE
 from kschedx.replay.engine.causes.simulation import Stopped
-from kschedx.replay.simulate.actors import Failure
+from kschedx.replay.simulate.actors import ActorFailure
 from kschedx.replay.simulate.world import World
 
 
@@ -51,15 +51,15 @@ def _left_of(world: World, has_role: Callable[[Node], bool]) -> tuple[int, int]:
     return sum(not world.is_dead(name) for name in now), members
 
 
-def autoscaler_failure(world: World, name: str, pod: Pod) -> Failure | None:
+def autoscaler_failure(world: World, name: str, pod: Pod) -> ActorFailure | None:
     """Return why an autoscaler may add no node for the pod at this moment of a simulation."""
     need = Need(NeedKind.NODE, name)
     if state := _why_stopped(world, need):
-        return Failure(f"{name} {state}", state)
+        return ActorFailure(f"{name} {state}", state)
     return remaining_failure(world, need, pod)
 
 
-def remaining_failure(world: World, need: Need, pod: Pod) -> Failure | None:
+def remaining_failure(world: World, need: Need, pod: Pod) -> ActorFailure | None:
     """Return the failure of an actor in the real cluster, unless the simulation has started it."""
     failure = world.actors.failure(need, pod)
     owner = world.actors.waiting_workload(need) if failure else None

@@ -74,7 +74,9 @@ class UnreadyPods:
             self._without_image.add(live.key)
         if status.phase in ("", "Pending"):
             waits = any(attached_elsewhere(live.pod, cluster.snapshot, self._attached()))
-            is_held = not is_new or (progress.setback is not None and not progress.normal)
+            is_held = not is_new or (
+                progress.setback is not None and not progress.is_starting_normally
+            )
             if progress.error is not None or restarts or (is_held and not waits):
                 self.failing[live.key] = live
         elif progress.error or restarts or not is_known_new:

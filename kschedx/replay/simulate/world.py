@@ -11,7 +11,7 @@ from functools import cache, partial
 from typing import Any, ClassVar, Final, TypeVar
 
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.base.work import Units, charge, stop_if_out_of_work
+from kschedx.base.work import Units, charge_work, stop_if_out_of_work
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod, PodCondition
@@ -124,7 +124,7 @@ class World:
         self.last_change: Seconds = 0
         self.pods_changed_at: Seconds = -(10**9)
         """Time of the last change to a pod or node. Such a change may let pending pods fit."""
-        charge(
+        charge_work(
             Units.NODE_OR_POD_PASSED * (len(initial.cluster.nodes) + len(initial.store.workloads))
         )
         self.store = initial.store.copy()
@@ -365,7 +365,7 @@ class World:
         """
         if pod.key in self.store.pods:
             return False
-        charge(Units.POD_CREATED)
+        charge_work(Units.POD_CREATED)
         pod, device_claims = with_claims(pod, self.snapshot)
         view = self.views.of(pod)
         live = LivePod(view, owner, self.now)

@@ -5,7 +5,7 @@ import pytest
 from kschedx.advice.edits.claims import ProvideClaim, RecreateClaim
 from kschedx.advice.kubectl.recreation import recreate_claim_command
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
-from kschedx.model.cluster.claims import class_of
+from kschedx.model.cluster.claims import storage_class_name
 from kschedx.model.cluster.references import ObjectIdentity
 from tests.builders import cluster, pod
 from tests.storage_builders import claim, storage_class, volume
@@ -85,4 +85,4 @@ def test_a_recreated_claim_loses_the_annotation_that_overrides_its_class() -> No
     assert edit is not None
     _, changed = edit.apply(pod(), held)
 
-    assert class_of(changed.snapshot.all(PersistentVolumeClaim)["default/data"]) == "late"
+    assert storage_class_name(changed.snapshot.all(PersistentVolumeClaim)["default/data"]) == "late"

@@ -1,7 +1,7 @@
 """Other workloads are scaled down, so that the pod of a stuck rollout finds room."""
 
 from kschedx.advice.edits.workloads import ScaleDown
-from kschedx.advice.harm import harm
+from kschedx.advice.harm import forbidden_reason
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.changes.scenarios.rollout.change import with_requests
 from kschedx.model.api.pod import Pod
@@ -93,7 +93,7 @@ def test_system_component_is_not_scaled_down() -> None:
     view = ClusterView.of(cluster(*TWO_NODES, dns))
     edit = ScaleDown("Deployment", "default/dns", 1, ("default/dns",))
 
-    assert harm([edit], Pod(), view) == "it is a system component of the cluster"
+    assert forbidden_reason([edit], Pod(), view) == "it is a system component of the cluster"
 
 
 def test_neighbour_that_is_not_to_blame_is_only_a_detail_for_a_stuck_rollout():

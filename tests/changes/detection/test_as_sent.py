@@ -10,7 +10,14 @@ import pytest
 from kschedx.changes.deploy.kubectl.flags import parse_call
 from kschedx.changes.deploy.kubectl.generators import printed_manifest
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
-from tests.changes.detection.manifests import CLUSTER, deployment, manifest, running, saved, template
+from tests.changes.detection.manifests import (
+    CLUSTER,
+    deployment,
+    manifest,
+    running,
+    saved,
+    template,
+)
 from tests.changes.detection.recordings import merged, report_of, tried
 from tests.questions import ask
 from tests.screens import flat

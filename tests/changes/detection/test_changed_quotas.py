@@ -5,7 +5,14 @@ from pathlib import Path
 
 import pytest
 
-from tests.changes.detection.manifests import both_reports, deployment, manifest, named, running, saved
+from tests.changes.detection.manifests import (
+    both_reports,
+    deployment,
+    manifest,
+    named,
+    running,
+    saved,
+)
 from tests.changes.detection.recordings import merged, risks_of, tried
 
 

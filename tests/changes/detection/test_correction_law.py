@@ -13,7 +13,7 @@ import pytest
 
 from kschedx.model.api.field_paths import address_in, field_at, with_field
 from kschedx.model.api.json_patch import patched
-from kschedx.model.api.validation import dotted
+from kschedx.model.api.validation import format_path
 from tests.changes.detection.mistakes import (
     MISTAKES,
     POD,
@@ -55,14 +55,14 @@ class Case:
 def test_try_blames_the_field_and_restores_the_change(case):
     report = case.report("try", case.wrong)
 
-    assert [part["field"] for part in report["blamed"]] == [dotted(case.path)]
+    assert [part["field"] for part in report["blamed"]] == [format_path(case.path)]
     case.assert_restores(report["fixes"][0], "try")
 
 
 def test_check_blames_the_field_and_restores_the_change(case):
     finding = case.report("check", case.wrong)["findings"][0]
 
-    assert finding["field"]["path"] == dotted(address_in(case.wrong, case.path))
+    assert finding["field"]["path"] == format_path(address_in(case.wrong, case.path))
     case.assert_restores(finding["fixes"][0], "check")
 
 

@@ -8,7 +8,14 @@ import pytest
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.replay.apiserver.patches import json_patched
 from tests.changes.detection.promises import promised_risk, with_option
-from tests.changes.detection.recordings import RECORDED, TIMING, cluster_of, report_of, risks_of, tried
+from tests.changes.detection.recordings import (
+    RECORDED,
+    TIMING,
+    cluster_of,
+    report_of,
+    risks_of,
+    tried,
+)
 from tests.questions import read_once
 
 WITH_COMMANDS = "005 007 012 014 015 019 044 045 047 050 052 055".split()  # noqa: SIM905

@@ -7,7 +7,7 @@ from typing import Any
 
 import msgspec
 
-from kschedx.model.api.quantity import nano
+from kschedx.model.api.quantity import to_nano
 from kschedx.model.api.release import parse_release
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.snapshot.admission.admit import Admission
@@ -76,7 +76,7 @@ def _without(value: Any, entry: Raw) -> Any:
 
 
 def _amounts(prefix: str, amounts: Raw) -> Raw:
-    return {f"{prefix}.{name}": nano(value) / 10**9 for name, value in amounts.items()}
+    return {f"{prefix}.{name}": to_nano(value) / 10**9 for name, value in amounts.items()}
 
 
 def fields_of(pod: Raw, record: Raw) -> Raw:

@@ -9,7 +9,7 @@ from tempfile import TemporaryDirectory
 from types import SimpleNamespace
 
 from kschedx.base.errors import KschedxError
-from kschedx.changes.deploy.commands import Command, Report, Runner
+from kschedx.changes.deploy.commands import Command, KnownResult, Runner
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.shell import Line
 from kschedx.changes.deploy.shell.interpreter import Interpreter
@@ -82,7 +82,7 @@ class _Recorder(Runner):
         self._line = line
         refusals = ["it fails"] if "".join(line.words[1:2]).startswith("fail") else []
         return [
-            Report(
+            KnownResult(
                 line=line.number, verb="", without_effect="any", request=Request(refusals=refusals)
             )
         ]
@@ -90,7 +90,7 @@ class _Recorder(Runner):
     def default_arguments(self, line: Line) -> tuple[str, ...]:
         return ()
 
-    def run(self, command: Report) -> bool:
+    def run(self, command: KnownResult) -> bool:
         if not self.has_stopped:
             self.lines.append(self._line)
         return not command.request.refusals

@@ -10,7 +10,7 @@ import random
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.model.api.quantity import amount
+from kschedx.model.api.quantity import scheduler_amount
 from tests.judges.fixes.random_clusters import KINDS, enriched, scheduler
 from tests.judges.live import generated
 from tests.judges.live.control_plane import Raw
@@ -34,7 +34,9 @@ def _scaled(case: Raw) -> Raw | None:
     nodes = {item["metadata"]["name"]: item for item in objects if item["kind"] == "Node"}
     if not nodes or any("ephemeral" in volume for volume in pod["spec"].get("volumes", ())):
         return None
-    largest = max(amount("cpu", node["status"]["allocatable"]["cpu"]) for node in nodes.values())
+    largest = max(
+        scheduler_amount("cpu", node["status"]["allocatable"]["cpu"]) for node in nodes.values()
+    )
     resources = pod["spec"]["containers"][0].setdefault("resources", {})
     resources.get("limits", {}).pop("cpu", None)
     resources.setdefault("requests", {})["cpu"] = f"{largest * 2 // draw.choice((5, 7, 9))}m"

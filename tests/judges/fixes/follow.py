@@ -13,7 +13,7 @@ import shlex
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from kschedx.model.api.quantity import nano
+from kschedx.model.api.quantity import to_nano
 
 Object = dict[str, Any]
 Scheduler = Callable[[str, Sequence[Object]], Object]
@@ -378,7 +378,7 @@ class World:
             for container in pod["spec"]["containers"] if is_its else ():
                 requests = container.get("resources", {}).get("requests", {})
                 for name, most in maxima.get(container["name"], {}).items():
-                    requests[name] = min(requests.get(name, most), most, key=nano)
+                    requests[name] = min(requests.get(name, most), most, key=to_nano)
 
     def _make_way(self, item: Object) -> None:
         """Without surge, a Deployment deletes an older pod before the new one is ready."""

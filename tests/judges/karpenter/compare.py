@@ -11,7 +11,7 @@ import sys
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.model.api.quantity import nano
+from kschedx.model.api.quantity import to_nano
 from tests.judges.kube_scheduler.compare import Difference, Object, lines
 
 SETTLED: Final = ("notSynced", "nodePools", "skippedNodePools", "notConsidered", "rejected")
@@ -60,7 +60,7 @@ def _comparable(outcome: Object) -> Object:
 
 
 def _new_node(node: Object) -> Object:
-    requests = {resource: nano(amount) for resource, amount in node["requests"].items()}
+    requests = {resource: to_nano(amount) for resource, amount in node["requests"].items()}
     return {**node, "price": round(node["price"], 9), "requests": requests}
 
 

@@ -8,7 +8,7 @@ from kschedx.changes.deploy.shell.reading import read_script
 from kschedx.changes.deploy.steps import RunScript
 from kschedx.model.api.json_patch import as_document, operations
 from kschedx.model.api.node import UNSCHEDULABLE
-from kschedx.model.api.quantity import is_quantity, nano
+from kschedx.model.api.quantity import is_quantity, to_nano
 from kschedx.model.snapshot.files.load import apply_server_defaults, read_files
 from kschedx.model.snapshot.files.sources import Document
 from kschedx.model.snapshot.kinds import BY_NAME
@@ -69,7 +69,7 @@ def _comparable(value, field=""):
     if not isinstance(value, dict):
         return value
     if field in _AMOUNTS:
-        return {name: nano(each) if is_quantity(each) else each for name, each in value.items()}
+        return {name: to_nano(each) if is_quantity(each) else each for name, each in value.items()}
     kept = (name for name in value if name != "annotations" and not name.endswith(_OF_JOBS))
     parts = {name: _comparable(value[name], name) for name in kept}
     return {name: part for name, part in parts.items() if part not in ({}, [], None)}

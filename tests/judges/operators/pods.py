@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Any, Final
 
-from kschedx.model.api.quantity import nano
+from kschedx.model.api.quantity import to_nano
 from tests.judges.operators.generate import Raw
 
 _RULES: Final = (
@@ -18,7 +18,7 @@ _DEFAULTS: Final = (("operator", "Equal"), ("schedulerName", "default-scheduler"
 
 
 def _milli(amounts: Raw) -> Counter[str]:
-    return Counter({name: nano(quantity) // 10**6 for name, quantity in amounts.items()})
+    return Counter({name: to_nano(quantity) // 10**6 for name, quantity in amounts.items()})
 
 
 def _requests(holder: Raw) -> Counter[str]:

@@ -9,7 +9,7 @@ from pathlib import Path
 import yaml
 
 from kschedx.model.api.schema import schema_of
-from kschedx.model.api.validation import dotted
+from kschedx.model.api.validation import format_path
 
 NAMESPACE = "slips"
 _FIXED = (("apiVersion",), ("kind",), ("metadata",))
@@ -88,7 +88,7 @@ def slips_of(sample, fields):
         slips += (((*path, key), added[key]) for key in added if key not in value)
         for place, other in slips:
             text = "absent" if other is None else json.dumps(other)[:70]
-            yield f"{dotted(place)} = {text}", _with(sample, place, other)
+            yield f"{format_path(place)} = {text}", _with(sample, place, other)
 
 
 @cache

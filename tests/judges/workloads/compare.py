@@ -19,7 +19,7 @@ from kschedx.changes.deploy.manifests.plan import ManifestChange, plan_apply
 from kschedx.changes.deploy.manifests.simulated import ManifestApply
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import nano
+from kschedx.model.api.quantity import to_nano
 from kschedx.model.api.release import Release, parse_release
 from kschedx.model.api.workloads.leaderworkerset import GROUP_KEY_LABEL, WORKER_INDEX_LABEL
 from kschedx.model.snapshot.files.manifests import parse_manifests
@@ -138,7 +138,7 @@ def _fields(pod: Pod, record: Raw) -> str:
         )
         fields[container.name] = (
             container.restartable,
-            [{name: nano(side[name]) for name in side} for side in sides],
+            [{name: to_nano(side[name]) for name in side} for side in sides],
         )
     if (
         key := record["manifest"]["metadata"]["annotations"].get(EXCLUSIVE)

@@ -2,7 +2,14 @@
 
 import pytest
 
-from kschedx.model.api.quantity import amount, canonical, exact, show, show_each, show_shortfall
+from kschedx.model.api.quantity import (
+    canonical_quantity,
+    format_amounts,
+    format_exact,
+    scheduler_amount,
+    show,
+    show_shortfall,
+)
 
 SHOWN: dict[str, tuple[str, str, str]] = {
     "whole cores": ("cpu", "2", "2"),
@@ -24,24 +31,24 @@ SHOWN: dict[str, tuple[str, str, str]] = {
 
 @pytest.mark.parametrize(("resource", "quantity", "text"), SHOWN.values(), ids=SHOWN.keys())
 def test_quantity_is_shown_in_a_short_form(resource: str, quantity: str, text: str) -> None:
-    assert show(resource, amount(resource, quantity)) == text
+    assert show(resource, scheduler_amount(resource, quantity)) == text
 
 
 @pytest.mark.parametrize("quantity", ["8123456Ki", "18250M", "2Gi", "7732", "65842176Ki"])
 def test_a_manifest_gets_the_exact_amount(quantity: str) -> None:
-    value = amount("memory", quantity)
+    value = scheduler_amount("memory", quantity)
 
-    assert amount("memory", exact("memory", value)) == value
+    assert scheduler_amount("memory", format_exact("memory", value)) == value
 
 
 def test_exact_kibibytes_stay_kibibytes() -> None:
-    assert exact("memory", 8123456 << 10) == "8123456Ki"
+    assert format_exact("memory", 8123456 << 10) == "8123456Ki"
 
 
 def test_different_amounts_look_different() -> None:
-    assert show_each("memory", 18250000000, 18242267924) == ["18250000000", "18242267924"]
-    assert show_each("memory", 18250000000, 18250000000) == ["17.0Gi", "17.0Gi"]
-    assert show_each("memory", 18250000000, 4 << 30) == ["17.0Gi", "4Gi"]
+    assert format_amounts("memory", 18250000000, 18242267924) == ["18250000000", "18242267924"]
+    assert format_amounts("memory", 18250000000, 18250000000) == ["17.0Gi", "17.0Gi"]
+    assert format_amounts("memory", 18250000000, 4 << 30) == ["17.0Gi", "4Gi"]
 
 
 @pytest.mark.parametrize(
@@ -77,9 +84,9 @@ def test_canonical_quantity_equals_what_the_api_server_stores(
     quantity: str | float, stored: str
 ) -> None:
     """As an API server of 1.35.4 returned them."""
-    assert canonical(quantity) == stored
+    assert canonical_quantity(quantity) == stored
 
 
 @pytest.mark.parametrize("quantity", ["512G", "512M", "1500M", "512Mi", "1000Mi"])
 def test_exact_keeps_the_unit_that_people_write(quantity: str) -> None:
-    assert exact("memory", amount("memory", quantity)) == quantity
+    assert format_exact("memory", scheduler_amount("memory", quantity)) == quantity

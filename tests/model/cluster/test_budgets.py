@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from kschedx.model.api.policy import PodDisruptionBudgetSpec
-from kschedx.model.cluster.budgets import health
+from kschedx.model.cluster.budgets import budget_health
 
 
 @pytest.mark.parametrize(
@@ -26,4 +26,4 @@ from kschedx.model.cluster.budgets import health
 def test_budget_allows_the_expected_number_of_evictions(
     rule: dict[str, Any], healthy: int, expected: int, allowed: int
 ) -> None:
-    assert health(PodDisruptionBudgetSpec(**rule), healthy, expected).allowed == allowed
+    assert budget_health(PodDisruptionBudgetSpec(**rule), healthy, expected).allowed == allowed

@@ -3,9 +3,13 @@ from typing import Any
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kschedx.model.api.quantity import nano
+from kschedx.model.api.quantity import to_nano
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
-from kschedx.model.cluster.claims import MatchFinder, affinity_of, reaches
+from kschedx.model.cluster.claims import (
+    MatchFinder,
+    satisfies_volume_affinity,
+    volume_node_affinity,
+)
 from tests.storage_builders import ZONE, Expression, claim, volume
 
 HOSTNAME = "kubernetes.io/hostname"
@@ -47,13 +51,13 @@ def by_definition(
     for each in among:
         if each.name in taken:
             continue
-        size = nano(each.spec.capacity["storage"])
-        if size < nano(wanted.spec.resources.requests["storage"]):
+        size = to_nano(each.spec.capacity["storage"])
+        if size < to_nano(wanted.spec.resources.requests["storage"]):
             continue
-        fits = reaches(affinity_of(each), labels)
+        fits = satisfies_volume_affinity(volume_node_affinity(each), labels)
         if each.spec.claim_ref is not None:
             return each.name if fits else None
-        if fits and (smallest is None or size < nano(smallest.spec.capacity["storage"])):
+        if fits and (smallest is None or size < to_nano(smallest.spec.capacity["storage"])):
             smallest = each
     return smallest.name if smallest is not None else None
 

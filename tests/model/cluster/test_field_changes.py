@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.model.cluster.revisions import FieldChange
+from kschedx.model.cluster.revisions import TemplateFieldChange
 
 
 @pytest.mark.parametrize(
@@ -14,4 +14,4 @@ from kschedx.model.cluster.revisions import FieldChange
     ],
 )
 def test_image_that_differs_only_in_its_tag_is_shown_by_the_tags(before, after, ending):
-    assert FieldChange("containers[app].image", before, after).message.endswith(ending)
+    assert TemplateFieldChange("containers[app].image", before, after).message.endswith(ending)

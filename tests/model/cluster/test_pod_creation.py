@@ -8,7 +8,7 @@ import pytest
 from kschedx.model.api.meta import Object
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.scheduling import PriorityClass
-from kschedx.model.cluster.pod_creation import refusals
+from kschedx.model.cluster.pod_creation import creation_refusals
 from kschedx.model.cluster.quotas import quota_refusals
 from kschedx.model.snapshot.admission.admit import Admission
 from tests.builders import RELEASE, pod, pod_view, snapshot
@@ -182,14 +182,14 @@ def test_admission_rejects_a_pod_with_the_expected_reason(case: str) -> None:
     admission = Admission(snapshot(*objects), RELEASE)
     new = pod(spec=spec)
 
-    assert [refusal.message for refusal in refusals(new, admission, new)] == expected
+    assert [refusal.message for refusal in creation_refusals(new, admission, new)] == expected
 
 
 def test_unread_class_is_not_taken_for_missing() -> None:
     admission = Admission(snapshot(complete=False), RELEASE)
     spec = {**one(), "priorityClassName": "gold", "runtimeClassName": "vm"}
 
-    assert list(refusals(pod(spec=spec), admission, pod(spec=spec))) == []
+    assert list(creation_refusals(pod(spec=spec), admission, pod(spec=spec))) == []
 
 
 def quota(hard: Raw, used: Raw | None = None, **spec: Any) -> ResourceQuota:

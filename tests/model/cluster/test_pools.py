@@ -2,8 +2,8 @@
 
 import pytest
 
-from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.cluster.pools import pools_of
+from kschedx.model.cluster.target_pools import TargetPools
 from tests.builders import cluster, node, pod
 
 EKS = "eks.amazonaws.com/nodegroup"
@@ -85,11 +85,14 @@ def test_pool_of_its_siblings_is_a_pods_home():
     home = TargetPools(waiting, cluster(*COMPANY, waiting, sibling))
 
     assert [pool.name for pool in home.pools] == ["spare"]
-    assert {name[0] for name in home.foreign} == {"c", "d"}
+    assert {name[0] for name in home.closed_nodes} == {"c", "d"}
 
 
 def test_small_cluster_keeps_the_names_of_its_nodes():
     waiting = pod()
 
-    assert TargetPools(waiting, cluster(*COMPANY[:6], waiting)).name(["g0", "g1"]) == ""
-    assert TargetPools(waiting, cluster(*COMPANY, waiting)).name(["g0", "g1"]) == "pool general"
+    assert TargetPools(waiting, cluster(*COMPANY[:6], waiting)).describe_nodes(["g0", "g1"]) == ""
+    assert (
+        TargetPools(waiting, cluster(*COMPANY, waiting)).describe_nodes(["g0", "g1"])
+        == "pool general"
+    )

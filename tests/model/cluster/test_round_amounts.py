@@ -3,7 +3,7 @@
 import pytest
 
 from kschedx.model.api.policy import ResourceQuota, ResourceQuotaSpec
-from kschedx.model.api.quantity import amount, exact
+from kschedx.model.api.quantity import format_exact, scheduler_amount
 from kschedx.model.cluster.quotas import quota_exceeded
 from kschedx.model.cluster.round_amounts import round_amounts, round_up
 
@@ -24,7 +24,7 @@ from kschedx.model.cluster.round_amounts import round_amounts, round_up
     ],
 )
 def test_amount_is_rounded_up_as_a_person_would(resource, value, expected):
-    assert exact(resource, round_up(resource, amount(resource, value))) == expected
+    assert format_exact(resource, round_up(resource, scheduler_amount(resource, value))) == expected
 
 
 @pytest.mark.parametrize("resource", ["cpu", "memory", "hugepages-2Mi", "nvidia.com/gpu"])

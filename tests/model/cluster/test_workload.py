@@ -17,7 +17,7 @@ from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import Owner, pods_by_owner, pods_of
 from kschedx.model.cluster.pod_creation import NotCreated
-from kschedx.model.cluster.workload import state_of
+from kschedx.model.cluster.workload import workload_state
 from kschedx.model.cluster.workload_progress import why_not_replaced
 from tests.builders import RELEASE, pod, snapshot
 from tests.findings import sets
@@ -63,7 +63,7 @@ def quota(name: str, hard: dict[str, str], used: dict[str, str], **spec: Any) ->
 
 def obstacles(workload: Workload, *others: Object, complete: bool = True) -> tuple[NotCreated, ...]:
     held = snapshot(workload, *others, complete=complete)
-    return state_of(held, workload, RELEASE).not_created
+    return workload_state(held, workload, RELEASE).not_created
 
 
 DEPLOYMENT: Deployment = make(Deployment, "web", {"replicas": 2})
@@ -119,11 +119,11 @@ WANTED: dict[str, tuple[Workload, int]] = {
 
 @pytest.mark.parametrize(("workload", "wanted"), WANTED.values(), ids=WANTED.keys())
 def test_workload_wants_the_expected_number_of_pods(workload: Workload, wanted: int) -> None:
-    assert state_of(snapshot(workload), workload, RELEASE).wanted == wanted
+    assert workload_state(snapshot(workload), workload, RELEASE).wanted == wanted
 
 
 def test_a_rollout_wants_old_and_new_pods() -> None:
-    state = state_of(snapshot(DEPLOYMENT, replica_set(3)), DEPLOYMENT, RELEASE)
+    state = workload_state(snapshot(DEPLOYMENT, replica_set(3)), DEPLOYMENT, RELEASE)
 
     assert (state.wanted, state.existing, state.missing) == (3, 0, 3)
 

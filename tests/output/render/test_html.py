@@ -20,7 +20,7 @@ from kschedx.answers.why import WhyQuestion, why
 from kschedx.cli.main import run
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.render.html.card import render_rows
-from kschedx.output.render.html.lanes import Period, PeriodCollector, _natural_sort_key, lanes
+from kschedx.output.render.html.lanes import LanePeriod, PeriodCollector, _natural_sort_key, lanes
 from kschedx.output.render.html.markup import Markup, concatenate, tag
 from kschedx.output.render.html.report import render_html
 from tests.builders import node, pod, setup, snapshot
@@ -165,16 +165,16 @@ def test_timeline_says_that_it_is_not_to_scale() -> None:
 )
 def test_label_of_a_stuck_pod_says_what_it_is_stuck_in(state: str, label: str) -> None:
     pods = PeriodCollector(0)
-    pods.enter("shop/web", Period("n1", ("shop/web",), state, 0))
+    pods.enter("shop/web", LanePeriod("n1", ("shop/web",), state, 0))
 
     assert label in Parsed(lanes(pods.periods(["shop/web"]), str)).text
 
 
 def test_adjacent_bars_of_a_pod_share_one_label() -> None:
     spells = [
-        Period("n1", ("shop/report",), "other", 0, 1),
-        Period("n1", ("shop/report",), "stopping", 1, 30),
-        Period("n1", ("shop/web",), "starting", 30),
+        LanePeriod("n1", ("shop/report",), "other", 0, 1),
+        LanePeriod("n1", ("shop/report",), "stopping", 1, 30),
+        LanePeriod("n1", ("shop/web",), "starting", 30),
     ]
 
     drawn = lanes(spells, str, legend=False)

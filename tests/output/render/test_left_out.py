@@ -7,7 +7,7 @@ import pytest
 from kschedx.answers.targets import find_named
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
-from kschedx.model.cluster.revisions import FieldChange
+from kschedx.model.cluster.revisions import TemplateFieldChange
 from kschedx.model.cluster.units import Unit
 from kschedx.model.snapshot.kinds import find_kind
 from tests.builders import snapshot
@@ -106,7 +106,7 @@ def test_users_of_the_closest_of_many_nodes_are_a_detail():
     ],
 )
 def test_change_deep_in_an_affinity_is_named_without_its_path(path, name):
-    assert FieldChange(path, "a", "b").message == f"changed {name} from a to b"
+    assert TemplateFieldChange(path, "a", "b").message == f"changed {name} from a to b"
 
 
 def test_large_amount_that_was_written_in_gi_stays_in_gi():

@@ -12,7 +12,7 @@ import msgspec
 import pytest
 
 from kschedx.base.record import replace
-from kschedx.model.api.quantity import canonical
+from kschedx.model.api.quantity import canonical_quantity
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Schema
 from kschedx.model.api.workloads.workload import CHANGED_FIELDS
@@ -37,7 +37,7 @@ def spec_of(item: Any) -> Any:
 
 def _stored(value: dict[str, Any]) -> dict[str, Any]:
     for name in {"requests", "limits"} & value.keys():
-        value[name] = {key: canonical(quantity) for key, quantity in value[name].items()}
+        value[name] = {key: canonical_quantity(quantity) for key, quantity in value[name].items()}
     own = CHANGED_FIELDS, *OF_WRITTEN_TEMPLATES
     return {k: part for k, part in value.items() if part != {} and k not in own}
 

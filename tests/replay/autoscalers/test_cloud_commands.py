@@ -9,9 +9,9 @@ import pytest
 from kschedx.advice.kubectl.shell import with_options
 from kschedx.cli.main import run
 from kschedx.model.ecosystem import clouds
-from kschedx.model.snapshot.live.access import Access
+from kschedx.model.snapshot.live.access import ClusterAccess
 from kschedx.model.snapshot.live.cloud_names import cloud_names
-from kschedx.model.snapshot.live.kubeconfig import Kubeconfig, Overrides, Server
+from kschedx.model.snapshot.live.kubeconfig import ClusterEntry, Kubeconfig, Overrides
 from tests.model.snapshot.live.listing_server import ListingServer
 from tests.replay.autoscalers.cloud_clusters import (
     EKS,
@@ -399,7 +399,7 @@ def test_kubeconfig_tells_the_names_and_nothing_else(entries, names, tmp_path):
 
 
 def test_kubeconfig_tells_nothing_of_another_server(tmp_path):
-    overrides = Overrides(server=Server(server="https://127.0.0.1:2"))
+    overrides = Overrides(server=ClusterEntry(server="https://127.0.0.1:2"))
 
     assert cloud_names(resolved(tmp_path, "gke_shop_us-east1_prod", overrides=overrides)) == {}
 
@@ -428,7 +428,7 @@ def test_live_answer_has_the_names_of_the_kubeconfig(question, tmp_path, monkeyp
     names = [each["metadata"]["name"] for each in nodes]
     items = [*nodes, *deployment("api", "3", *names), budget("api", "api", maxUnavailable=1)]
     items += [pod("web-0")] if question.startswith("why") else []
-    monkeypatch.setattr(Access, "connect", lambda _: ClosableServer(items))
+    monkeypatch.setattr(ClusterAccess, "connect", lambda _: ClosableServer(items))
     resolved(tmp_path, "gke_shop_us-east1_prod")
     options = ["--kubeconfig", str(tmp_path / "kubeconfig"), "--context", "here"]
 

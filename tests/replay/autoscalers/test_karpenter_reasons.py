@@ -7,16 +7,19 @@ import pytest
 from kschedx.diagnosis.explain.autoscaling.reasons import _WORDS, in_words
 from kschedx.replay.autoscalers.karpenter.compatibility import clash
 from kschedx.replay.autoscalers.karpenter.reasons import _labels
-from kschedx.replay.autoscalers.karpenter.requirements import KarpenterRequirement, exactly
+from kschedx.replay.autoscalers.karpenter.requirements import (
+    KarpenterRequirement,
+    exact_requirement,
+)
 from kschedx.replay.autoscalers.reasons import Why
 from tests.diagnosis.explain.cards import parts_of
 from tests.questions import QUESTIONS, ask
 
 OFFERED = {
-    "(a, b)": exactly("k", "b", "a"),
-    "(a, b, c, d, e and 2 others)": exactly("k", *"abcdefg"),
+    "(a, b)": exact_requirement("k", "b", "a"),
+    "(a, b, c, d, e and 2 others)": exact_requirement("k", *"abcdefg"),
     "not in (x)": KarpenterRequirement("k", frozenset("x"), complement=True),
-    "DoesNotExist": exactly("k"),
+    "DoesNotExist": exact_requirement("k"),
     "Exists >=3": KarpenterRequirement("k", complement=True, at_least=3),
     "NotIn [4] <=5": KarpenterRequirement("k", frozenset("4"), complement=True, at_most=5),
     "In [a b] minValues 2": KarpenterRequirement("k", frozenset("ab"), min_values=2),
@@ -25,7 +28,7 @@ OFFERED = {
 
 @pytest.mark.parametrize("text", OFFERED)
 def test_reason_names_the_label_that_the_node_pool_cannot_provide(text: str) -> None:
-    reason = clash({"k": OFFERED[text]}, {"k": exactly("k", "x")})
+    reason = clash({"k": OFFERED[text]}, {"k": exact_requirement("k", "x")})
 
     assert reason is not None
     assert in_words(_labels(reason)) == f"the pod requires k in (x), but the NodePool has {text}"

@@ -26,13 +26,13 @@ from kschedx.replay.engine.causes.queues import (
     QueueMissing,
     QueueNotOpen,
     QueueOverused,
+    QueueShortage,
     RoomNotFreeYet,
-    Shortage,
     TooFewPods,
 )
 
-GPU = Shortage("nvidia.com/gpu", 8, 38, 40)
-CPU = Shortage("cpu", 500, 1000, 1200)
+GPU = QueueShortage("nvidia.com/gpu", 8, 38, 40)
+CPU = QueueShortage("cpu", 500, 1000, 1200)
 
 GROUP_CASES: Final[list[tuple[Cause, str, str]]] = [
     # what holds a group back

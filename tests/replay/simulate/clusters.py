@@ -15,7 +15,7 @@ from kschedx.answers.upgrade_target import find_workload
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.drain.maintenance import (
     Maintenance,
-    Replacement,
+    NodeReplacement,
     SimulatedMaintenance,
 )
 from kschedx.changes.scenarios.rollout.policies import Hold, Reserve
@@ -240,7 +240,7 @@ def rolled(
 
 
 def drained(
-    snapshot: Snapshot, *names: str, replacement: Replacement | None = None, **flags: Any
+    snapshot: Snapshot, *names: str, replacement: NodeReplacement | None = None, **flags: Any
 ) -> SimulatedMaintenance:
     """These nodes drained, or upgraded; `flags`: options of kubectl drain."""
     options = DrainOptions(**{"ignore_daemonsets": True, "delete_emptydir_data": True, **flags})

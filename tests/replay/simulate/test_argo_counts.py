@@ -3,7 +3,7 @@
 import pytest
 
 from kschedx.replay.simulate.controllers.argo_rollouts.counts import canary_counts
-from kschedx.replay.simulate.controllers.argo_rollouts.state import Moment, SetSize, UpdateState
+from kschedx.replay.simulate.controllers.argo_rollouts.state import SetSize, SyncState, UpdateState
 from kschedx.replay.simulate.controllers.argo_rollouts.sync import Sync
 from tests.replay.simulate.argo_clusters import ROUTED, canary, rollout
 from tests.replay.simulate.clusters import cluster, workload
@@ -14,7 +14,9 @@ def moment_of(strategy, replicas, new, stable, older=0, **state):
     item = workload(cluster(rollout(strategy, "1", replicas=replicas)), "web")
     sizes = {"older": (older, older), "old": stable, "new": new}
     sets = tuple(SetSize(name, *size, size[0]) for name, size in sizes.items())
-    return Moment(item, UpdateState(**{"stable": "old", "current": "new", **state}), sets, sets[-1])
+    return SyncState(
+        item, UpdateState(**{"stable": "old", "current": "new", **state}), sets, sets[-1]
+    )
 
 
 # The figures of TestCalculateReplicaCountsForCanary. Each row has (replicas, weight, maxSurge,

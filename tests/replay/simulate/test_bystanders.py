@@ -13,7 +13,7 @@ from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.problems.pod_incident import PodIncident
 from kschedx.advice.trials.outcomes import Outcomes
 from kschedx.base.overlay import MAX_COPIED
-from kschedx.model.api.quantity import CPU, amount
+from kschedx.model.api.quantity import CPU, scheduler_amount
 from tests.questions import ask
 from tests.replay.simulate.clusters import budget, deployment, node
 
@@ -56,7 +56,9 @@ def lines_for_fixes(path, monkeypatch):
             ask("why", "deploy/prod/payments", "-f", str(path), "--complete", *options)
     outcomes, _, pod = fixes[(AddNode.code,)]
     container = pod.spec.containers[0]
-    lower = LowerRequest(CPU, amount(CPU, container.resources.requests[CPU]), 10, container.name)
+    lower = LowerRequest(
+        CPU, scheduler_amount(CPU, container.resources.requests[CPU]), 10, container.name
+    )
     fixes[(lower.code,)] = outcomes, (lower,), pod  # it starts a rollout
     return {codes: count_lines(each.simulate, *rest) for codes, (each, *rest) in fixes.items()}
 

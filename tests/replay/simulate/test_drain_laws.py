@@ -8,9 +8,9 @@ from typing import Any
 from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
 
-from kschedx.changes.scenarios.drain.maintenance import NodeReturn, Replacement
+from kschedx.changes.scenarios.drain.maintenance import NodeReplacement, NodeReturn
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.budgets import health
+from kschedx.model.cluster.budgets import budget_health
 from kschedx.model.cluster.ownership import replicas_of
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.laws import share_of
@@ -40,11 +40,11 @@ RULES = st.sampled_from(
 WAYS = st.sampled_from(
     [
         None,
-        Replacement(),
-        Replacement(at_once=2),
-        Replacement(surge=1, comes_back=NodeReturn.NEW_NAME),
-        Replacement(surge=1, comes_back=NodeReturn.SAME_NAME),
-        Replacement(cordon_first=True, surge=1, comes_back=NodeReturn.NEW_NAME, by_force=True),
+        NodeReplacement(),
+        NodeReplacement(at_once=2),
+        NodeReplacement(surge=1, comes_back=NodeReturn.NEW_NAME),
+        NodeReplacement(surge=1, comes_back=NodeReturn.SAME_NAME),
+        NodeReplacement(cordon_first=True, surge=1, comes_back=NodeReturn.NEW_NAME, by_force=True),
     ]
 )
 
@@ -71,7 +71,7 @@ def clusters(draw: Any) -> Snapshot:
 
 @LAWS
 @given(clusters(), WAYS)
-def test_no_eviction_breaks_a_budget(snapshot: Snapshot, how: Replacement | None) -> None:
+def test_no_eviction_breaks_a_budget(snapshot: Snapshot, how: NodeReplacement | None) -> None:
     played = drained(snapshot, *NODES[:2], replacement=how, timeout_seconds=600)
     world = played.world
     ready = {live.uid: live.pod for live in world.initial.store.pods.values() if live.ready}
@@ -85,7 +85,7 @@ def test_no_eviction_breaks_a_budget(snapshot: Snapshot, how: Replacement | None
             covered = sum(key in world.initial.budgets.of(pod) for pod in ready.values())
             spec = snapshot.all(PodDisruptionBudget)[key].spec
             size = len(world.initial.covered_keys(key))
-            evictions.append((event, covered, health(spec, covered, size).desired))
+            evictions.append((event, covered, budget_health(spec, covered, size).desired))
     assume(evictions)
 
     for event, covered, desired in evictions:
@@ -94,7 +94,7 @@ def test_no_eviction_breaks_a_budget(snapshot: Snapshot, how: Replacement | None
 
 @LAWS
 @given(clusters(), WAYS, st.booleans())
-def test_no_pod_is_lost(snapshot: Snapshot, how: Replacement | None, deletes: bool) -> None:
+def test_no_pod_is_lost(snapshot: Snapshot, how: NodeReplacement | None, deletes: bool) -> None:
     world = drained(
         snapshot, *NODES, replacement=how, timeout_seconds=600, disable_eviction=deletes
     ).world
@@ -113,7 +113,7 @@ def test_no_pod_is_lost(snapshot: Snapshot, how: Replacement | None, deletes: bo
     WAYS,
 )
 def test_drain_completes_with_a_spare_node_and_budgets_that_allow_one_eviction(
-    web: list[str], db: list[str], how: Replacement | None
+    web: list[str], db: list[str], how: NodeReplacement | None
 ) -> None:
     """All pods are of one size, so that free room is never in pieces that are too small."""
     most = str(max(Counter([*web, *db]).values()))

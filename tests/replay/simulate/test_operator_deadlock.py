@@ -3,7 +3,7 @@
 import pytest
 
 from kschedx.model.ecosystem.operators import OWNER_KINDS
-from kschedx.model.ecosystem.pod_replacement import REPLACEMENTS, Replacement, Role, StuckPod
+from kschedx.model.ecosystem.pod_replacement import REPLACEMENTS, PodReplacement, Role, StuckPod
 from kschedx.output.render.text.page import PIPE_WIDTH, Style
 from kschedx.output.render.text.upgrade import render_upgrade
 from kschedx.replay.simulate.named_pods import named_pods, replacement_for
@@ -50,7 +50,7 @@ def test_every_operator_has_a_case():
 
 
 def test_new_operator_is_one_row_and_one_case(monkeypatch):
-    row = Replacement(
+    row = PodReplacement(
         operator="the Ledger operator",
         roles=(Role("follower"), Role("leader", (("example.com/role", "leader"),))),
         stuck=StuckPod.UNSCHEDULABLE,

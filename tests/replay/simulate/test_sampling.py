@@ -12,7 +12,9 @@ def test_a_workload_beyond_the_limit_of_pods_is_simulated_in_few_orders(tmp_path
     cluster = running(tmp_path, named(deployment(), "web"))
     huge = deployment(replicas=2**31 - 1, priorityClassName="system-cluster-critical")
 
-    with patch.object(sampling, "across_orders", wraps=sampling.across_orders) as joined:
+    with patch.object(
+        sampling, "combine_across_orders", wraps=sampling.combine_across_orders
+    ) as joined:
         answer = ask("check", str(saved(tmp_path, huge)), *cluster)
 
     assert "error[unschedulable]" in answer.out

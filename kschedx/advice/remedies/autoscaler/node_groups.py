@@ -11,7 +11,7 @@ from typing import Final, cast
 
 from kschedx.advice.edits.autoscaler import AddNodeGroup, NodeGroupEdit, RaiseGroupMaximum
 from kschedx.advice.edits.edit import Edits, apply_all
-from kschedx.advice.remedies.new_nodes.models import copies_for
+from kschedx.advice.remedies.new_nodes.models import node_copy_edits
 from kschedx.advice.trials.amounts import least
 from kschedx.advice.trials.outcomes import Outcomes
 from kschedx.base.record import Record, replace
@@ -142,7 +142,7 @@ class NodeGroupSearch(Record):
         cluster = self.outcomes.cluster
         pod = cluster.waiting.get(key) or cluster.view(self.pod)
         target_pools = TargetPools(pod.pod, cluster)
-        for node in islice(copies_for(pod, target_pools), _MAX_NEW_GROUPS * 2):
+        for node in islice(node_copy_edits(pod, target_pools), _MAX_NEW_GROUPS * 2):
             pool, labels = target_pools.all_pools.by_node[node.like], dict(node.labels)
             is_new = labels.pop(ZONE, None) not in (None, *pool.zones) or node.room
             if is_new and pool.autoscaler == CLUSTER_AUTOSCALER and not (labels or node.untainted):

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple, cast
 
-from kschedx.advice.candidate import Candidate, steps
+from kschedx.advice.candidate import Candidate, steps_for_edits
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.autoscaler import (
     AllowCapacityType,
@@ -75,7 +75,7 @@ def _of_node_groups(evidence: Evidence, scale_up: ScaleUp) -> dict[str, PoolFixe
         return {}
     in_any_zone = zonal_name(edits[0].group, "")
     names = (a.name for a in scale_up.answers if a.name.startswith(in_any_zone))
-    fix = Candidate(edits, steps=steps(edits, evidence.pod, evidence.cluster))
+    fix = Candidate(edits, steps=steps_for_edits(edits, evidence.pod, evidence.cluster))
     return {next(names, edits[0].group): PoolFixes((fix,))}
 
 
@@ -131,7 +131,7 @@ def node_pool_fixes(pod: Pod, cluster: ClusterView, autoscaler: Autoscaler) -> P
         for shortfall in autoscaler.shortfalls(pod):
             if edits := tuple(_edits(shortfall, cluster)):
                 fix = Candidate(edits, repairs_cause=True)
-                found.append(replace(fix, steps=steps(edits, pod, cluster)))
+                found.append(replace(fix, steps=steps_for_edits(edits, pod, cluster)))
     return PoolFixes(tuple(found), limit_hit=allowance.ran_out)
 
 

@@ -7,7 +7,7 @@ from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.placement import AddToleration
 from kschedx.advice.edits.workloads import FOR_NEXT_ROLLOUT
-from kschedx.advice.harm import harm
+from kschedx.advice.harm import forbidden_reason
 from kschedx.advice.remedies.autoscaler.pools import node_pool_fixes, pool_fixes, pool_tolerations
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
 from kschedx.advice.remedies.new_nodes.manual import higher_maximum_step, node_group_steps
@@ -86,7 +86,7 @@ def _toleration_for_pool(incident: Incident, evidence: Evidence) -> Iterator[Pro
 
     tolerations = pool_tolerations(evidence.scale_up.forecast, evidence.cluster)
     edits = next(filter(incident.review.allows, tolerations), None)
-    if edits and not harm(edits, evidence.pod, evidence.cluster):
+    if edits and not forbidden_reason(edits, evidence.pod, evidence.cluster):
         fix = incident.tested(Candidate(edits, repairs_cause=True))
         if fix.complete:
             yield fix

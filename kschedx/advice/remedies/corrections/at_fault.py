@@ -5,10 +5,10 @@ from typing import Any, Final
 
 from kschedx.advice.remedies.corrections.change_parts import ChangePart
 from kschedx.base.record import Record, cached_property
-from kschedx.changes.verdicts.origin import Suspect
-from kschedx.changes.verdicts.risk import Issue, Risk, RiskCode
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.origin import SuspectField
+from kschedx.changes.verdicts.risk import Issue, Risk, RiskCode
 from kschedx.model.api.field_paths import Path, is_item, leaves_in
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.pod_creation import SecurityRefusal
@@ -81,7 +81,7 @@ class AtFault(Record, dict=True):
         return [name for name, _ in self.issue.refused] if isinstance(self.issue, Risk) else []
 
     @cached_property
-    def _fields(self) -> list[Suspect]:
+    def _fields(self) -> list[SuspectField]:
         issue = self.issue
         if issue.origin and issue.origin.suspects:
             # Every stuck rollout suspects its strategy.

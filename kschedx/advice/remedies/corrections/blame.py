@@ -10,16 +10,16 @@ from kschedx.base.record import Record, cached_property, field
 from kschedx.base.work import Units, charge_ahead
 from kschedx.changes.deploy.kind_roles import KindRole, role_of
 from kschedx.changes.deploy.treatments import Treatment
+from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, Risk, RiskCode, is_about_request
-from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.api.field_paths import leaves_in
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.existing_names import NamingField
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.corrections import Correction
+from kschedx.replay.apiserver.corrections import FieldCorrection
 
 LASTING: Final = (
     RiskCode.REFUSED,
@@ -35,7 +35,7 @@ _MAX_CHILDREN: Final = 4
 _MOUNTS: Final = frozenset({"volumeMounts", "volumeDevices"})
 _TEMPLATE: Final = ("spec", "template")
 _RESTARTED_AT: Final = (*_TEMPLATE, "metadata", "annotations", "kubectl.kubernetes.io/restartedAt")
-Reassess = Callable[[Sequence[Correction], bool], ChangeResult]
+Reassess = Callable[[Sequence[FieldCorrection], bool], ChangeResult]
 """A function that assesses a change with corrections: in all orders of events, or else in one."""
 
 
@@ -75,7 +75,7 @@ class CorrectableChange(Record, dict=True):
         mounts = (part for part in self.parts if not _MOUNTS.isdisjoint(part.path))
         return [*parts, *(p for p in mounts if p.name in with_volumes and p.key not in known)]
 
-    def trial(self, corrections: Sequence[Correction], *, in_all_orders: bool) -> ChangeResult:
+    def trial(self, corrections: Sequence[FieldCorrection], *, in_all_orders: bool) -> ChangeResult:
         key = repr((in_all_orders, [(each, each.value) for each in corrections]))
         if key not in self.trials:
             charge_ahead(self._work_of_trial)
@@ -128,7 +128,7 @@ class Blame(Record, dict=True):
             isinstance(part.write.old, Node),
         )
 
-    def helps(self, corrections: Sequence[Correction]) -> bool:
+    def helps(self, corrections: Sequence[FieldCorrection]) -> bool:
         """Return whether the issue is gone with these corrections, in an order that has it."""
         is_in_any_order = isinstance(self.issue, Doubt) or self.issue.is_certain
         trial = self.change.trial(corrections, in_all_orders=not is_in_any_order)
@@ -143,7 +143,7 @@ class Blame(Record, dict=True):
         own = [p for p in parts if p.name in self.issue.objects and p.path[:2] == _TEMPLATE]
         if self.issue.code is not RiskCode.STUCK or len(own) < len(parts):
             return False
-        restart = Correction(own[0].name, own[0].line, _RESTARTED_AT, "2000-01-01T00:00:00Z")
+        restart = FieldCorrection(own[0].name, own[0].line, _RESTARTED_AT, "2000-01-01T00:00:00Z")
         back = [each for part in self.change.with_mounts(own) for each in part.taken_back()]
         return not self.helps([*back, restart])
 

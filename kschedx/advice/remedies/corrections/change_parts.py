@@ -6,13 +6,13 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final, Self
 
 from kschedx.base.record import Record, replace
-from kschedx.base.similar import meant_name
+from kschedx.base.similar import likely_intended_name
 from kschedx.base.work import Allowance, SearchKind, Units, charge_ahead
 from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.deploy.treatments import Treatment, treatment_at
 from kschedx.model.api.field_paths import Path, field_at, is_item, leaves_in, with_field
 from kschedx.model.api.schema import Value
-from kschedx.model.api.validation import Fault, InvalidField, dotted
+from kschedx.model.api.validation import InvalidField, ValidationFault, format_path
 from kschedx.model.cluster.existing_names import NamingField
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.revisions import may_show
@@ -20,7 +20,7 @@ from kschedx.model.snapshot.files.convert import Written
 from kschedx.model.snapshot.files.yaml_values import documents
 from kschedx.model.snapshot.kinds import Kind
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.corrections import Correction
+from kschedx.replay.apiserver.corrections import FieldCorrection
 from kschedx.replay.apiserver.differences import FieldChange
 from kschedx.replay.apiserver.fields import with_other_quotes
 from kschedx.replay.apiserver.named import kind_in
@@ -84,7 +84,9 @@ class ChangePart(Record):
     def is_typo(self) -> bool:
         """Whether the new value differs from the old one as by a slip of the hand."""
         old, new = self.old, self.new
-        return isinstance(old, str) and isinstance(new, str) and bool(meant_name(new, [old]))
+        return (
+            isinstance(old, str) and isinstance(new, str) and bool(likely_intended_name(new, [old]))
+        )
 
     @property
     def field(self) -> str:
@@ -108,8 +110,8 @@ class ChangePart(Record):
         document = self.write.after or dict((named and named.manifest) or {})
         return all(is_public(document, *leaf) for leaf in leaves_in(value, self.path))
 
-    def taken_back(self) -> tuple[Correction, ...]:
-        back = Correction(self.name, self.line, self.path, self.old)
+    def taken_back(self) -> tuple[FieldCorrection, ...]:
+        back = FieldCorrection(self.name, self.line, self.path, self.old)
         if self.renamed is None:
             return (back,)
         return replace(back, path=self.renamed.path, value=self.renamed.old), back
@@ -135,7 +137,7 @@ class ChangePart(Record):
         for path, why in own:
             value = (field := self.at(path)).new
             words = set(re.findall(r"[A-Z][a-z]\w+|\b[A-Z]{3,}", why)) - {str(value)}
-            yield field, meant_name(value, words) if isinstance(value, str) else ""
+            yield field, likely_intended_name(value, words) if isinstance(value, str) else ""
 
     def at(self, path: Path) -> Self:
         """Return the part for a field within this one."""
@@ -150,7 +152,7 @@ def path_of(steps: Sequence[str | int]) -> Path:
 
 def _field_name(path: Path) -> str:
     start = next((n for n in range(len(path)) if path[n:][:3] == _OF_POD), None)
-    return dotted(path if start is None else path[start + len(_OF_POD) :])
+    return format_path(path if start is None else path[start + len(_OF_POD) :])
 
 
 def is_public(document: Value, path: Path, value: Any) -> bool:
@@ -194,7 +196,7 @@ def _against_schema(write: Write) -> list[InvalidField]:
     return [
         each
         for each in write.mistakes
-        if each.meant or each.is_superfluous or each.fault is Fault.UNKNOWN_FIELD
+        if each.meant or each.is_superfluous or each.fault is ValidationFault.UNKNOWN_FIELD
     ]
 
 

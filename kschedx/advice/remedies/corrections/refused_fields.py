@@ -8,7 +8,7 @@ from kschedx.advice.edits.manual import APPLY, ManualStep
 from kschedx.advice.remedies.corrections.old_value import keep_old_value
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.detection.refusals.fields import refused_fields
 from kschedx.diagnosis.rows.row import Label, Row
@@ -89,9 +89,11 @@ def as_one_fix(
         after += way.steps[place + 1 :]
 
     actions = [way.edits[0].message for way in ways]
-    action = f"{actions[0]}, for {few_names(list(map(str, names)))}"
+    action = f"{actions[0]}, for {join_few_names(list(map(str, names)))}"
     if len(set(actions)) > 1:
-        action = f"Prepare {few_names(list(map(str, names)))} with these commands, and then apply"
+        action = (
+            f"Prepare {join_few_names(list(map(str, names)))} with these commands, and then apply"
+        )
     assert first.manual_step is not None
     return replace(
         first,

@@ -11,7 +11,7 @@ from kschedx.advice.remedies.corrections.blame import LASTING, Blame, Correctabl
 from kschedx.advice.remedies.corrections.change_parts import ChangePart, path_of
 from kschedx.advice.remedies.corrections.corrected import Corrected
 from kschedx.advice.remedies.corrections.wording import (
-    Replacement,
+    ReplacedPart,
     TriedCorrection,
     blamed_part,
     keep_volumes,
@@ -19,6 +19,7 @@ from kschedx.advice.remedies.corrections.wording import (
 from kschedx.base.record import Record, field, replace
 from kschedx.base.work import Allowance, SearchKind, Units, charge_ahead
 from kschedx.changes.deploy.treatments import Treatment
+from kschedx.changes.detection.facts import KnownCorrection
 from kschedx.changes.verdicts.risk import (
     Doubt,
     DoubtCode,
@@ -28,17 +29,16 @@ from kschedx.changes.verdicts.risk import (
     RiskTopic,
     is_about_request,
 )
-from kschedx.changes.detection.facts import KnownCorrection
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.field_paths import Path, field_at, is_item
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.validation import dotted
+from kschedx.model.api.validation import format_path
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.existing_names import MAY_BE_REFUSED
 from kschedx.model.cluster.operated.pod_requests import raised_limits
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
-from kschedx.replay.apiserver.corrections import Correction
+from kschedx.replay.apiserver.corrections import FieldCorrection
 
 _ABOUT_NAMES: Final = (DoubtCode.REFERENCE, DoubtCode.TRAFFIC)
 """The doubts that a misspelt name can cause."""
@@ -119,9 +119,9 @@ class _Search(Record):
             return False
         return len(self._earlier_values(parts)) < len(self.blame.change.parts)
 
-    def _earlier_values(self, parts: Sequence[ChangePart]) -> list[Replacement]:
+    def _earlier_values(self, parts: Sequence[ChangePart]) -> list[ReplacedPart]:
         parts = self.blame.change.with_mounts(self._with_alike(parts))
-        return [Replacement(part, part.taken_back()) for part in parts]
+        return [ReplacedPart(part, part.taken_back()) for part in parts]
 
     def _taken_back(self, parts: Sequence[ChangePart]) -> list[Candidate]:
         """Return the fix that gives up parts which are no mistakes, if it works."""
@@ -170,7 +170,7 @@ class _Search(Record):
         loses_data = issue.code is RiskCode.DATA_LOSS and at_fault.has_part(part)
         if is_forbidden or (loses_data and RETENTION_POLICY in part.path):
             return True
-        return bool(MAY_BE_REFUSED.search(dotted(part.path))) or self._stops_start(issue)
+        return bool(MAY_BE_REFUSED.search(format_path(part.path))) or self._stops_start(issue)
 
     def _stops_start(self, risk: Risk) -> bool:
         obstacles = self.blame.at_fault.start_obstacles
@@ -182,38 +182,38 @@ class _Search(Record):
         wrong = self.blame.change.wrong_names(part) if part.path else []
         return part.at(wrong[0].path) if wrong else part
 
-    def _similar_names(self) -> Iterator[list[Replacement]]:
+    def _similar_names(self) -> Iterator[list[ReplacedPart]]:
         """Yield each misspelt name with its correction, wherever the change has it."""
-        by_names: dict[tuple[object, ...], list[Replacement]] = {}
+        by_names: dict[tuple[object, ...], list[ReplacedPart]] = {}
         deleted = {part.name.name for part in self.blame.change.parts if part.is_deletion}
         for part in self._written_parts():
             for each in _as_meant(part):
                 # All superfluous fields are left out together.
-                is_removal = each.corrections == (Correction(part.name, part.line, part.path),)
+                is_removal = each.corrections == (FieldCorrection(part.name, part.line, part.path),)
                 names = part.path[-1], each.corrections[0].path[-1]
                 by_names.setdefault(() if is_removal else names, []).append(each)
             for leaf, word in (each for each in part.refused_fields() if each[1]):
-                fixed = Correction(part.name, part.line, leaf.path, word)
-                by_names.setdefault((leaf.new, word), []).append(Replacement(leaf, (fixed,)))
+                fixed = FieldCorrection(part.name, part.line, leaf.path, word)
+                by_names.setdefault((leaf.new, word), []).append(ReplacedPart(leaf, (fixed,)))
             if part.write.mistakes:
                 continue
             for wrong in self.blame.change.wrong_names(part):
                 if wrong.value not in deleted and (meant := wrong.correction()):
-                    leaf, fixed = part.at(wrong.path), Correction(part.name, part.line, *meant)
+                    leaf, fixed = part.at(wrong.path), FieldCorrection(part.name, part.line, *meant)
                     gone = (
                         ()
                         if meant[0] == wrong.path
                         else (replace(fixed, path=leaf.path, value=None),)
                     )
                     key = wrong.value, _general(meant[0])[-1:], meant[1]
-                    by_names.setdefault(key, []).append(Replacement(leaf, (fixed, *gone)))
+                    by_names.setdefault(key, []).append(ReplacedPart(leaf, (fixed, *gone)))
         own = {part.name for part in self.blame.suspects}.union(self.blame.issue.objects)
         groups = [g for g in by_names.values() if any(each.part.name in own for each in g)]
         yield from groups
         if groups[1:]:
             yield [each for group in groups for each in group]
 
-    def _counterparts(self) -> Iterator[list[Replacement]]:
+    def _counterparts(self) -> Iterator[list[ReplacedPart]]:
         """Yield the value with which a written field follows the rest of the change."""
         origin, result = self.blame.issue.origin, self.blame.change.result
         if origin is None or not isinstance(facts := origin.facts, KnownCorrection):
@@ -222,16 +222,18 @@ class _Search(Record):
         for write in (each for each in result.writes if each.name == name):
             line = next((c.end.command.line for c in result.commands if write in c.end.writes), 0)
             part = ChangePart(write, line, path, field_at(write.after, path))
-            yield [Replacement(part, (Correction(write.name, line, path, value),))]
+            yield [ReplacedPart(part, (FieldCorrection(write.name, line, path, value),))]
 
-    def _raised_limits(self) -> Iterator[Replacement]:
+    def _raised_limits(self) -> Iterator[ReplacedPart]:
         """Yield the limits that follow the requests which the change has raised above them."""
         for part in (each for each in self.blame.suspects if each.write.mistakes):
             if part.path[-3:-1] == ("resources", "requests"):
                 path, name = (*part.path[:-2], "limits", part.path[-1]), part.path[-1]
                 limit = ChangePart(part.write, part.line, path)
                 if limit.new and raised_limits({name: part.new}, {name: limit.new}):
-                    yield Replacement(limit, (Correction(part.name, part.line, path, part.new),))
+                    yield ReplacedPart(
+                        limit, (FieldCorrection(part.name, part.line, path, part.new),)
+                    )
 
     def _written_parts(self) -> Iterator[ChangePart]:
         """Yield what workloads at risk get. An object that was not compared counts as new."""
@@ -255,7 +257,7 @@ class _Search(Record):
         return alike
 
     def _tested(
-        self, replacements: Sequence[Replacement], kind: type[CorrectChange] = CorrectChange
+        self, replacements: Sequence[ReplacedPart], kind: type[CorrectChange] = CorrectChange
     ) -> TriedCorrection | None:
         """Return the trial, if the issue is then gone in all orders of events."""
         change, issue = self.blame.change, self.blame.issue
@@ -272,18 +274,18 @@ class _Search(Record):
         return tuple(sorted(parts, key=lambda part: not self.blame.at_fault.has_part(part)))
 
 
-def _as_meant(part: ChangePart) -> Iterator[Replacement]:
+def _as_meant(part: ChangePart) -> Iterator[ReplacedPart]:
     """Yield a refused field of a manifest with its right name, place and quotes, or left out."""
-    wrong = Correction(part.name, part.line, part.path)
+    wrong = FieldCorrection(part.name, part.line, part.path)
     for refusal in (each for each in part.write.mistakes if path_of(each.path) == part.path):
         if refusal.is_superfluous:
-            yield Replacement(part, (wrong,))
+            yield ReplacedPart(part, (wrong,))
         elif refusal.meant and part.new is not None:
             right = replace(wrong, path=path_of(refusal.meant), value=part.new)
             if right.path == part.path:
-                yield Replacement(part, (replace(right, value=part.requoted),))
+                yield ReplacedPart(part, (replace(right, value=part.requoted),))
             else:
-                yield Replacement(part, (right, wrong))
+                yield ReplacedPart(part, (right, wrong))
 
 
 def _is_same_change(part: ChangePart, other: ChangePart) -> bool:

@@ -12,23 +12,23 @@ from kschedx.advice.kubectl.diffs import Diff, diff_of
 from kschedx.advice.remedies.corrections.change_parts import ChangePart
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.base.similar import meant_name
-from kschedx.base.words import agree, capitalized, few_names, format_count, noun_and_names
+from kschedx.base.similar import likely_intended_name
+from kschedx.base.words import capitalized, format_count, inflect, join_few_names, noun_and_names
+from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.scenarios.rollout.description import workload_outcome
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.blamed_part import BlamedPart
 from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskTopic, Verdict
 from kschedx.changes.verdicts.same_risk import grouped_risks, shared_clause
-from kschedx.changes.detection.result import ChangeResult
-from kschedx.changes.scenarios.rollout.description import workload_outcome
-from kschedx.diagnosis.rows.row import Label, Row, simulated
+from kschedx.diagnosis.rows.row import Label, Row, result_row
 from kschedx.model.api.json_patch import operations
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
-from kschedx.model.api.validation import dotted
+from kschedx.model.api.validation import format_path
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.printed_commands import compact_json, join_commands, kubectl
 from kschedx.model.cluster.references import ObjectIdentity, ObjectName
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.corrections import Correction, corrected
+from kschedx.replay.apiserver.corrections import FieldCorrection, corrected
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.rollout import SimulatedRollout
 
@@ -43,11 +43,11 @@ _RESULTS: Final = {
 }
 
 
-class Replacement(Record):
+class ReplacedPart(Record):
     """A part of the change, and what a fix writes in its place."""
 
     part: ChangePart
-    corrections: tuple[Correction, ...]
+    corrections: tuple[FieldCorrection, ...]
 
     @property
     def value(self) -> str:
@@ -64,10 +64,12 @@ class Replacement(Record):
         if new.path != part.path:
             right, wrong = (path[-1].strip("[]") for path in (new.path, part.path))
             if new.path[:-1] != part.path[:-1]:
-                return f"move {wrong} to {dotted(new.path[:-1]) or 'the top'} in"
+                return f"move {wrong} to {format_path(new.path[:-1]) or 'the top'} in"
             place = replace(part, path=part.path[:-1]).field or "the top"
             verb = (
-                "keep the earlier" if part.renamed and not meant_name(wrong, [right]) else "write"
+                "keep the earlier"
+                if part.renamed and not likely_intended_name(wrong, [right])
+                else "write"
             )
             return f"{verb} {right} instead of {wrong} in {place} of"
         if new.value is not None and new.value == part.requoted:
@@ -85,7 +87,7 @@ def blamed_part(part: ChangePart) -> BlamedPart:
     """Return the published form of a part."""
     message = _what_it_does(part, f"{part.field} of {part.name}")
     short_message = _what_it_does(part, part.field)
-    return BlamedPart(part.line, part.name, dotted(part.path), message, short_message)
+    return BlamedPart(part.line, part.name, format_path(part.path), message, short_message)
 
 
 def _what_it_does(part: ChangePart, field: str) -> str:
@@ -140,7 +142,7 @@ class TriedCorrection(Record, dict=True):
     """Replacements that were assessed together with the change, and that remove an issue."""
 
     kind: type[CorrectChange]
-    replacements: Sequence[Replacement]
+    replacements: Sequence[ReplacedPart]
     issue: Issue
     before: ChangeResult
     after: ChangeResult
@@ -164,10 +166,10 @@ class TriedCorrection(Record, dict=True):
         """Return its candidate with the action, the diffs and the result."""
         diffs = tuple(filter(None, map(_diff, self._by_object())))
         rows = (replace(diff.row, is_detail=place > 0) for place, diff in enumerate(diffs))
-        fix = Fix.of(candidate).described(capitalized(candidate.message), rows)
+        fix = Fix.of(candidate).with_description(capitalized(candidate.message), rows)
         return with_result(replace(fix, diffs=diffs), self.issue, self.before, self.after)
 
-    def _by_object(self) -> Iterator[list[Replacement]]:
+    def _by_object(self) -> Iterator[list[ReplacedPart]]:
         for name in dict.fromkeys(each.part.name for each in self.replacements):
             yield [each for each in self.replacements if each.part.name == name]
 
@@ -201,7 +203,7 @@ def with_result(fix: Fix, issue: Issue, before: ChangeResult, after: ChangeResul
         result = _RESULTS[issue.code].format(name=name)
     else:
         result = f"the rollout of {name} completes" if run else "nothing gets stuck or stays short"
-    return fix.with_rows(simulated(result), *_what_is_left(before.assessment, after.assessment))
+    return fix.with_rows(result_row(result), *_what_is_left(before.assessment, after.assessment))
 
 
 def _what_is_left(before: Assessment, after: Assessment) -> Iterator[Row]:
@@ -242,29 +244,31 @@ def _few_rows(label: Label, texts: list[str]) -> Iterator[Row]:
         yield Row(label, text, is_detail=place >= _MAX_ROWS, is_replayed=True)
 
 
-def _clause(replacements: Sequence[Replacement]) -> str:
+def _clause(replacements: Sequence[ReplacedPart]) -> str:
     values = {(each.part.shown(each.part.new), each.value) for each in replacements}
     fields = {each.part.field for each in replacements}
     if len(fields) > 1 and len(values) == 1:
         wrong, right = min(values)
         # A field that is only moved or renamed keeps its value.
         if wrong and right and wrong != right:
-            objects = few_names(list(dict.fromkeys(str(each.part.name) for each in replacements)))
+            objects = join_few_names(
+                list(dict.fromkeys(str(each.part.name) for each in replacements))
+            )
             return f"write {right} instead of {wrong} in {len(replacements)} fields of {objects}"
     objects_by_clause: dict[str, dict[str, None]] = {}
     for each in replacements:
         objects_by_clause.setdefault(each.clause, {})[str(each.part.name)] = None
-    clauses = [f"{each} {few_names(list(names))}" for each, names in objects_by_clause.items()]
+    clauses = [f"{each} {join_few_names(list(names))}" for each, names in objects_by_clause.items()]
     if rest := clauses[_MAX_ROWS:]:
         clauses[_MAX_ROWS:] = [f"correct {format_count(len(rest), 'more field')} likewise"]
     return ", and ".join(clauses)
 
 
-def _corrections(replacements: Sequence[Replacement]) -> tuple[Correction, ...]:
+def _corrections(replacements: Sequence[ReplacedPart]) -> tuple[FieldCorrection, ...]:
     return tuple(correction for each in replacements for correction in each.corrections)
 
 
-def _step(own: Sequence[Replacement], edit: CorrectChange) -> Step:
+def _step(own: Sequence[ReplacedPart], edit: CorrectChange) -> Step:
     step = Step(edit.code, _clause(own), edit=replace(edit, corrections=_corrections(own)))
     if (manifests := _old_and_new(own)) is None:
         return step
@@ -272,12 +276,12 @@ def _step(own: Sequence[Replacement], edit: CorrectChange) -> Step:
     return replace(step, target=target, patch=tuple(operations(*manifests)))
 
 
-def _diff(own: Sequence[Replacement]) -> Diff | None:
+def _diff(own: Sequence[ReplacedPart]) -> Diff | None:
     name, manifests = own[0].part.name, _old_and_new(own)
     return diff_of(f"{name.kind} {name.name}", *manifests) if manifests else None
 
 
-def _old_and_new(own: Sequence[Replacement]) -> tuple[Any, Any] | None:
+def _old_and_new(own: Sequence[ReplacedPart]) -> tuple[Any, Any] | None:
     """Return one object's manifest without and with the fix; None if that may show a secret."""
     part = own[0].part
     manifest = part.write.named and part.write.named.manifest
@@ -306,7 +310,7 @@ def keep_volumes(parts: Sequence[ChangePart], cluster: Snapshot) -> Iterator[Can
         f"First set the reclaim policy of {noun_and_names('volume', names)} to Retain",
         (Row(Label.HARM, _UNBOUND),),
         command=join_commands(kubectl("patch", "pv", name, "-p", patch) for name in names),
-        result=f"the data stays in {agree(len(names), 'a released volume', 'released volumes')}",
+        result=f"the data stays in {inflect(len(names), 'a released volume', 'released volumes')}",
         remedy=RemedyKind.CORRECT_VALUE,
     )
     yield replace(Candidate.of_manual_step(step), keeps_purpose=True, drawbacks=(_UNBOUND,))

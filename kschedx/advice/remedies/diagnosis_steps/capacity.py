@@ -39,7 +39,7 @@ from kschedx.advice.remedies.new_nodes.manual import (
 )
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import agree, few_names, join_names
+from kschedx.base.words import inflect, join_few_names, join_names
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
 from kschedx.diagnosis.explain.diagnoses.capacity.at_maximum import (
     OBSTACLE_STEPS,
@@ -81,7 +81,7 @@ from kschedx.diagnosis.explain.resources.shortage import Shortage
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.optional import RESOURCE_SLICE
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import CPU, MEMORY, PODS, amount, exact
+from kschedx.model.api.quantity import CPU, MEMORY, PODS, format_exact, scheduler_amount
 from kschedx.model.api.scheduling import PREEMPT_NEVER
 from kschedx.model.api.vertical_autoscaler import has_startup_boost
 from kschedx.model.cluster.events import events_of
@@ -118,7 +118,7 @@ def resource_used_up_steps(found: ResourceUsedUp, evidence: Evidence) -> Iterato
     holding = _holding_pods(shortage_of(evidence), evidence)
     if others and not is_worth_waiting(evidence):
         step = ManualStep(
-            f"Stop {few_names(others, 'or')}, if its owner can do without it",
+            f"Stop {join_few_names(others, 'or')}, if its owner can do without it",
             (Row(Label.HARM, "a stopped workload is down, and loses its unfinished work"),),
             result=(f"the {evidence.unit(found.resource).noun} that it holds can go to the pod"),
             remedy=RemedyKind.STOP_OTHER,
@@ -177,16 +177,20 @@ def _step_for_large_neighbour(shortage: Shortage, evidence: Evidence) -> Iterato
         less = evidence.unit(resource).number(lacks, needed=True)
         container = max(
             largest.pod.spec.containers,
-            key=lambda each: amount(resource, each.resources.requests.get(resource, 0)),
+            key=lambda each: scheduler_amount(resource, each.resources.requests.get(resource, 0)),
         )
         if ContainerUse.of(largest.pod, container.name, resource, evidence.cluster):
             return  # there is no need to guess
         if have_metrics_failed(evidence.snapshot):
             return  # nobody can test the guess
         old = container.resources.requests.get(resource, 0)
-        new = max(round_amounts(resource, 0, amount(resource, old) - lacks + 1), default=0)
+        new = max(
+            round_amounts(resource, 0, scheduler_amount(resource, old) - lacks + 1), default=0
+        )
         field = f"spec.containers[{container.name}].resources.requests.{resource}"
-        diff = field_diff(template_of(largest.pod, evidence), field, old, exact(resource, new))
+        diff = field_diff(
+            template_of(largest.pod, evidence), field, old, format_exact(resource, new)
+        )
         yield ManualStep(
             f"Lower the {resource} request of {name} by {less}, if it uses less than it requests",
             result=f"the pod fits {node.name}",
@@ -236,7 +240,7 @@ class PodTooLargeProposer(Proposer):
         lowering = LowerRequest | LowerPodRequest | CapRequest | InitStepsFirst
         most = {
             name: usable
-            for name in shortage.common
+            for name in shortage.short_everywhere
             if name != PODS and shortage.exceeds_all(name)
             if (usable := shortage.most_usable(name))
         }
@@ -246,7 +250,7 @@ class PodTooLargeProposer(Proposer):
             yield from super().last_steps(evidence, offered)
             return
         notes = [Row(Label.HARM, "the app may run slowly or fail with less")]
-        memory = shortage.most_usable(MEMORY) if MEMORY in shortage.common else 0
+        memory = shortage.most_usable(MEMORY) if MEMORY in shortage.short_everywhere else 0
         if refusal := refusal_of_memory({MEMORY: memory}, evidence.pod, evidence.cluster):
             notes.append(Row(Label.NOTE, f"{refusal}, so lower that too"))
         step = ManualStep(
@@ -310,8 +314,8 @@ class RequestRaisedProposer(Proposer):
         shortage = shortage_of(evidence)
         lacks = shortage.need(found.resource) - shortage.most_free(found.resource)
         own = (c.resources.requests for c in evidence.pod.spec.containers if c.name == found.name)
-        left = amount(found.resource, next(own, {}).get(found.resource, 0)) - lacks
-        return exact(found.resource, left) if left > 0 else "AMOUNT"
+        left = scheduler_amount(found.resource, next(own, {}).get(found.resource, 0)) - lacks
+        return format_exact(found.resource, left) if left > 0 else "AMOUNT"
 
 
 # The fixes for a resource that the nodes do not offer, or only in part.
@@ -379,14 +383,15 @@ class ResourceMissingProposer(Proposer):
                 action, notes, confirm=log_command(actor.pod), look_for="errors of the driver"
             )
         elif actor.state is ActorState.UNKNOWN and not actor.known.name:
-            nodes = few_names(shortage_of(evidence).nodes)
+            nodes = join_few_names(shortage_of(evidence).nodes)
             yield step(
                 f"Install or repair the agent that publishes {found.resource} on {nodes}, "
                 "or wait if it was set up just now"
             ).with_check(_AGENTS)
         elif actor.state in (ActorState.UNKNOWN, ActorState.ABSENT):
             where = (
-                few_names(found.hardware) or "the nodes that have the hardware, if there are any"
+                join_few_names(found.hardware)
+                or "the nodes that have the hardware, if there are any"
             )
             verb = "Install" if actor.state is ActorState.ABSENT else "Install or repair"
             uses_claims = bool(evidence.snapshot.all(RESOURCE_SLICE.if_loaded))
@@ -458,7 +463,7 @@ def autoscaler_held_back_steps(
     ):
         confirm = status_command(evidence.cluster)
     states = (view.node.readiness for view in evidence.cluster.nodes.values())
-    is_young = (evidence.waited or 0) <= GIVE_UP_SECONDS
+    is_young = (evidence.waited_seconds or 0) <= GIVE_UP_SECONDS
     if found.obstacle == Obstacle.NOT_READY and is_young and set(states) == {"True"}:
         wait = advise_waiting("Wait a few minutes, as all nodes are Ready")
         yield replace(wait, confirm=confirm, look_for="machines that do not register")
@@ -557,5 +562,5 @@ def termination_stuck_steps(found: TerminationStuck, evidence: Evidence) -> Iter
 def waits_for_termination_steps(
     found: WaitsForTermination, evidence: Evidence
 ) -> Iterator[ManualStep]:
-    pods = agree(len(found.pods), "pod", "pods")
+    pods = inflect(len(found.pods), "pod", "pods")
     yield advise_waiting(f"Wait for the terminating {pods} to end")

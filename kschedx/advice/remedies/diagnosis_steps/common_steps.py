@@ -12,7 +12,7 @@ from kschedx.advice.kubectl.diffs import diff_of
 from kschedx.advice.kubectl.recreation import recreate_command
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import agree, capitalized
+from kschedx.base.words import capitalized, inflect
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import PreemptionVerdict
 from kschedx.diagnosis.explain.forecasts.outlook import is_worth_waiting
@@ -61,7 +61,7 @@ def wait_step(evidence: Evidence) -> ManualStep | None:
         return advise_waiting("Wait for the preemption", *notes)
     outcome = evidence.waiting_outcome if evidence.is_featured else None
     count = max(outcome.added_count, 1) if outcome else 1
-    return advise_waiting(f"Wait for the new {agree(count, 'node', 'nodes')}")
+    return advise_waiting(f"Wait for the new {inflect(count, 'node', 'nodes')}")
 
 
 def advise_waiting(action: str, *notes: Row) -> ManualStep:

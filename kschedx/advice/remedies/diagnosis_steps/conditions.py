@@ -14,7 +14,7 @@ from kschedx.advice.remedies.new_nodes.models import is_in_dead_zone
 from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.diagnosis.explain.investigation import Investigation
 from kschedx.diagnosis.explain.leads.actors import SAYS_TEMPORARY
-from kschedx.diagnosis.explain.rejections.funnel import Stage
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
 from kschedx.model.api.optional import KUEUE_WORKLOAD
 from kschedx.model.cluster.needs import NeedKind
 from kschedx.model.cluster.node_kinds import is_one_computer
@@ -64,9 +64,9 @@ def is_up_to_autoscaler(edits: Edits, found: Investigation) -> bool:
 @_for_waiting_pod
 def bypasses_fault(edits: Edits, found: Investigation) -> bool:
     """Return whether they replace the only machine, or use a dead zone or an unprepared node."""
-    evidence, lead = found.evidence, found.decisive
+    evidence, lead = found.evidence, found.decisive_lead
     if _adds_node(edits) and is_one_computer(evidence.cluster):
-        return {group.stage for group in evidence.funnel.left} == {Stage.STATE}
+        return {group.stage for group in evidence.funnel.left} == {FunnelStage.STATE}
     taints = (edit.taint.key for edit in edits if isinstance(edit, AddToleration | RemoveTaint))
     if lead and lead.need is NeedKind.TAINT and any(map(SAYS_TEMPORARY.search, taints)):
         return True

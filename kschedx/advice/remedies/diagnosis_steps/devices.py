@@ -16,7 +16,7 @@ from kschedx.advice.remedies.diagnosis_steps.common_steps import (
 from kschedx.advice.remedies.diagnosis_steps.own_spec import spec_diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.similar import closest_names
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.diagnosis.explain.diagnoses.devices.claims import (
     OF_DRIVER,
     DeviceClaimFull,
@@ -160,7 +160,7 @@ def device_claim_full_steps(found: DeviceClaimFull, evidence: Evidence) -> Itera
 def no_devices_published_steps(
     found: NoDevicesPublished, evidence: Evidence
 ) -> Iterator[ManualStep]:
-    driver = few_names(found.drivers) or f"of class {found.device_class}"
+    driver = join_few_names(found.drivers) or f"of class {found.device_class}"
     yield ManualStep(
         f"Check that the driver {driver} runs on nodes with such devices, and read its log",
         confirm=kubectl("get", "resourceslices"),

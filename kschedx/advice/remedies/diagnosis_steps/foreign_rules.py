@@ -14,7 +14,7 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.node_kinds import is_openshift
 from kschedx.model.cluster.operators import operator_of_pod
-from kschedx.model.cluster.ownership import controllers
+from kschedx.model.cluster.ownership import controller_chain
 from kschedx.model.cluster.printed_commands import delete_command, join_commands, kubectl
 from kschedx.model.ecosystem.node_selectors import (
     OPENSHIFT_DEFAULT,
@@ -32,7 +32,7 @@ def foreign_rule_step(found: ForeignRule, evidence: Evidence) -> ManualStep | No
         return _operator_step(found, evidence)
     if evidence.template_differences.template_may_be_newer:
         source = "a webhook changes it"
-        if controllers(pod, evidence.snapshot)[0].partition:
+        if controller_chain(pod, evidence.snapshot)[0].partition:
             source = f"the partition keeps it at the old revision, or {source}"
         note = f"if the new pod differs from the template too, {source}"
         return recreate_step(evidence, Row(Label.NOTE, note))

@@ -57,7 +57,7 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import MEMORY, amount
+from kschedx.model.api.quantity import MEMORY, scheduler_amount
 from kschedx.model.cluster.claims import bound_volumes, claim_name
 from kschedx.model.cluster.events import Reported, latest_event
 from kschedx.model.cluster.health import fault_of
@@ -67,7 +67,7 @@ from kschedx.model.cluster.ownership import is_one_per_node, pods_in_namespace
 from kschedx.model.cluster.printed_commands import kubectl, log_command
 from kschedx.model.cluster.start_progress import RepeatedClaim
 from kschedx.model.ecosystem.event_phrases import Meaning
-from kschedx.model.ecosystem.kubelet import TINY_MEMORY_LIMIT, meant_memory
+from kschedx.model.ecosystem.kubelet import TINY_MEMORY_LIMIT, likely_intended_memory
 from kschedx.model.ecosystem.start_failures import (
     ADDRESS_PLUGINS,
     CONTAINER_ADVICE,
@@ -95,7 +95,9 @@ def step_for(
 ) -> ManualStep:
     """Return advice with its check. If the card cuts an unknown error short, that comes first."""
     symptom = symptom_of(evidence)
-    if not (symptom.is_whole or symptom.meaning or evidence.snapshot.unknown_of(evidence.pod)):
+    if not (
+        symptom.is_whole or symptom.meaning or evidence.snapshot.unknown_fields_of(evidence.pod)
+    ):
         check = checks.described(evidence.pod, "the whole error message")
     return ManualStep(action, notes, **fields).with_check(check)
 
@@ -374,7 +376,7 @@ def missing_configuration_steps(
 def memory_limit_too_low_steps(
     found: MemoryLimitTooLow, evidence: Evidence
 ) -> Iterator[ManualStep]:
-    if meant := meant_memory(found.limit):
+    if meant := likely_intended_memory(found.limit):
         place = "resources/(limits|requests)/memory"  # the request defaults to the limit
         edit = CorrectValue("memory limit", found.limit, meant.amount, place)
         yield edit_step(edit, evidence, result=CONTAINER_STARTS)
@@ -382,7 +384,7 @@ def memory_limit_too_low_steps(
     whose = evidence.own_workload
     if found.container:
         whose = f"container {found.container} in {whose}"
-    is_tiny = amount(MEMORY, found.limit) < TINY_MEMORY_LIMIT
+    is_tiny = scheduler_amount(MEMORY, found.limit) < TINY_MEMORY_LIMIT
     limits = {MEMORY: found.limit}, {MEMORY: "64Mi" if is_tiny else "HIGHER_LIMIT"}
     place = f"{container_field(evidence.pod, found.container)}." if found.container else ""
     yield ManualStep(

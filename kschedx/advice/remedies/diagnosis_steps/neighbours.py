@@ -19,7 +19,7 @@ from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedies.new_nodes.manual import more_addresses_step
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import few_names, noun_and_names
+from kschedx.base.words import join_few_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.neighbours.affinity import (
     NoPartner,
     PartnerMisplaced,
@@ -36,12 +36,12 @@ from kschedx.diagnosis.explain.diagnoses.neighbours.anti_affinity import (
     Repelled,
 )
 from kschedx.diagnosis.explain.diagnoses.neighbours.scope import (
-    domain_noun,
     groups_of,
     is_sibling,
     matches,
     owners,
     pods_named,
+    topology_noun,
 )
 from kschedx.diagnosis.explain.diagnoses.neighbours.spread import (
     TooFewDomains,
@@ -49,7 +49,7 @@ from kschedx.diagnosis.explain.diagnoses.neighbours.spread import (
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
-from kschedx.diagnosis.explain.rejections.funnel import Stage
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.node_kinds import is_one_computer
@@ -148,7 +148,8 @@ class PartnerMisplacedProposer(Proposer):
             pod.metadata.controller and not pod.terminating for pod in pods
         ):
             yield ManualStep(
-                f"Move {few_names(owners(pods, evidence))} to a node with room for this pod too",
+                f"Move {join_few_names(owners(pods, evidence))} "
+                "to a node with room for this pod too",
                 (Row(Label.HARM, f"restarts {name_pods(found.partners, evidence)}"),),
                 result=_BOTH_FIT,
                 diff=diff_of(template_of(pods[0], evidence), {}, _ON_NODE, "spec.nodeSelector"),
@@ -160,7 +161,7 @@ class PartnerMisplacedProposer(Proposer):
     def _lacks_only_room(self, evidence: Evidence) -> bool:
         """Return whether the pod's own rules would not keep it from its partners anywhere else."""
         stages = {group.stage for group in groups_of(self.diagnosis.nodes, evidence)}
-        return stages.isdisjoint((Stage.PINNED, Stage.NEIGHBOURS))
+        return stages.isdisjoint((FunnelStage.PINNED, FunnelStage.NEIGHBOURS))
 
 
 # The fixes for a pod that anti-affinity or a host port keeps away from other pods.
@@ -184,7 +185,7 @@ class MoreReplicasThanDomainsProposer(Proposer):
         is_offered = any(isinstance(e, DropPodAffinity | PreferAntiAffinity) for e in offered)
         if evidence.gets_new_node or is_offered:
             return
-        word = domain_noun(self.diagnosis.topology_key)
+        word = topology_noun(self.diagnosis.topology_key)
         yield ManualStep(
             f"Make the anti-affinity preferred, if replicas may share a {word} and fail together",
             (
@@ -277,7 +278,7 @@ def repelled_steps(found: Repelled, evidence: Evidence) -> Iterator[ManualStep]:
     pods = pods_named(found.pods, evidence)
     if not any(is_sibling(pod, evidence) for pod in pods):
         yield ManualStep(
-            f"Narrow the rule in {few_names(owners(pods, evidence))}, "
+            f"Narrow the rule in {join_few_names(owners(pods, evidence))}, "
             "if it is not meant for this pod",
             (Row(Label.HARM, "the pods that have the rule must be recreated"),),
             result="they no longer repel this pod",

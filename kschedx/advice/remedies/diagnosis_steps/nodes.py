@@ -33,15 +33,15 @@ from kschedx.advice.remedies.new_nodes.manual import with_first_node_group, with
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.similar import near_names
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.diagnosis.explain.diagnoses.nodes.changed_rules import (
     AddedNodeRule,
     OutdatedNodeRule,
     OutdatedRevision,
 )
 from kschedx.diagnosis.explain.diagnoses.nodes.labels import (
-    Correction,
     InvalidComparison,
+    LabelCorrection,
     NamedNodeMissing,
     NoMatchingNode,
     NoNodes,
@@ -78,7 +78,7 @@ from kschedx.model.api.node import NO_SCHEDULE, Taint
 from kschedx.model.api.pod_fields import RuleKind
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.deployment import Deployment
-from kschedx.model.cluster.names import domain_word
+from kschedx.model.cluster.names import topology_word
 from kschedx.model.cluster.needs import NeedKind
 from kschedx.model.cluster.node_kinds import is_control_plane, is_made_by_provider
 from kschedx.model.cluster.operated.pod_sets import REQUIRED
@@ -120,7 +120,7 @@ class NoMatchingNodeProposer(Proposer):
         for unmet in unmet_requirements(evidence)[:1]:
             meant = typo = correction_of(unmet, evidence.cluster.nodes.values())
             if meant is None and (value := likely_value(unmet, evidence)):
-                meant = Correction(unmet.key, value)
+                meant = LabelCorrection(unmet.key, value)
             if meant is None:
                 return
             edit = CorrectNodeLabel(unmet.key, meant.key, meant.value, is_guess=typo is None)
@@ -197,7 +197,8 @@ class NamedNodeMissingProposer(Proposer):
         )
         diff = edit_diff(evidence, other)
         yield ManualStep(
-            f"Bring {few_names(self.diagnosis.names, 'or')} back, or name another node in the rule",
+            f"Bring {join_few_names(self.diagnosis.names, 'or')} "
+            "back, or name another node in the rule",
             (data,) if has_data else (),
             result="the rule matches a node",
             diff=diff if diff.lines else None,
@@ -233,11 +234,11 @@ class NamedNodeMissingProposer(Proposer):
 
 def _has_node_joined_since(evidence: Evidence) -> bool:
     """Return whether a node is younger than the waiting pod, and so may replace its lost node."""
-    if evidence.waited is None:
+    if evidence.waited_seconds is None:
         return False
     for view in evidence.cluster.nodes.values():
         age = evidence.seconds_since(view.node.metadata.creation_timestamp)
-        if age is not None and age < evidence.waited:
+        if age is not None and age < evidence.waited_seconds:
             return True
     return False
 
@@ -253,13 +254,16 @@ def likely_value(unmet: FailedRequirement, evidence: Evidence) -> str:
     values = label_values(unmet.key, evidence)
     if unmet.operator != "In" or not values.isdisjoint(unmet.values) or _may_get_node(evidence):
         return ""
-    if domain_word(unmet.key) in ("zone", "region"):  # another place is a choice, not a correction
+    if topology_word(unmet.key) in (
+        "zone",
+        "region",
+    ):  # another place is a choice, not a correction
         return ""
     choices = [{near for wanted in unmet.values for near in near_names(wanted, values)}]
     is_pool = unmet.key in POOL_LABELS or POOL_KEY.search(unmet.key)
     if is_pool and evidence.scale_up is None:
         nodes, target_pools = evidence.cluster.nodes, evidence.target_pools
-        open_nodes = target_pools.access.tolerated if target_pools.speaks_of_pools else ()
+        open_nodes = target_pools.access.tolerated if target_pools.prefers_pool_names else ()
         choices += values, values & {nodes[name].labels.get(unmet.key) for name in open_nodes}
     return next((min(each) for each in choices if len(each) == 1), "")
 

@@ -14,7 +14,7 @@ from kschedx.base.words import capitalized
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import MEMORY, amount, exact
+from kschedx.model.api.quantity import MEMORY, format_exact, scheduler_amount
 from kschedx.model.cluster.operators import find_object, operator_of_pod
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.snapshot.kinds import POD_SPEC_PATHS
@@ -79,11 +79,13 @@ def with_lower_requests(
     parts = [("", spec.resources)] if spec.resources and first in spec.resources.requests else parts
     if not parts:
         return step
-    place, resources = max(parts, key=lambda part: amount(first, part[1].requests.get(first, 0)))
+    place, resources = max(
+        parts, key=lambda part: scheduler_amount(first, part[1].requests.get(first, 0))
+    )
     # The others take a share too, which only their owner can divide.
     is_shared = parts[1:] or spec.overhead
     lower = {
-        name: "LOWER_AMOUNT" if is_shared or limit is None else exact(name, limit)
+        name: "LOWER_AMOUNT" if is_shared or limit is None else format_exact(name, limit)
         for name, limit in most.items()
     }
     # A limit that equals its request often has to, as for GPUs.

@@ -87,7 +87,10 @@ class Proposals(Record, dict=True):
     @cached_property
     def manual_steps(self) -> tuple[ManualStep, ...]:
         """The advice that no replay can test. The repair of the deepest fault comes first."""
-        steps, lead = list(self.proposer.manual_steps(self.found.evidence)), self.found.decisive
+        steps, lead = (
+            list(self.proposer.manual_steps(self.found.evidence)),
+            self.found.decisive_lead,
+        )
         of_lead = tuple(lead_steps(lead)) if lead else ()
         if of_lead:  # its step says where to look, and comes first
             first_kind = of_lead[0].remedy

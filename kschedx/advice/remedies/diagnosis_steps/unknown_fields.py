@@ -50,11 +50,11 @@ def is_certain(fix: Candidate, evidence: Evidence) -> bool:
         return True
     if len(fix.edits) == 1 and isinstance(edit := fix.edits[0], ReduceReplicas):
         owner = template_owner(pod, snapshot)  # a pod that the input lacks might be a running one
-        is_known = owner is not None and unknown.REPLICAS not in snapshot.unknown_of(owner)
+        is_known = owner is not None and unknown.REPLICAS not in snapshot.unknown_fields_of(owner)
         return is_known and edit.before == edit.after + (fix.waiting_count or 1)
     # Spread rules have options that are not printed, and a device claim shows only in the message.
     has_other_rules = (
-        unknown.SPREAD in snapshot.unknown_of(pod)
+        unknown.SPREAD in snapshot.unknown_fields_of(pod)
         or any(map(is_hard, pod.spec.topology_spread_constraints))
         or any(volume.ephemeral for volume in pod.spec.volumes)
         or "still not schedulable" in recorded
@@ -98,7 +98,7 @@ def _is_blind(step: Step, snapshot: Snapshot) -> bool:
     """Return whether a step patches an unknown field, so that it could fail or overwrite it."""
     item = step.target and find_object(step.target, snapshot)
     paths = [f"{operation['path'][1:].replace('/', '.')}." for operation in step.patch]
-    lacks = snapshot.unknown_of(item) if item else ()
+    lacks = snapshot.unknown_fields_of(item) if item else ()
     return any(path.startswith(f"{lack}.") for path in paths for lack in lacks)
 
 

@@ -7,7 +7,7 @@ from kschedx.advice.edits.drains import BudgetEdit
 from kschedx.advice.edits.edit import Cost, Edit, PodEdit, Step, Wording
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import few_names, join_names
+from kschedx.base.words import join_few_names, join_names
 from kschedx.model.api.node import NO_EXECUTE, NO_SCHEDULE, UNSCHEDULABLE
 from kschedx.model.api.pod import Pod, Toleration
 from kschedx.model.api.policy import PodDisruptionBudget
@@ -145,7 +145,7 @@ class InWorkload(Edit):
         return self.edit.describe(replace(wording, source=self.workload))
 
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
-        names = few_names(list(dict.fromkeys(each.workload for each in (self, *others))))
+        names = join_few_names(list(dict.fromkeys(each.workload for each in (self, *others))))
         clauses = {each.edit.describe(replace(wording, source=names)) for each in (self, *others)}
         return "" if len(clauses) > 1 else clauses.pop()
 

@@ -7,9 +7,9 @@ from kschedx.advice.edits.drains import AddDrainOptions, OneNodeAtATime, OrderNo
 from kschedx.advice.edits.edit import Step
 from kschedx.advice.fix import Fix
 from kschedx.base.record import replace
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
-from kschedx.changes.scenarios.drain.maintenance import Replacement, SimulatedMaintenance
+from kschedx.changes.scenarios.drain.maintenance import NodeReplacement, SimulatedMaintenance
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.printed_commands import kubectl
 
@@ -38,7 +38,10 @@ def with_node_steps(fix: Fix, stuck: SimulatedMaintenance) -> Fix:
     edit = next((e for e in fix.edits if isinstance(e, OneNodeAtATime | OrderNodes)), None)
     if edit is None and (fix.edits[1:] or plan.replacement):
         return _without_drain(fix)
-    if edit is None or replace(plan.replacement or Replacement(), allocatable=()) != Replacement():
+    if (
+        edit is None
+        or replace(plan.replacement or NodeReplacement(), allocatable=()) != NodeReplacement()
+    ):
         return fix
     nodes = edit.nodes if isinstance(edit, OrderNodes) else plan.nodes
     added = (e for e in fix.edits if isinstance(e, AddDrainOptions))
@@ -50,7 +53,7 @@ def with_node_steps(fix: Fix, stuck: SimulatedMaintenance) -> Fix:
         steps.append(Step(edit.code, f"drain {name}", command=drain, wait=done))
         steps.append(Step(edit.code, f"uncordon {name}", command=kubectl("uncordon", name)))
     if rest := nodes[len(shown) :]:
-        fix = fix.with_rows(Row(Label.NOTE, f"repeat the commands for {few_names(rest)}"))
+        fix = fix.with_rows(Row(Label.NOTE, f"repeat the commands for {join_few_names(rest)}"))
     return replace(fix, steps=tuple(steps))
 
 

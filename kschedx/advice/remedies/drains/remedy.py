@@ -22,10 +22,10 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.search import Trial
 from kschedx.base.record import Record, field, replace
-from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, UnevictedPod
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.changes.scenarios.drain.variants import never_leaves, with_quick_stops
+from kschedx.changes.verdicts.risk import RiskCode
 
 _MAX_DEPTH: Final = 5
 """Maximum number of remedies, such as adding a node, that one fix combines."""

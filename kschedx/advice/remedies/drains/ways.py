@@ -45,7 +45,7 @@ from kschedx.changes.scenarios.drain.kubectl import (
 )
 from kschedx.changes.scenarios.drain.maintenance import (
     Maintenance,
-    Replacement,
+    NodeReplacement,
     SimulatedMaintenance,
 )
 from kschedx.changes.scenarios.drain.operators.operators import Managed
@@ -59,7 +59,7 @@ from kschedx.model.api.storage import PersistentVolumeClaim, PersistentVolumeCla
 from kschedx.model.api.workloads.workload import Rollable, Scalable, as_rollable
 from kschedx.model.cluster.budgets import never_allows
 from kschedx.model.cluster.mutations.new_pod import replacement_of
-from kschedx.model.cluster.new_nodes import lasting_taints
+from kschedx.model.cluster.new_nodes import permanent_taints
 from kschedx.model.cluster.operators import operator_of_pod
 from kschedx.model.cluster.ownership import Owner, is_custom_workload
 from kschedx.model.cluster.references import ObjectIdentity
@@ -207,7 +207,7 @@ class Remedies(Record):
         """Narrow the tolerations of a pod that comes back to its node."""
         if self.blocked.why is BlockReason.COMES_BACK and (item := self._workload()):
             nodes = self.plan.snapshot.all(Node).values()
-            keys = {t.key for n in nodes for t in lasting_taints(n) if t.effect == NO_SCHEDULE}
+            keys = {t.key for n in nodes for t in permanent_taints(n) if t.effect == NO_SCHEDULE}
             # A network plugin's pods must start before any node is Ready.
             edit = RespectCordon(str(Owner.of(item)), tuple(sorted({*keys, NOT_READY})))
             if (changed := edit.apply_to_workload(item)) != item:
@@ -415,7 +415,7 @@ class Remedies(Record):
         waits = blocked.why is BlockReason.BUDGET and not never_leaves(self.simulated, blocked)
         options = [edit for edit in self.trial.edits if isinstance(edit, AddDrainOptions)]
         if several and waits and len(options) == len(self.trial.edits):
-            changed = replace(plan, replacement=Replacement())
+            changed = replace(plan, replacement=NodeReplacement())
             split = self.trial.without_edits(AddDrainOptions)
             for edit in (OneNodeAtATime(), *(replace(e, nodes=plan.nodes[:1]) for e in options)):
                 split = split.with_edit(edit, changed, self._step(edit, plan))

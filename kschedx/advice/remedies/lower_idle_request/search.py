@@ -4,13 +4,13 @@ from bisect import bisect_left
 from collections.abc import Iterable, Iterator
 from itertools import islice
 
-from kschedx.advice.candidate import Candidate, steps
+from kschedx.advice.candidate import Candidate, steps_for_edits
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.manual import reading_step
 from kschedx.advice.edits.other_request import LowerOtherRequest
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.workloads import SetStrategy
-from kschedx.advice.harm import harm
+from kschedx.advice.harm import forbidden_reason
 from kschedx.advice.kubectl import checks
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.amounts import least
@@ -158,7 +158,7 @@ class UnusedRoom(Record):
         return self.outcomes.of(edits, pod, Wanted.WITHOUT_VICTIMS)
 
     def _is_refused(self, edits: Edits) -> bool:
-        if harm(*self._as_own(edits), self.incident.cluster):
+        if forbidden_reason(*self._as_own(edits), self.incident.cluster):
             return True
         outcome = self._outcome(*self._as_own(edits))
         return bool(outcome and outcome.stop and outcome.stop.code is StopCode.REFUSED)
@@ -177,7 +177,7 @@ class UnusedRoom(Record):
 
     def _candidate(self, edits: Edits, found: _Oversized) -> Candidate:
         pod, check = self.incident.pod, self._check(found)
-        first, *rest = steps(edits, pod, self.incident.cluster)
+        first, *rest = steps_for_edits(edits, pod, self.incident.cluster)
         first = replace(first, confirm=check.command, look_for=check.look_for, is_check_first=True)
         fix = Candidate(edits, steps=(first, *rest), notes=tuple(self._basis(found)))
         fix = self.incident.tested(fix)

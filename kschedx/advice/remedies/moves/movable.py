@@ -8,7 +8,7 @@ from typing import Final
 
 from kschedx.advice.edits.move_price import Price, count_pods
 from kschedx.base.record import Record, cached_property
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.diagnosis.rows.evictions import group_clause
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget, ResourceQuota
@@ -22,12 +22,12 @@ from kschedx.model.cluster.operators import operator_of_pod
 from kschedx.model.cluster.owners import owners_of
 from kschedx.model.cluster.ownership import (
     Owner,
-    controllers,
+    controller_chain,
     is_one_per_node,
     pods_of,
     workload_kind,
 )
-from kschedx.model.cluster.pod_creation import refusals
+from kschedx.model.cluster.pod_creation import creation_refusals
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.pod_workload import top_controller_key
 from kschedx.model.cluster.quotas import next_quota_refusals
@@ -44,7 +44,7 @@ class Movable(Record, dict=True):
     def price(self, view: PodView) -> Price | None:
         """Return what it costs to move the pod; None if it must stay."""
         if view.key not in self._prices:
-            charge(Units.MOVE_PRICED)
+            charge_work(Units.MOVE_PRICED)
             is_protected = any(protects(view, self) for protects in PROTECTIONS)
             price = None if is_protected else self._price(view)
             # No work or uptime of a more important pod is given up.
@@ -69,7 +69,7 @@ class Movable(Record, dict=True):
         return [budgets[key] for key in self._budget_index.of(view.pod)]
 
     def owner_of(self, view: PodView) -> Workload | None:
-        return next(iter(controllers(view.pod, self.cluster.snapshot)), None)
+        return next(iter(controller_chain(view.pod, self.cluster.snapshot)), None)
 
     @cached_property
     def _lost_by_owner(self) -> dict[Owner, Collection[str]]:
@@ -180,7 +180,7 @@ def _not_replaced(owner: Workload, cluster: ClusterView) -> Collection[str]:
     # The evicted pod's share of a quota becomes free, so only an exceeded quota refuses it.
     quotas = next_quota_refusals(owner, pods, admission) if snapshot.all(ResourceQuota) else ()
     is_over_quota = any(each.is_overdrawn for each in quotas)
-    is_refused = any(refusals(next_pod_of(owner, admission), admission, owner))
+    is_refused = any(creation_refusals(next_pod_of(owner, admission), admission, owner))
     if waits_in_order or is_over_quota or is_refused:
         return {pod.key for pod in pods}
     newest = owner.newest_revision

@@ -26,7 +26,7 @@ from kschedx.replay.engine.causes.optional import NO_DEVICES
 from kschedx.replay.engine.scheduler import Ability, Scheduler
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.experiment import after_waiting
-from kschedx.replay.simulate.placing import any_node
+from kschedx.replay.simulate.placing import find_fitting_node
 
 MAX_WAITING: Final = 20
 """Five moves hardly make room for more pods than this."""
@@ -110,7 +110,7 @@ class MoveSolver(Record):
         # A new node joins before the moves, so the pods that wait already take its room first.
         waiting = sorted(cluster.waiting.values(), key=lambda pod: -pod.priority) if first else ()
         for other in islice((pod for pod in waiting if pod not in pods), MAX_WAITING):
-            if node := any_node(other, cluster, self.scheduler):
+            if node := find_fitting_node(other, cluster, self.scheduler):
                 cluster = self.scheduler.bind(other, cluster, node)
         if first and outcomes:
             cluster = _with_later_pods(cluster, self.cluster.nodes, outcomes.control_plane)

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from kschedx.base.record import Record, cached_property
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
@@ -30,7 +30,7 @@ def room_after_removals(
     pods: Sequence[PodView], node: NodeView, removable: Sequence[PodView], most: int
 ) -> tuple[int, ...]:
     """Return how many of these pods fit the node at best, after 0 to `most` removals."""
-    charge(Units.NODE_OR_POD_PASSED * len(node.pods))
+    charge_work(Units.NODE_OR_POD_PASSED * len(node.pods))
     counts = [len(pods)] * (most + 1)
     for name in (PODS, *pods[0].requests):
         need, free = min(_amount(pod, name) for pod in pods), spare_amount(node, name)
@@ -111,7 +111,7 @@ def _covering(
     if not lacks or not size:
         yield from [()] if not lacks and not size else []
         return
-    charge(Units.NODE_OR_POD_PASSED * len(pods))
+    charge_work(Units.NODE_OR_POD_PASSED * len(pods))
     for place, pod in enumerate(pods):
         is_twin = place + 1 < len(pods) and _are_alike(pod, pods[place + 1])
         if is_twin or _amount(pod, by) * size < lacks.get(by, 0):

@@ -19,13 +19,13 @@ from kschedx.advice.remedies.moves.removals import Pods, Removals, most_placed, 
 from kschedx.advice.remedies.moves.spare_room import SpareRoom
 from kschedx.advice.remedies.new_nodes.counts import takes_node
 from kschedx.base.record import Record, replace
-from kschedx.base.work import Allowance, SearchKind, Units, charge, stop_if_out_of_work
+from kschedx.base.work import Allowance, SearchKind, Units, charge_work, stop_if_out_of_work
 from kschedx.diagnosis.explain.forecasts.deletions import is_affinity_partner
 from kschedx.diagnosis.rows.evictions import work_seconds
 from kschedx.model.api.node import UNSCHEDULABLE
 from kschedx.model.api.quantity import CPU
 from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import tolerated
+from kschedx.model.cluster.placement import is_tolerated
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.causes.cause import FilterResult
@@ -158,7 +158,9 @@ class MoveSearch:
         """Yield the nodes that the waiting pods could get, and those of the suspects."""
         cluster = self._start.cluster
         for pod in self.waiting:
-            closed = () if tolerated(UNSCHEDULABLE, pod.pod.spec.tolerations) else cluster.cordoned
+            closed = (
+                () if is_tolerated(UNSCHEDULABLE, pod.pod.spec.tolerations) else cluster.cordoned
+            )
             yield from sorted(self._room.open_nodes(pod).difference(closed))
         hosts = (pod.pod.spec.node_name for pods in self._suspects for pod in pods)
         yield from filter(cluster.nodes.__contains__, hosts)
@@ -251,7 +253,7 @@ class MoveSearch:
         names = self._room.open_nodes(pod).difference(state.cordoned)
         nodes = [node for name, node in cluster.nodes.items() if name in names]
         for size in range(1, left + 1):
-            charge(Units.NODE_OR_POD_PASSED * len(nodes))
+            charge_work(Units.NODE_OR_POD_PASSED * len(nodes))
             choices = [
                 (node.name, pods)
                 for node in nodes
@@ -276,7 +278,7 @@ class MoveSearch:
         Without a `max_price`, every pod counts as movable.
         """
         open_to_any = frozenset[str]().union(*set(map(self._room.open_nodes, state.waiting)))
-        charge(Units.NODE_OR_POD_PASSED * len(open_to_any))
+        charge_work(Units.NODE_OR_POD_PASSED * len(open_to_any))
         rooms = (self._room_on(state.cluster.nodes[name], max_price) for name in open_to_any)
         return most_placed(rooms, left) >= len(state.waiting)
 
@@ -300,7 +302,7 @@ class MoveSearch:
         is_local = not cluster.cached_for_pods(self._reads_beyond_node, pod)
         key = pod.key, node.name, node.pods, self._max_price, is_local or state.key
         if key not in self._removals:
-            charge(Units.NODE_OR_POD_PASSED * len(node.pods))
+            charge_work(Units.NODE_OR_POD_PASSED * len(node.pods))
             rules = cluster.cached_for_pods(self._rules, pod)
             pods = (each for each in node.pods if self._is_allowed(each))
             free = tuple(each for each in pods if not is_affinity_partner(pod, each, cluster))
@@ -311,7 +313,7 @@ class MoveSearch:
             self._known_sets[key, size] = list(islice(removals.of_size(size), _MAX_SETS_PER_NODE))
         sets = self._known_sets[key, size]
         self._was_cut_short |= len(sets) == _MAX_SETS_PER_NODE
-        charge(Units.PODS_CHOSEN_TO_MOVE * size * len(sets))
+        charge_work(Units.PODS_CHOSEN_TO_MOVE * size * len(sets))
         return sets
 
     def _reads_beyond_node(self, cluster: ClusterView, pod: PodView) -> bool:

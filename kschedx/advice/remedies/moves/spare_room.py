@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice
 
 from kschedx.advice.remedies.moves.removals import spare_amount
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
@@ -51,7 +51,7 @@ class SpareRoom:
             lacking.update(pod.requests)
         can_begin = False
         for node in self._within_reach(nodes, may_move):
-            charge(Units.NODE_OR_POD_PASSED * len(node.pods))
+            charge_work(Units.NODE_OR_POD_PASSED * len(node.pods))
             for name in lacking:
                 lacking[name] -= max(spare_amount(node, name), 0)
             can_begin = can_begin or any(
@@ -80,7 +80,7 @@ def _roomy_nodes(
     cluster: ClusterView, needs: tuple[frozenset[str], frozenset[tuple[str, int]]]
 ) -> list[str]:
     """Return up to two of these nodes that are not cordoned and have these amounts free."""
-    charge(Units.NODE_OR_POD_PASSED * len(cluster.nodes))
+    charge_work(Units.NODE_OR_POD_PASSED * len(cluster.nodes))
     names, amounts = needs
     nodes = (node for name, node in cluster.nodes.items() if name in names)
     roomy = (

@@ -130,7 +130,7 @@ def node_group_steps(evidence: Evidence, proposer: Proposer) -> Iterator[ManualS
 def _awaited_group_creator(evidence: Evidence, proposer: Proposer) -> str:
     """Return the cloud feature that creates node groups, if it may still do so for this pod."""
     scale_up = evidence.scale_up
-    is_due = evidence.shortage is not None and (evidence.waited or 0) <= RETRY_SECONDS
+    is_due = evidence.shortage is not None and (evidence.waited_seconds or 0) <= RETRY_SECONDS
     if not (is_due and scale_up and scale_up.undecided) or any(proposer.edits(evidence)):
         return ""
     return group_creator([view.node for view in evidence.cluster.nodes.values()])

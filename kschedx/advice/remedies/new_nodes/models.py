@@ -18,7 +18,7 @@ from kschedx.model.api.selectors import NodeSelector
 from kschedx.model.cluster.claims import bound_volumes
 from kschedx.model.cluster.dead_nodes import dead_zones
 from kschedx.model.cluster.device_claims import device_claim_name, with_claims
-from kschedx.model.cluster.new_nodes import lasting_taints, per_node_labels
+from kschedx.model.cluster.new_nodes import per_node_labels, permanent_taints
 from kschedx.model.cluster.node_kinds import (
     is_control_plane,
     is_dedicated_control_plane,
@@ -54,7 +54,7 @@ def node_like(like: NodeView, tolerations: Sequence[Toleration] | None = None) -
     # Nothing shows that the agent which should remove a startup taint does so on a new node.
     if is_made_by_provider(node) or any(is_startup_taint(t.key) for t in node.spec.taints):
         return None
-    taints = lasting_taints(node)
+    taints = permanent_taints(node)
     untainted = any(taint.key in CONTROL_PLANE for taint in taints) or bool(
         tolerations is not None and untolerated_taints(taints, tolerations)
     )
@@ -89,7 +89,7 @@ def nodes_for_pod(attempt: Attempt, target_pools: TargetPools) -> Iterator[Edits
     cluster = target_pools.cluster
     if _claims_one_device(attempt.pod.pod, cluster):
         return
-    for edit in (*copies_for(attempt.pod, target_pools), *_new_domains(attempt, cluster)):
+    for edit in (*node_copy_edits(attempt.pod, target_pools), *_new_domains(attempt, cluster)):
         if any(amount > _LARGEST_MACHINE.get(name, amount) for name, amount in edit.room):
             continue
         taints = edit.provider_taints(cluster.nodes[edit.like].node)
@@ -110,7 +110,7 @@ def _claims_one_device(pod: Pod, cluster: ClusterView) -> bool:
     return any(_SERIAL_NUMBER.search(repr(claim.spec)) for claim in claims)
 
 
-def copies_for(pod: PodView, target_pools: TargetPools) -> Iterator[AddNode]:
+def node_copy_edits(pod: PodView, target_pools: TargetPools) -> Iterator[AddNode]:
     """Yield edits that each add a copy of an existing node, those of the pod's own pools first.
 
     Of nodes that are alike, only one is copied. The copy gets the labels that the pod and its
@@ -160,7 +160,7 @@ def _usual_key(key: str, node: NodeView) -> str:
 
 def rank_of(edit: AddNode, target_pools: TargetPools) -> tuple[int, ...]:
     """Return the key that sorts new nodes: the usual ones of the pod's own pools come first."""
-    if not target_pools.speaks_of_pools:
+    if not target_pools.prefers_pool_names:
         return edit.needs_new_pool, edit.differences
     pool, like = (
         target_pools.all_pools.by_node[edit.like],
@@ -174,7 +174,7 @@ def _distinct_models(pod: PodView, target_pools: TargetPools, *, by_zone: bool) 
     """Return one node of each pool, size and set of devices, and of the labels that matter."""
     cluster = target_pools.cluster
     nodes = models(cluster)
-    nodes = [node for node in nodes if node.name not in target_pools.foreign] or nodes
+    nodes = [node for node in nodes if node.name not in target_pools.closed_nodes] or nodes
     devices = _devices_by_node(cluster) if needs_devices(pod) else {}
     ignored = {HOSTNAME, *(per_node_labels(nodes[0].node, cluster.snapshot) if nodes else ())}
     if nodes and not by_zone:
@@ -184,7 +184,7 @@ def _distinct_models(pod: PodView, target_pools: TargetPools, *, by_zone: bool) 
         amounts = frozenset(node.allocatable.items())
         labels = frozenset([each for each in node.labels.items() if each[0] not in ignored])
         starting = any(is_startup_taint(taint.key) for taint in node.node.spec.taints)
-        taints = lasting_taints(node.node), starting
+        taints = permanent_taints(node.node), starting
         node_devices = tuple(sorted(devices.get(node.name, ())))
         by_shape.setdefault((amounts, labels, taints, node_devices), node)
     return sorted(by_shape.values(), key=lambda node: node.name)

@@ -11,12 +11,12 @@ from kschedx.advice.edits.nodes import Uncordon
 from kschedx.advice.remedies.autoscaler.node_groups import higher_maxima
 from kschedx.advice.remedies.autoscaler.pools import is_up_to, node_pool_fixes, with_later_edits
 from kschedx.advice.remedies.moves.search import MAX_HARMLESS_MOVES, MoveSearch
-from kschedx.advice.remedies.new_nodes.models import copies_for, node_like
+from kschedx.advice.remedies.new_nodes.models import node_copy_edits, node_like
 from kschedx.advice.remedies.node_search.edit_sets import only_cordoned
 from kschedx.advice.trials.amounts import least
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.rejections.funnel import Stage
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.node_kinds import closed_control_plane
 from kschedx.model.cluster.placement import ZONE
@@ -175,7 +175,7 @@ class MoreRoom(Record, dict=True):
         closed = {*self.stay_cordoned, *closed_control_plane(evidence.pod, self.cluster)}
         traces = evidence.attempt.traces
         names = (name for name in self.cluster.cordoned if name in traces and name not in closed)
-        is_only_way = all(group.stage is Stage.STATE for group in evidence.left)
+        is_only_way = all(group.stage is FunnelStage.STATE for group in evidence.left)
         return next((name for name in names if is_only_way and only_cordoned(traces[name])), "")
 
     def _new_kinds(self, pod: PodView) -> Iterator[AddNode]:
@@ -184,7 +184,7 @@ class MoreRoom(Record, dict=True):
             name for name in dict.fromkeys(self.models) if name in target_pools.open_nodes
         ):
             yield from filter(None, [node_like(self.cluster.nodes[name], pod.pod.spec.tolerations)])
-        yield from copies_for(pod, target_pools)
+        yield from node_copy_edits(pod, target_pools)
         if self.lost_zones:
             for name in sorted(target_pools.open_nodes):
                 yield from filter(

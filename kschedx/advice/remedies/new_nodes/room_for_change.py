@@ -13,7 +13,7 @@ from kschedx.changes.scenarios.pending_pod import pending_summary
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.ownership import Owner, workload_kind
-from kschedx.replay.simulate.effect import harmed_in
+from kschedx.replay.simulate.effect import harmed_effects
 from kschedx.replay.simulate.pod_limit import has_endless_queue
 
 _MAX_NEW_NODES: Final = 200
@@ -30,7 +30,9 @@ def room_for(goal: Goal, *, for_others_too: bool = True) -> MoreRoom | None:
         return None
     owners = [goal.owner]
     if goal.rollout is None and for_others_too:
-        owners += (each.owner for each in harmed_in(goal.run.effects) if each.owner != goal.owner)
+        owners += (
+            each.owner for each in harmed_effects(goal.run.effects) if each.owner != goal.owner
+        )
     return _room_for(goal, owners)
 
 
@@ -85,7 +87,7 @@ def _next_obstacle(tried: Tried, owners: Sequence[Owner]) -> Evidence | None:
 def later_obstacle(goal: Goal) -> Row | None:
     """Return what would stop a rollout once its first obstacle is gone."""
     for evidence in list(goal.obstacles.values())[1:]:
-        left = evidence.funnel.left_nodes
+        left = evidence.funnel.remaining_nodes
         if not left or not goal.cluster.nodes.keys().isdisjoint(left):  # not only a fix's nodes
             pod = (
                 evidence.pod.name if workload_kind(goal.owner.kind).has_ordinals else "a later pod"

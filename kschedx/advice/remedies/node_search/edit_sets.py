@@ -24,7 +24,7 @@ from kschedx.advice.remedies.new_nodes.models import rank_of
 from kschedx.advice.remedies.node_search.usable_nodes import UsableNodes
 from kschedx.advice.remedies.remedy import RejectionProposer
 from kschedx.advice.remedies.table import remedies
-from kschedx.base.deferred import entry_for
+from kschedx.base.deferred import entry_for_class
 from kschedx.diagnosis.explain.forecasts.deletions import deletions_for
 from kschedx.diagnosis.explain.rejections.closest_nodes import (
     MAX_SETS_PER_NODE,
@@ -145,7 +145,7 @@ def edits_for(cause: Cause, on: PodAndRejectingNode) -> Iterator[Edit]:
 
 @cache
 def _proposers_against(kind: type[Cause]) -> list[RejectionProposer]:
-    found = (entry_for(kind, remedy.against_rejection) for remedy in remedies())
+    found = (entry_for_class(kind, remedy.against_rejection) for remedy in remedies())
     return [propose for propose in found if propose is not None]
 
 

@@ -64,7 +64,7 @@ def hints_for(incident: Incident, found: Investigation) -> Hints:
     return Hints(
         edits_of_diagnosis(found),
         allows,
-        never_met=evidence.never_met,
+        never_met=evidence.oversized_resources,
         cannot_grow=cloud_fails and not pool_fixes(evidence),
         has_other_fix=has_repair or has_pool_fix(evidence),
         is_solved=has_simulated_fix,

@@ -18,9 +18,9 @@ from kschedx.advice.edits.placement import AddToleration
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.workloads import ReduceReplicas, SetStrategy
 from kschedx.advice.fix import Fixes
-from kschedx.advice.harm import harm, is_deep_cut
+from kschedx.advice.harm import forbidden_reason, is_deep_cut
 from kschedx.advice.remedies.new_nodes.counts import find_competitors, plan_nodes
-from kschedx.advice.remedies.new_nodes.models import copies_for
+from kschedx.advice.remedies.new_nodes.models import node_copy_edits
 from kschedx.advice.remedies.node_search.edit_sets import (
     candidates,
     is_fixable,
@@ -194,7 +194,7 @@ class _PodSolver(Solver[Trial]):
 
     def _is_harmful_deletion(self, edits: Edits) -> bool:
         deletes = all(isinstance(edit, DeletePods) for edit in edits)
-        return deletes and bool(harm(edits, self.pod, self.cluster))
+        return deletes and bool(forbidden_reason(edits, self.pod, self.cluster))
 
     def _is_priority_for_details(self, edits: Edits) -> bool:
         return has_no_claim_to_priority(Candidate(edits), self.review.problem)
@@ -203,7 +203,7 @@ class _PodSolver(Solver[Trial]):
         self, attempt: Attempt, cluster: ClusterView, usable: UsableNodes
     ) -> list[Edits]:
         target_pools = TargetPools(attempt.pod.pod, cluster)
-        closed = frozenset() if self.hints.anywhere else target_pools.foreign
+        closed = frozenset() if self.hints.anywhere else target_pools.closed_nodes
         own = (causes for name, causes in attempt.grouped.causes.items() if name not in closed)
         is_cut_off = all(any(isinstance(c, VolumeOutOfReach) for c in causes) for causes in own)
         if self.hints.never_met or self.hints.cannot_grow or is_cut_off:
@@ -245,7 +245,7 @@ class _PodSolver(Solver[Trial]):
     def _with_nodes(self, edits: Edits) -> Candidate | None:
         """Return a repair that places the pod, with new nodes for the rest of its workload."""
         pod, cluster = apply_all(edits, self.pod, self.cluster)
-        node = next(copies_for(cluster.view(pod), TargetPools(pod, cluster)), None)
+        node = next(node_copy_edits(cluster.view(pod), TargetPools(pod, cluster)), None)
         if node is None or node.differences or not self._allows((*edits, node)):
             return None
         fix = self.schedule(edits) if self.siblings else None
@@ -286,7 +286,7 @@ class _PodSolver(Solver[Trial]):
             return None
         if len(more := self._with_more_uncordons(fix.edits)) > len(fix.edits):
             fix = self.schedule(more) or fix
-        reason = harm(fix.edits, self.pod, self.cluster)
+        reason = forbidden_reason(fix.edits, self.pod, self.cluster)
         if rule := self._rule_against(fix, is_harmful=bool(reason)):
             self.review.reject(Candidate(edits), rule)
             return None

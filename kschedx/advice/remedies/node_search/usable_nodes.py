@@ -13,7 +13,7 @@ from kschedx.advice.edits.placement import (
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record
 from kschedx.model.api.node import Taint
-from kschedx.model.cluster.new_nodes import lasting_taints
+from kschedx.model.cluster.new_nodes import permanent_taints
 from kschedx.model.cluster.node_kinds import closed_control_plane
 from kschedx.model.cluster.pools import pools_of
 from kschedx.model.cluster.views import ClusterView
@@ -98,7 +98,7 @@ def _is_any_only_full(attempt: Attempt) -> bool:
 
 
 def _common_taints(cluster: ClusterView, nodes: tuple[str, ...]) -> set[Taint]:
-    return set.intersection(*(set(lasting_taints(cluster.nodes[name].node)) for name in nodes))
+    return set.intersection(*(set(permanent_taints(cluster.nodes[name].node)) for name in nodes))
 
 
 def _passes(cause: Cause) -> bool:

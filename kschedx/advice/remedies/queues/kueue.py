@@ -18,7 +18,7 @@ from kschedx.advice.trials.amounts import least
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import nearest_first
-from kschedx.base.words import few_names, format_count, join_all
+from kschedx.base.words import format_count, join_all, join_few_names
 from kschedx.base.work import Allowance, SearchKind, stop_if_out_of_work
 from kschedx.diagnosis.explain.kueue.diagnoses import AdmissionNotChecked, diagnose_admission
 from kschedx.diagnosis.explain.kueue.diagnosis import AdmissionDiagnosis
@@ -34,9 +34,9 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.optional import QUEUE_LABEL
 from kschedx.model.api.pod import PodTemplate, Toleration
-from kschedx.model.api.quantity import amount, exact
+from kschedx.model.api.quantity import format_exact, scheduler_amount
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.placement import tolerated
+from kschedx.model.cluster.placement import is_tolerated
 from kschedx.model.cluster.printed_commands import compact_json, kubectl, patch_command
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.round_amounts import round_up
@@ -160,7 +160,7 @@ def _add(path: str, value: object) -> Operation:
 
 def repairs(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield the changes that are needed in any case, each for a fault of its own."""
-    queue, name, now = evidence.queue, evidence.queue_name, evidence.now
+    queue, name, now = evidence.queue, evidence.queue_name, evidence.current_attempt
     for item in (evidence.local_queue, queue):
         if item.spec.stop_policy != api.NOT_STOPPED:
             message = f"start {item.kind_name} {item.name} again, unless it is stopped on purpose"
@@ -187,7 +187,9 @@ def repairs(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
             [(path, flavor.name) for path, flavor in _flavors(queue) if flavor.name in gone]
         )
         patch = [o for path, n in found for o in (_test(path, n), {"op": "remove", "path": path})]
-        yield _patch("repair-flavors", f"remove flavor {few_names(gone)} from {name}", queue, patch)
+        yield _patch(
+            "repair-flavors", f"remove flavor {join_few_names(gone)} from {name}", queue, patch
+        )
     if evidence.uncovered and groups and groups[0].flavors:
         yield _cover(evidence, len(groups[0].flavors))
 
@@ -207,7 +209,7 @@ def _label_namespace(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     if labels and "kubernetes.io/metadata.name" not in labels:
         pairs = [f"{key}={value}" for key, value in labels.items()]
         command = kubectl("label", "namespace", name, *pairs, "--overwrite")
-        message = f"label namespace {name} with {few_names(pairs)}"
+        message = f"label namespace {name} with {join_few_names(pairs)}"
         step = Step("repair-namespaces", message, ObjectIdentity.of(item), command=command)
         metadata = replace(item.metadata, labels=item.metadata.labels | labels)
         yield QueueingChange(step, (replace(item, metadata=metadata),), item)
@@ -221,13 +223,15 @@ def _cover(evidence: AdmissionEvidence, flavors: int) -> QueueingChange:
     path, quotas, patch = "/spec/resourceGroups/0", [], []
     for name, needed in evidence.uncovered.items():
         nodes = (node.status.allocatable for node in evidence.snapshot.all(Node).values())
-        quota = exact(name, max(needed, sum(amount(name, node.get(name, 0)) for node in nodes)))
+        quota = format_exact(
+            name, max(needed, sum(scheduler_amount(name, node.get(name, 0)) for node in nodes))
+        )
         quotas.append(f"{quota} {name}")
         patch.append(_add(f"{path}/coveredResources/-", name))
         value = {"name": name, "nominalQuota": quota}
         patch += (_add(f"{path}/flavors/{f}/resources/-", value) for f in range(flavors))
     each = " in each flavor" if flavors > 1 else ""
-    message = f"give {evidence.queue_name} a quota of {few_names(quotas)}{each}"
+    message = f"give {evidence.queue_name} a quota of {join_few_names(quotas)}{each}"
     return _patch("cover-resource", message, evidence.queue, patch)
 
 
@@ -247,7 +251,9 @@ def policies(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     choices = [within, reclaim, {"reclaimWithinCohort": "Any"}, borrow, within | borrow]
     for choice in choices if queue.spec.cohort_name else [within]:
         if choice and evidence.shortfalls and not evidence.never_fitting:
-            message = f"set {few_names([f'{k} to {to}' for k, to in choice.items()])} in {name}"
+            message = (
+                f"set {join_few_names([f'{k} to {to}' for k, to in choice.items()])} in {name}"
+            )
             nested = {key: {"policy": lower} for key in choice if key == "borrowWithinCohort"}
             yield _patch("set-preemption-policy", message, queue, {"preemption": choice | nested})
 
@@ -260,10 +266,10 @@ def _quotas(queue: ClusterQueue, field: str, extra: Mapping[Slot, int]) -> Itera
             name, old = quota.name, limits.get(field, quota.nominal_quota)
             if old is None or (flavor.name, name) not in extra:
                 continue
-            before = amount(name, old)
+            before = scheduler_amount(name, old)
             after = round_up(name, before + extra[flavor.name, name])
             if field == "lendingLimit":
-                after = min(after, amount(name, quota.nominal_quota))
+                after = min(after, scheduler_amount(name, quota.nominal_quota))
             if after > before:
                 yield _Quota(flavor.name, name, before, after)
 
@@ -279,7 +285,7 @@ def _raised(queue: ClusterQueue, field: str, quotas: tuple[_Quota, ...]) -> Queu
     for quota in quotas:
         name, (path, place) = quota.resource, places[quota.flavor, quota.resource]
         patch += [_test(path, quota.flavor), _test(place, name)]
-        patch.append(_add(f"{place}/{field}", exact(name, quota.after)))
+        patch.append(_add(f"{place}/{field}", format_exact(name, quota.after)))
         unit = Unit.of(name, quota.after, [quota.before])
         after = unit.amount(quota.after, needed=True)
         words.append(f"from {unit.number(quota.before)} to {after} in flavor {quota.flavor}")
@@ -381,12 +387,12 @@ def other_flavors(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
         sets = tuple(replace(p, template=edit(p.template, flavor)) for p in pod_sets)
         if not (changed := [new.name for new in sets if new not in pod_sets]):
             continue
-        which = f"pod set {few_names(changed)}" if pod_sets[1:] else "its pods"
+        which = f"pod set {join_few_names(changed)}" if pod_sets[1:] else "its pods"
         if name in tainted:
-            taints = few_names(list(map(str, flavor.node_taints)))
+            taints = join_few_names(list(map(str, flavor.node_taints)))
             code, what = "add-toleration", f"let {which} tolerate {taints}"
         else:
-            keys = few_names(list(flavor.node_labels), "or")
+            keys = join_few_names(list(flavor.node_labels), "or")
             code, what = "drop-node-selector", f"remove {keys} from the nodeSelector of {which}"
         step, diffs = Step(code, f"{what}, to use flavor {name}"), []
         if isinstance(item, Workload) and (after := edit(item.template, flavor)) != item.template:
@@ -417,7 +423,7 @@ def _tolerating(template: PodTemplate, flavor: api.ResourceFlavorSpec) -> PodTem
     new = (
         Toleration(t.key, "Equal", t.value, t.effect)
         for t in taints
-        if not tolerated(t, tolerations)
+        if not is_tolerated(t, tolerations)
     )
     return replace(template, spec=replace(template.spec, tolerations=(*tolerations, *new)))
 

@@ -10,7 +10,7 @@ from kschedx.advice.remedies.diagnosis_steps.common_steps import advise_waiting
 from kschedx.advice.remedies.queues.manifest_changes import SETTINGS, affinity_diff, managing_step
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import few_names, noun_and_names
+from kschedx.base.words import join_few_names, noun_and_names
 from kschedx.diagnosis.explain.kueue.diagnoses import (
     AdmissibleNow,
     AdmissionCheckOpen,
@@ -136,7 +136,7 @@ def _queue_inactive(evidence: AdmissionEvidence) -> Iterator[ManualStep]:
 
 def _invalid_requests(found: InvalidRequests, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
     yield ManualStep(
-        f"Recreate it with valid amounts of {few_names(found.resources)}",
+        f"Recreate it with valid amounts of {join_few_names(found.resources)}",
         result="Kueue accepts its requests",
         confirm=kubectl("describe", "limitranges", "-n", evidence.namespace),
         look_for="Min and Max",

@@ -25,7 +25,7 @@ from kschedx.advice.edits.queues import (
     RaiseWeight,
     SuspendJob,
 )
-from kschedx.advice.harm import group_prices, groups_that_lose, harm, prices_of
+from kschedx.advice.harm import forbidden_reason, group_prices, groups_that_lose, prices_of
 from kschedx.advice.remedies.new_nodes.models import node_like
 from kschedx.advice.remedies.node_search.edit_sets import edits_for
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -38,7 +38,7 @@ from kschedx.base.work import stop_if_out_of_work
 from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import amount
+from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.api.release import Release
 from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.api.volcano import PodGroup, Queue
@@ -56,7 +56,7 @@ from kschedx.replay.engine.causes.queues import (
     QueueFull,
     QueueNotOpen,
     QueueOverused,
-    Shortage,
+    QueueShortage,
 )
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
@@ -106,7 +106,9 @@ class GroupSolver(Solver[Trial]):
             return None
         losers = groups_that_lose(key, self.batch, batch)
         prices = tuple(group_prices(edits[0], losers))
-        fix = Candidate(edits, harm=harm(edits, self.member(), self.cluster), drawbacks=prices)
+        fix = Candidate(
+            edits, harm=forbidden_reason(edits, self.member(), self.cluster), drawbacks=prices
+        )
         fix = replace(fix, displaced_count=len(losers.waiting) + len(losers.evicted))
         if AddToleration in map(type, edits) and any(prices_of(edits, self.member(), self.cluster)):
             fix = replace(fix, stated_kind=RemedyKind.BORROW_NODES)
@@ -297,13 +299,16 @@ class GroupSolver(Solver[Trial]):
 
 
 def _raises(
-    kind: type[RaiseQueueAmount], queue: Queue, shortages: Iterable[Shortage], pods: int
+    kind: type[RaiseQueueAmount], queue: Queue, shortages: Iterable[QueueShortage], pods: int
 ) -> Edits:
     """Return an edit for each resource in a field of the queue, with room for `pods` requests.
 
     A resource that is not short keeps its amount. Only a later pod may lack it.
     """
     needed = {s.resource: round_up(s.resource, s.taken + s.asked * pods) for s in shortages}
-    now = {name: amount(name, value) for name, value in getattr(queue.spec, kind.field).items()}
+    now = {
+        name: scheduler_amount(name, value)
+        for name, value in getattr(queue.spec, kind.field).items()
+    }
     edits = (kind(queue.name, n, was, max(was, needed.get(n, 0))) for n, was in sorted(now.items()))
     return tuple(edits) if needed.keys() <= now.keys() else ()

@@ -11,20 +11,20 @@ from collections.abc import Callable, Collection, Generator, Iterator, Sequence
 from typing import Any, Final
 
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.commands import (
     ChangingCommand,
     Command,
     DeleteObjects,
+    KnownResult,
     Progress,
-    Report,
     WaitFor,
 )
 from kschedx.changes.deploy.errors import UndecidedError, UnreadableError, in_line
 from kschedx.changes.deploy.helm.flags import ONLY_IN_HELM_4
 from kschedx.changes.deploy.helm.preflight import UnknownKindError, require_creatable
 from kschedx.changes.deploy.helm.release_objects import UNSEEN_IN_RELEASES, objects_of_release
-from kschedx.changes.deploy.helm.rendering import Renderer
+from kschedx.changes.deploy.helm.rendering import ChartRenderer
 from kschedx.changes.deploy.helm.revisions import (
     DEPLOYED,
     FAILED,
@@ -33,12 +33,12 @@ from kschedx.changes.deploy.helm.revisions import (
     Content,
     History,
     ReleaseName,
-    Revision,
+    ReleaseRevision,
     stored_object,
 )
 from kschedx.changes.deploy.helm.upgrade import Upgrade
 from kschedx.changes.deploy.kind_roles import KindRole, role_of
-from kschedx.changes.deploy.kubectl.flags import Call
+from kschedx.changes.deploy.kubectl.flags import KubectlCall
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.selection import Selection, named_in
@@ -81,10 +81,10 @@ _HOW_TO_KEEP: Final = (
 class HelmCommand(ChangingCommand, kw_only=True):
     """`helm install`, `upgrade`, `rollback` or `uninstall` for one release."""
 
-    call: Call
+    call: KubectlCall
     release: str
     timeout: int
-    renderer: Renderer
+    renderer: ChartRenderer
     installed: Callable[[ReleaseName], History | None]
     """The function that reads a release from the live cluster; it gives None for a snapshot."""
 
@@ -107,7 +107,7 @@ class HelmCommand(ChangingCommand, kw_only=True):
             raise in_line(UnreadableError(str(error)), self.line) from None
 
 
-class Rendering(Report, kw_only=True):
+class RenderingPhase(KnownResult, kw_only=True):
     """The part of a command in which it renders its chart."""
 
     upgrade: Upgrade
@@ -198,7 +198,7 @@ class _Action(Record, dict=True):
         return (yield from self._hooks(last, "post-delete"))
 
     def report(self, **facts: Any) -> Command:
-        return Report(**self._part(), request=Request(**facts))
+        return KnownResult(**self._part(), request=Request(**facts))
 
     def _part(self, *named: Named) -> dict[str, Any]:
         selection = Selection(named, self.release.namespace)
@@ -224,7 +224,8 @@ class _Action(Record, dict=True):
                     objects_of_release(server.snapshot, self.release.namespace, self.release.name)
                 )
                 server.releases[self.release] = History(
-                    {1: (Revision(self.release), DEPLOYED)} if is_seen else {}, is_whole=False
+                    {1: (ReleaseRevision(self.release), DEPLOYED)} if is_seen else {},
+                    is_whole=False,
                 )
         history: History = server.releases[self.release]
         return history
@@ -247,12 +248,12 @@ class _Action(Record, dict=True):
             "hookOnly",
         )
 
-    def _render(self, base: Revision | None) -> Generator[Command, None, Revision]:
+    def _render(self, base: ReleaseRevision | None) -> Generator[Command, None, ReleaseRevision]:
         server, renderer = self.progress.server(), self.command.renderer
         line, number, good = self.command.line, self._history.last + 1, self._history.good_numbers
         renderer = renderer.with_arguments(server.helm_arguments.get(line, ()))
         upgrade = Upgrade(line, self.release, renderer, number, base, server.release, good)
-        yield Rendering(**self._part(), request=Request(), upgrade=upgrade)
+        yield RenderingPhase(**self._part(), request=Request(), upgrade=upgrade)
         try:
             new = renderer.revision(self.release, number, base, server.release)
         except UnknownKindError as error:
@@ -268,7 +269,7 @@ class _Action(Record, dict=True):
         )
         return replace(new, server_side=self._is_server_side(base))
 
-    def _is_server_side(self, model: Revision | None) -> bool | None:
+    def _is_server_side(self, model: ReleaseRevision | None) -> bool | None:
         """Return how Helm applies. Without the flag, Helm 4 does as it did for `model`."""
         if self.command.renderer.workstation.has_helm_3:
             return False
@@ -287,7 +288,7 @@ class _Action(Record, dict=True):
                 method=_CREATING,
             )
 
-    def _deploy(self, event: str, new: Revision, base: Revision | None) -> Parts:
+    def _deploy(self, event: str, new: ReleaseRevision, base: ReleaseRevision | None) -> Parts:
         assert new.content is not None
         succeeds, created = (yield from self._hooks(new, f"pre-{event}")), []
         if succeeds:
@@ -307,7 +308,7 @@ class _Action(Record, dict=True):
         self._history.add(new, DEPLOYED if succeeds else FAILED)
         return succeeds
 
-    def _new_objects(self, content: Content, base: Revision | None) -> list[Named]:
+    def _new_objects(self, content: Content, base: ReleaseRevision | None) -> list[Named]:
         snapshot = self.progress.server().snapshot
         if base is not None and base.content is not None:
             return [
@@ -317,7 +318,12 @@ class _Action(Record, dict=True):
         return [named for name, named in held if stored_object(named, name, snapshot) is None]
 
     def _apply(
-        self, event: str, content: Content, base: Revision | None, *, server_side: bool | None
+        self,
+        event: str,
+        content: Content,
+        base: ReleaseRevision | None,
+        *,
+        server_side: bool | None,
     ) -> Command:
         call, server = self.command.call, self.progress.server()
         replaces = call.is_set("force") or call.is_set("force-replace")
@@ -344,7 +350,7 @@ class _Action(Record, dict=True):
         absent = () if event == "rollback" else self._absent_objects(content, base)
         return WriteManifests(**part, method=method, last=last, absent=absent)
 
-    def _absent_objects(self, content: Content, base: Revision | None) -> list[ObjectName]:
+    def _absent_objects(self, content: Content, base: ReleaseRevision | None) -> list[ObjectName]:
         """Return the ConfigMaps and Secrets that Helm creates, if it does not refuse the command.
 
         Helm refuses to write over an object that is no part of the release. But it adopts one
@@ -370,7 +376,7 @@ class _Action(Record, dict=True):
         return absent
 
     def _delete(
-        self, revision: Revision, keep: Collection[ObjectName] | None, *, waits: bool
+        self, revision: ReleaseRevision, keep: Collection[ObjectName] | None, *, waits: bool
     ) -> Iterator[Command]:
         """Delete the objects of a revision, but for `keep` and those that an annotation keeps.
 
@@ -407,7 +413,7 @@ class _Action(Record, dict=True):
         dropped = {name: named for name, named in objects.items() if name not in (keep or ())}
         if kept := [name for name, named in dropped.items() if is_kept(name, named)]:
             yield self.report(
-                notes=[f"Helm keeps {few_names(list(map(str, kept)))}"],
+                notes=[f"Helm keeps {join_few_names(list(map(str, kept)))}"],
                 doubts=list(map(_of_snapshot, unsure)),
             )
         gone = [named for name, named in dropped.items() if name not in kept]
@@ -439,7 +445,7 @@ class _Action(Record, dict=True):
         wait = WaitFor(**self._part(*rolling), condition=condition, timeout=command.timeout)
         return (yield from self._run(wait))
 
-    def _hooks(self, revision: Revision, event: str) -> Parts:
+    def _hooks(self, revision: ReleaseRevision, event: str) -> Parts:
         hooks = [] if self.command.call.is_set("no-hooks") else revision.hooks(event)
         for number, hook in enumerate(hooks):
             if not (yield from self._hook(hook, revision)):
@@ -450,7 +456,7 @@ class _Action(Record, dict=True):
         yield from self._delete_hooks(hooks[::-1], "hook-succeeded")
         return True
 
-    def _hook(self, hook: Named, revision: Revision) -> Parts:
+    def _hook(self, hook: Named, revision: ReleaseRevision) -> Parts:
         part, server_side = self._part(hook), bool(self._is_server_side(revision))
         method = replace(_CREATING, server_side=server_side, is_strict=server_side)
         if not (yield from self._delete_hooks([hook], BEFORE_CREATION)):

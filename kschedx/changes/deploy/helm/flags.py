@@ -8,7 +8,7 @@ from typing import Final
 
 from kschedx.base.words import join_all
 from kschedx.changes.deploy.errors import UnreadableError
-from kschedx.changes.deploy.kubectl.flags import Call, flags_in, shown
+from kschedx.changes.deploy.kubectl.flags import KubectlCall, flags_in, shown
 
 # The notation is that of kubectl's flags.
 _GLOBAL: Final = "namespace,n= kube-context= kubeconfig= debug burst-limit= qps= color= colour="
@@ -46,7 +46,7 @@ _ARGUMENTS: Final = {
 }
 
 
-def parse_helm(words: Sequence[str]) -> Call:
+def parse_helm(words: Sequence[str]) -> KubectlCall:
     """Parse the words after "helm". Raises UnreadableError."""
     if any(word.startswith("--post-renderer") for word in words):
         raise UnreadableError(
@@ -57,36 +57,36 @@ def parse_helm(words: Sequence[str]) -> Call:
     word = flags.get("", ("",))[0]
     verb = _SYNONYMS.get(word, word)
     if verb in _WITHOUT_EFFECT.split():
-        return Call(verb, flags.pop("")[1:], flags)
+        return KubectlCall(verb, flags.pop("")[1:], flags)
     if verb not in _FLAGS:
         raise UnreadableError(
             f"kschedx cannot read helm {shown(word)}" if word else "helm needs a command",
             f"it reads {join_all(CHANGING_VERBS)}, and runs no plugin",
         )
     flags = flags_in(words, f"{_GLOBAL} {_FLAGS[verb]}", strict=True)
-    call, (counts, needed) = Call(verb, flags.pop("")[1:], flags), _ARGUMENTS[verb]
+    call, (counts, needed) = KubectlCall(verb, flags.pop("")[1:], flags), _ARGUMENTS[verb]
     if len(call.arguments) not in counts or not all(call.arguments):
         raise UnreadableError(f"helm {verb} needs {needed}")
     return call
 
 
-def with_flags(call: Call, words: Sequence[str]) -> Call:
+def with_flags(call: KubectlCall, words: Sequence[str]) -> KubectlCall:
     """Return an install or an upgrade with more flags at its end."""
     more = flags_in(words, _FLAGS["upgrade"], strict=True)
     joined = {name: (*call.flags.get(name, ()), *values) for name, values in more.items() if name}
-    return Call(call.verb, call.arguments, {**call.flags, **joined})
+    return KubectlCall(call.verb, call.arguments, {**call.flags, **joined})
 
 
-def pulling_options(call: Call) -> list[str]:
+def pulling_options(call: KubectlCall) -> list[str]:
     """Return the options that say which remote chart is meant, and how to get it."""
     return _options(call, _PULLING)
 
 
-def setting_options(call: Call) -> list[str]:
+def setting_options(call: KubectlCall) -> list[str]:
     """Return the options that set values. Helm ranks them by their kind, and then by position."""
     return _options(call, _SETTING)
 
 
-def _options(call: Call, flags: str) -> list[str]:
+def _options(call: KubectlCall, flags: str) -> list[str]:
     names = (flag.removesuffix("=") for flag in flags.split())
     return [f"--{name}={value}" for name in names for value in call.flags.get(name, ())]

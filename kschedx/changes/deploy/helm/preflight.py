@@ -8,8 +8,8 @@ from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.helm.release_objects import IN_RELEASES, is_in_release
 from kschedx.changes.deploy.helm.revisions import (
     ReleaseName,
+    ReleaseRevision,
     RenderedRevision,
-    Revision,
     stored_object,
 )
 from kschedx.changes.deploy.script_server import ScriptServer
@@ -38,7 +38,10 @@ class UnknownKindError(RefusedError):
 
 
 def require_creatable(
-    new: RenderedRevision, base: Revision | None, server: ScriptServer, workstation: Workstation
+    new: RenderedRevision,
+    base: ReleaseRevision | None,
+    server: ScriptServer,
+    workstation: Workstation,
 ) -> None:
     """Raise RefusedError if Helm would not begin to write, and UndecidedError if it cannot tell."""
     release, own = new.release, base.content.objects if base and base.content else {}

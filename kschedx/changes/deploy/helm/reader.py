@@ -12,9 +12,9 @@ from kschedx.changes.deploy.commands import Command
 from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.helm.commands import HelmCommand
 from kschedx.changes.deploy.helm.flags import CHANGING_VERBS, parse_helm
-from kschedx.changes.deploy.helm.rendering import Renderer
+from kschedx.changes.deploy.helm.rendering import ChartRenderer
 from kschedx.changes.deploy.helm.revisions import History, InstalledRevision, ReleaseName
-from kschedx.changes.deploy.kubectl.flags import Call
+from kschedx.changes.deploy.kubectl.flags import KubectlCall
 from kschedx.changes.deploy.kubectl.reader import Script, seconds_in
 from kschedx.changes.deploy.shell import Line
 from kschedx.model.repository.workstation import Workstation
@@ -39,7 +39,7 @@ class HelmReader:
             tuple(self._commands(call, line)), call.text("kube-context"), call.text("kubeconfig")
         )
 
-    def _commands(self, call: Call, line: Line) -> Iterator[Command]:
+    def _commands(self, call: KubectlCall, line: Line) -> Iterator[Command]:
         place: dict[str, Any] = {"line": line.number, "program": "helm", "verb": call.verb}
         match call.verb, call.arguments:
             case "repo", ["add", name, url]:
@@ -64,7 +64,7 @@ class HelmReader:
                     installed=self._installed,
                 )
 
-    def _refuse_variables(self, call: Call) -> None:
+    def _refuse_variables(self, call: KubectlCall) -> None:
         """Raise UnreadableError if the environment would lead the real helm to another release."""
         for variable, flag in _FLAG_OF_VARIABLE.items():
             if self._workstation.has_variable(variable) and not call.text(flag):
@@ -74,13 +74,13 @@ class HelmReader:
         if self._workstation.has_variable("HELM_KUBEAPISERVER"):
             raise UnreadableError("kschedx does not follow $HELM_KUBEAPISERVER", "use a kubeconfig")
 
-    def _new_renderer(self, words: tuple[str, ...], stdin: str | None) -> Renderer:
+    def _new_renderer(self, words: tuple[str, ...], stdin: str | None) -> ChartRenderer:
         call = parse_helm(words[1:])
         repository, _, chart = call.arguments[-1].partition("/")
         if chart and repository in self._repositories:  # the script has added it
             flags = {**call.flags, "repo": (self._repositories[repository],)}
             call = replace(call, arguments=(call.arguments[0], chart), flags=flags)
-        return Renderer(call, stdin, self._workstation)
+        return ChartRenderer(call, stdin, self._workstation)
 
     def _read_history(self, release: ReleaseName) -> History | None:
         if self._workstation.cluster_options is None:

@@ -18,11 +18,11 @@ from kschedx.changes.deploy.helm.revisions import (
     Content,
     InstalledRevision,
     ReleaseName,
+    ReleaseRevision,
     RenderedRevision,
-    Revision,
 )
 from kschedx.changes.deploy.helm.values import Values, coalesced, leaves, printed_values
-from kschedx.changes.deploy.kubectl.flags import Call
+from kschedx.changes.deploy.kubectl.flags import KubectlCall
 from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.release import Release
 from kschedx.model.ecosystem.custom_resources import text_at
@@ -45,10 +45,10 @@ _TOP_KEY: Final = lazy_compile(r'[=,{]\s*"?([\w-]+)')
 _NEEDS_CLUSTER: Final = "the chart looks up objects, which only the live cluster shows"
 
 
-class Renderer(Record, dict=True):
+class ChartRenderer(Record, dict=True):
     """Renders the chart of one command, once for all simulations."""
 
-    call: Call
+    call: KubectlCall
     stdin: str | None
     workstation: Workstation
 
@@ -61,17 +61,17 @@ class Renderer(Record, dict=True):
         return {}
 
     @cached_property
-    def _variants(self) -> dict[tuple[str, ...], Renderer]:
+    def _variants(self) -> dict[tuple[str, ...], ChartRenderer]:
         return {(): self}
 
-    def with_arguments(self, arguments: Sequence[str]) -> Renderer:
+    def with_arguments(self, arguments: Sequence[str]) -> ChartRenderer:
         """Return the renderer of the command with these further flags at its end."""
         if (key := tuple(arguments)) not in self._variants:
             self._variants[key] = replace(self, call=with_flags(self.call, key))
         return self._variants[key]
 
     def revision(
-        self, release: ReleaseName, number: int, base: Revision | None, server: Release
+        self, release: ReleaseName, number: int, base: ReleaseRevision | None, server: Release
     ) -> RenderedRevision:
         """Return the new revision. Raises RefusedError, UndecidedError or NotRenderedError."""
         old = self._reused(base)
@@ -116,7 +116,7 @@ class Renderer(Record, dict=True):
         is_asked = self.call.is_set("reuse-values") or self.call.is_set("reset-then-reuse-values")
         return is_asked or not (self._given.options or self._given_keys)
 
-    def forgets_values(self, base: Revision | None) -> bool:
+    def forgets_values(self, base: ReleaseRevision | None) -> bool:
         """Return whether values of the installed release are dropped, although nobody said so."""
         if (
             not isinstance(base, InstalledRevision)
@@ -126,7 +126,7 @@ class Renderer(Record, dict=True):
             return False
         return not self._given_keys.issuperset(base.values(with_defaults=False))
 
-    def _reused(self, base: Revision | None) -> list[dict[str, Any]]:
+    def _reused(self, base: ReleaseRevision | None) -> list[dict[str, Any]]:
         """Return the layers of values that the command takes from the revision before it."""
         if base is None or self.call.is_set("reset-values") or not self._reuses:
             return []
@@ -137,7 +137,7 @@ class Renderer(Record, dict=True):
         self,
         release: ReleaseName,
         number: int,
-        base: Revision | None,
+        base: ReleaseRevision | None,
         old: list[dict[str, Any]],
         server: Release,
     ) -> RenderedRevision:
@@ -169,7 +169,7 @@ class Renderer(Record, dict=True):
         )
 
     def given_values(
-        self, release: ReleaseName, base: Revision | None, server: Release
+        self, release: ReleaseName, base: ReleaseRevision | None, server: Release
     ) -> dict[str, Any]:
         """Return the values that the command states or reuses, even if the chart refuses them."""
         return reduce(coalesced, self._reused(base)[:1], self._parsed(release, server))
@@ -195,7 +195,7 @@ class Renderer(Record, dict=True):
         self,
         build: HelmBuild,
         release: ReleaseName,
-        base: Revision | None,
+        base: ReleaseRevision | None,
         given: Callable[[], dict[str, Any]],
         *,
         looks_up: bool,
@@ -235,7 +235,7 @@ def _looks_up(chart: Chart) -> bool:
     return any(_LOOKUP.search(file.content) for file in chart.files.values())
 
 
-def _with_values(build: HelmBuild, values: Values, base: Revision | None) -> HelmBuild:
+def _with_values(build: HelmBuild, values: Values, base: ReleaseRevision | None) -> HelmBuild:
     return replace(
         build,
         values=values.files,
@@ -256,7 +256,7 @@ def _with_revision(chart: Chart, number: int) -> Chart:
     return replace(chart, files={**chart.files, **numbered})
 
 
-def _as_upgrade_of(base: Revision | None) -> Iterator[str]:
+def _as_upgrade_of(base: ReleaseRevision | None) -> Iterator[str]:
     """Yield the options for an upgrade. The cluster serves the custom kinds of the release."""
     if base is None:
         return

@@ -16,9 +16,9 @@ from kschedx.model.ecosystem.deploy_tools import (
     RELEASE_NAME,
     RELEASE_NAMESPACE,
 )
-from kschedx.model.repository.builds import items_in, mapping
+from kschedx.model.repository.builds import items_in, mapping_or_empty
 from kschedx.model.repository.workstation import Workstation
-from kschedx.model.snapshot.custom_resources import mappings, value_at
+from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 from kschedx.model.snapshot.files.hooks import HookRules
 from kschedx.model.snapshot.kinds import Kind
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -74,10 +74,10 @@ class Content(Record, dict=True):
         )
 
     def _marked(self, document: dict[str, Any]) -> dict[str, Any]:
-        metadata = mapping(document.get("metadata"))
+        metadata = mapping_or_empty(document.get("metadata"))
         marks = {RELEASE_NAME: self.release.name, RELEASE_NAMESPACE: self.release.namespace}
-        annotations = mapping(metadata.get("annotations")) | marks
-        labels = mapping(metadata.get("labels")) | dict(HELM.labels)
+        annotations = mapping_or_empty(metadata.get("annotations")) | marks
+        labels = mapping_or_empty(metadata.get("labels")) | dict(HELM.labels)
         return {**document, "metadata": {**metadata, "labels": labels, "annotations": annotations}}
 
 
@@ -91,7 +91,7 @@ def stored_object(named: Named, name: ObjectName, snapshot: Snapshot) -> Object 
     return snapshot.get(kind.type, kind.key(name.name, name.namespace))
 
 
-class Revision(Record, dict=True):
+class ReleaseRevision(Record, dict=True):
     """A revision of which a snapshot shows only that it exists. Methods raise UndecidedError."""
 
     release: ReleaseName
@@ -121,7 +121,7 @@ class Revision(Record, dict=True):
         )
 
 
-class InstalledRevision(Revision, dict=True):
+class InstalledRevision(ReleaseRevision, dict=True):
     """A revision in the live cluster. It is read when it is first needed."""
 
     number: int
@@ -129,7 +129,7 @@ class InstalledRevision(Revision, dict=True):
 
     @cached_property
     def content(self) -> Content:
-        parts = self._status, *mappings(self._status.get("hooks"))
+        parts = self._status, *mappings_in_list(self._status.get("hooks"))
         text = "\n---\n".join(part.get("manifest", "") for part in parts).encode()
         return Content(self.release, [item.value for item in items_in(text, str(self.release))])
 
@@ -139,19 +139,21 @@ class InstalledRevision(Revision, dict=True):
 
     @cached_property
     def live(self) -> dict[ObjectName, Named]:
-        by_kind = mapping(value_at(self._status, "info.resources"))
+        by_kind = mapping_or_empty(value_at(self._status, "info.resources"))
         own = (items for kind, items in by_kind.items() if not kind.endswith("(related)"))
-        return Content(self.release, [each for items in own for each in mappings(items)]).objects
+        return Content(
+            self.release, [each for items in own for each in mappings_in_list(items)]
+        ).objects
 
     def values(self, *, with_defaults: bool) -> dict[str, Any]:
         stored = (
             self._ask("get", "values", "--all") if with_defaults else self._status.get("config")
         )
-        return mapping(stored)
+        return mapping_or_empty(stored)
 
     @cached_property
     def _status(self) -> dict[str, Any]:
-        return mapping(self._ask("status"))
+        return mapping_or_empty(self._ask("status"))
 
     def _ask(self, *command: str) -> Any:
         return self.workstation.stored(
@@ -159,7 +161,7 @@ class InstalledRevision(Revision, dict=True):
         )
 
 
-class RenderedRevision(Revision, dict=True):
+class RenderedRevision(ReleaseRevision, dict=True):
     """A revision that a command of the script makes."""
 
     rendered: Content
@@ -186,7 +188,7 @@ class RenderedRevision(Revision, dict=True):
 class History(Record):
     """The revisions of a release with their statuses, as one simulation changes them."""
 
-    revisions: dict[int, tuple[Revision, str]]
+    revisions: dict[int, tuple[ReleaseRevision, str]]
     is_whole: bool = True
     """False for a snapshot, which shows neither the numbers nor the earlier revisions."""
 
@@ -199,11 +201,11 @@ class History(Record):
         return self.revisions[self.last][1] if self.revisions else UNINSTALLED
 
     @property
-    def newest(self) -> Revision:
+    def newest(self) -> ReleaseRevision:
         return self.revisions[self.last][0]
 
     @property
-    def deployed(self) -> Revision | None:
+    def deployed(self) -> ReleaseRevision | None:
         """The last revision that has succeeded."""
         good = (
             revision
@@ -218,5 +220,5 @@ class History(Record):
         statuses = self.revisions.items() if self.is_whole else ()
         return tuple(number for number, (_, status) in statuses if status in _GOOD)
 
-    def add(self, revision: Revision, status: str) -> None:
+    def add(self, revision: ReleaseRevision, status: str) -> None:
         self.revisions[self.last + 1] = revision, status

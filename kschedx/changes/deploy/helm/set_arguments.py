@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from kschedx.model.cluster.printed_commands import compact_json
-from kschedx.model.repository.plain_values import ABSENT, value_in, with_part, written
+from kschedx.model.repository.plain_values import ABSENT, format_scalar, value_in, with_part
 from kschedx.model.snapshot.files.field_path import Address
 
 Arguments = tuple[str, ...]
@@ -71,6 +71,6 @@ def _single_values(key: Address, new: Any, old: Any) -> Iterator[tuple[Address, 
 
 def _setting(key: Address, value: Any, flag: str) -> Arguments:
     if not isinstance(value, str):
-        return "--set", f"{key_text(key)}={written(value)}"
+        return "--set", f"{key_text(key)}={format_scalar(value)}"
     flag = "--set-string" if re.fullmatch(_HAS_OTHER_TYPE, value) else flag
     return flag, key_text(key) + "=" + re.sub(r"[\\,{]", r"\\\g<0>", value)

@@ -8,8 +8,8 @@ from typing import Any, Final
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, cached_property
 from kschedx.changes.deploy.errors import UndecidedError
-from kschedx.changes.deploy.helm.rendering import Renderer
-from kschedx.changes.deploy.helm.revisions import ReleaseName, Revision
+from kschedx.changes.deploy.helm.rendering import ChartRenderer
+from kschedx.changes.deploy.helm.revisions import ReleaseName, ReleaseRevision
 from kschedx.changes.deploy.helm.set_arguments import (
     Arguments,
     MayPrint,
@@ -23,9 +23,9 @@ from kschedx.model.repository.plain_values import (
     ABSENT,
     NewValue,
     differences,
-    scalars,
+    format_scalar,
+    scalar_addresses,
     value_in,
-    written,
 )
 from kschedx.model.repository.problems import NotRenderedError
 from kschedx.model.snapshot.files.field_path import Address
@@ -40,9 +40,9 @@ class Upgrade(Record, dict=True):
 
     line: int
     release: ReleaseName
-    renderer: Renderer
+    renderer: ChartRenderer
     number: int
-    base: Revision | None
+    base: ReleaseRevision | None
     server: Release
     good_revisions: tuple[int, ...] = ()
     """The numbers of those that have not failed, if the history was read."""
@@ -106,9 +106,13 @@ class Upgrade(Record, dict=True):
         """Yield keys with values that may give a field its wanted value, the most likely first."""
         manifest = self.manifests()[name]
         now, wanted = value_in(manifest, address), value_in(goal, address)
-        if list(scalars(now)) == [()]:
+        if list(scalar_addresses(now)) == [()]:
             for values in (self.given, self.values) if wanted is not ABSENT else (self.given,):
-                same = [k for k in scalars(values) if written(value_in(values, k)) == written(now)]
+                same = [
+                    k
+                    for k in scalar_addresses(values)
+                    if format_scalar(value_in(values, k)) == format_scalar(now)
+                ]
                 same = [k for k in same if values is self.given or k[-1] == address[-1]]
                 yield from (
                     (key, wanted) for key in sorted(same, key=lambda k: k[-1] != address[-1])

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from kschedx.base.record import Record, replace
-from kschedx.model.repository.builds import first_mapping, mapping
+from kschedx.model.repository.builds import first_mapping, mapping_or_empty
 from kschedx.model.repository.downloads import Downloads
 from kschedx.model.repository.helm import HelmBuild
 from kschedx.model.repository.tree import File
@@ -75,4 +75,6 @@ def printed_values(build: HelmBuild, downloads: Downloads, *, with_chart: bool) 
     chart = replace(build.chart, files=files, missing=build.chart.missing if with_chart else ())
     build = replace(build, chart=chart, checks_schema=False)
     items = (item.value for item in build.with_files().render(downloads))
-    return mapping(next(item for item in items if item.get("kind") == _PRINTED).get("values"))
+    return mapping_or_empty(
+        next(item for item in items if item.get("kind") == _PRINTED).get("values")
+    )

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from kschedx.changes.deploy.errors import UndecidedError, UnreadableError
-from kschedx.changes.deploy.kubectl.flags import Call
+from kschedx.changes.deploy.kubectl.flags import KubectlCall
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.write_manifests import WriteManifests
@@ -54,7 +54,7 @@ class CreateFrom(WriteManifests, kw_only=True):
             super()._send_any(Named(kind, name, item.namespace, manifest), server, request)
 
 
-def job_from_cron_job(call: Call) -> Derive:
+def job_from_cron_job(call: KubectlCall) -> Derive:
     """Read `kubectl create job NAME --from`."""
 
     def derive(item: Object, server: ScriptServer) -> Value:
@@ -67,7 +67,7 @@ def job_from_cron_job(call: Call) -> Derive:
     return derive
 
 
-def autoscaler(call: Call) -> Derive:
+def autoscaler(call: KubectlCall) -> Derive:
     """Read `kubectl autoscale`. Its metrics do not matter, as the load is not simulated."""
     lowest, highest = call.number("min", -1), call.number("max", -1)
     if highest < max(lowest, 1):
@@ -85,7 +85,7 @@ def autoscaler(call: Call) -> Derive:
     return derive
 
 
-def service(call: Call) -> Derive:
+def service(call: KubectlCall) -> Derive:
     """Read `kubectl expose`."""
 
     def derive(item: Object, server: ScriptServer) -> Value:
@@ -111,7 +111,7 @@ def service(call: Call) -> Derive:
     return derive
 
 
-def _ports(call: Call, document: Value) -> list[Value]:
+def _ports(call: KubectlCall, document: Value) -> list[Value]:
     containers = (pod_spec_in(document) or {}).get("containers") or ()
     stated = [port for each in containers for port in each.get("ports") or ()]
     stated += value_at(document, "spec.ports") or ()

@@ -10,7 +10,7 @@ from fnmatch import fnmatchcase
 from typing import Any, Final
 
 from kschedx.changes.deploy.errors import UndecidedError, UnreadableError
-from kschedx.changes.deploy.kubectl.flags import Call
+from kschedx.changes.deploy.kubectl.flags import KubectlCall
 from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.label_syntax import is_label, label_key_error
 from kschedx.model.api.meta import Object
@@ -55,7 +55,7 @@ def _refused(item: Object, predicate: str, hint: str | None = None) -> RefusedEr
     return RefusedError(f"{ObjectName.of(item)} {predicate}", hint)
 
 
-def _objects_and_pairs(call: Call) -> tuple[Sequence[str], Sequence[str]]:
+def _objects_and_pairs(call: KubectlCall) -> tuple[Sequence[str], Sequence[str]]:
     """Split the arguments before the first that is KEY=VALUE or KEY-."""
     words = call.arguments
     is_pair = ["=" in word[1:] or (word.endswith("-") and word != "-") for word in words]
@@ -79,7 +79,7 @@ def _assignments(pairs: Sequence[str]) -> dict[str, str | None]:
     return values
 
 
-def scale(call: Call) -> Edited:
+def scale(call: KubectlCall) -> Edited:
     """Read `kubectl scale`."""
     replicas, expected = call.number("replicas", -1), call.number("current-replicas", -1)
     if replicas < 0:
@@ -95,7 +95,7 @@ def scale(call: Call) -> Edited:
     return edit, call.arguments
 
 
-def mark(call: Call) -> Edited:
+def mark(call: KubectlCall) -> Edited:
     """Read `kubectl label` or `kubectl annotate`."""
     objects, pairs = _objects_and_pairs(call)
     values, overwrites = _assignments(pairs), call.is_set("overwrite")
@@ -113,12 +113,12 @@ def mark(call: Call) -> Edited:
     return edit, objects
 
 
-def marked_keys(call: Call) -> list[str]:
+def marked_keys(call: KubectlCall) -> list[str]:
     """Return the keys that `kubectl label` or `kubectl annotate` writes or removes."""
     return list(_assignments(_objects_and_pairs(call)[1]))
 
 
-def cordon(call: Call) -> Edited:
+def cordon(call: KubectlCall) -> Edited:
     """Read `kubectl cordon` or `kubectl uncordon`."""
 
     def edit(document: Value, item: Object, server: Server) -> Any:
@@ -129,13 +129,13 @@ def cordon(call: Call) -> Edited:
     return edit, node_words(call)
 
 
-def node_words(call: Call) -> Sequence[str]:
+def node_words(call: KubectlCall) -> Sequence[str]:
     """Return the arguments of a verb for nodes, with the kind that it implies."""
     words = call.arguments
     return words if any("/" in word for word in words) else ("nodes", *words)
 
 
-def taint(call: Call) -> Edited:
+def taint(call: KubectlCall) -> Edited:
     """Read `kubectl taint`."""
     is_taint = [bool({"=", ":"} & set(word)) or word.endswith("-") for word in call.arguments]
     if not any(is_taint):
@@ -179,7 +179,7 @@ def _is_meant(stated: Value, stored: Value) -> bool:
     return stated["key"] == stored.get("key") and stated["effect"] in ("", stored.get("effect"))
 
 
-def patch(call: Call, body: Any) -> Edited:
+def patch(call: KubectlCall, body: Any) -> Edited:
     """Read `kubectl patch`, whose patch is `body`."""
     kind = call.text("type", "strategic").lower()
     if kind not in _PATCH_TYPES or not isinstance(body, list if kind == "json" else dict):
@@ -213,7 +213,7 @@ def _containers(document: Value, item: Object, pattern: str) -> list[Value]:
     return chosen
 
 
-def set_image(call: Call) -> Edited:
+def set_image(call: KubectlCall) -> Edited:
     """Read `kubectl set image`."""
     objects, pairs = _objects_and_pairs(call)
     images = _assignments(pairs)
@@ -229,7 +229,7 @@ def set_image(call: Call) -> Edited:
     return edit, objects
 
 
-def amounts_in(call: Call, flag: str) -> dict[str, str]:
+def amounts_in(call: KubectlCall, flag: str) -> dict[str, str]:
     """Read a flag such as --requests=cpu=2,memory=4Gi."""
     pairs = (part.partition("=") for part in call.text(flag).split(",") if call.text(flag))
     amounts = {name: amount for name, _, amount in pairs}
@@ -238,7 +238,7 @@ def amounts_in(call: Call, flag: str) -> dict[str, str]:
     return amounts
 
 
-def set_resources(call: Call) -> Edited:
+def set_resources(call: KubectlCall) -> Edited:
     """Read `kubectl set resources`."""
     sides = {side: found for side in ("requests", "limits") if (found := amounts_in(call, side))}
     if not sides:
@@ -252,7 +252,7 @@ def set_resources(call: Call) -> Edited:
     return edit, call.arguments
 
 
-def set_env(call: Call) -> Edited:
+def set_env(call: KubectlCall) -> Edited:
     """Read `kubectl set env`."""
     objects, pairs = _objects_and_pairs(call)
     values = _assignments((*call.flags.get("env", ()), *pairs))
@@ -275,7 +275,7 @@ def _with_variables(stored: Sequence[Any], values: Mapping[str, str | None]) -> 
     return (each for name, each in by_name.items() if values.get(name, "") is not None)
 
 
-def set_service_account(call: Call) -> Edited:
+def set_service_account(call: KubectlCall) -> Edited:
     """Read `kubectl set serviceaccount`."""
     if not call.arguments:
         raise UnreadableError("kubectl set serviceaccount needs the name of one")
@@ -297,7 +297,7 @@ def _rolled_out(item: Object, verb: str, kinds: Sequence[str] = _WITH_REVISIONS)
     return item
 
 
-def restart(call: Call) -> Edited:
+def restart(call: KubectlCall) -> Edited:
     """Read `kubectl rollout restart`."""
 
     def edit(document: Value, item: Object, server: Server) -> Any:
@@ -312,7 +312,7 @@ def _marked(document: Value, mark: str) -> Any:
     return _merging({"spec": {"template": template}}, document)
 
 
-def pause(call: Call) -> Edited:
+def pause(call: KubectlCall) -> Edited:
     """Read `kubectl rollout pause` or `kubectl rollout resume`."""
     pauses = call.verb == "rollout pause"
 
@@ -324,7 +324,7 @@ def pause(call: Call) -> Edited:
     return edit, call.arguments
 
 
-def undo(call: Call) -> Edited:
+def undo(call: KubectlCall) -> Edited:
     """Read `kubectl rollout undo`."""
     wanted = call.number("to-revision", 0)
 

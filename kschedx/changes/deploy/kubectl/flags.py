@@ -108,7 +108,7 @@ _NAME: Final = lazy_compile(r"[a-z][a-z-]{0,29}")
 _INTEGER: Final = lazy_compile(r"[-+]?[0-9]{1,10}")
 
 
-class Call(Record):
+class KubectlCall(Record):
     """The words of one kubectl command, sorted into its verb, its arguments and its flags."""
 
     verb: str
@@ -143,11 +143,11 @@ def shown(word: str) -> str:
     return word if _NAME.fullmatch(word.lstrip("-").lower()) else "this word"
 
 
-def parse_call(words: Sequence[str]) -> Call:
+def parse_call(words: Sequence[str]) -> KubectlCall:
     """Parse the words after "kubectl". Raises UnreadableError."""
     verb, length = _verb(leading_arguments(words))
     flags = flags_in(words, _flags_of(verb), strict=verb in _FLAGS)
-    return Call(verb, flags.pop("", ())[length:], flags)
+    return KubectlCall(verb, flags.pop("", ())[length:], flags)
 
 
 def verb_of(words: Sequence[str]) -> str:

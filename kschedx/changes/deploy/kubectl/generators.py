@@ -9,7 +9,7 @@ from typing import Final
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.kubectl.edits import amounts_in
-from kschedx.changes.deploy.kubectl.flags import VERBS, Call
+from kschedx.changes.deploy.kubectl.flags import VERBS, KubectlCall
 from kschedx.changes.deploy.selection import kind_named
 from kschedx.changes.deploy.write_manifests import IS_PARTIAL
 from kschedx.model.api.schema import Value
@@ -26,7 +26,7 @@ _SERVICE_TYPES: Final = {
 _KEYS_OF_SECRETS: Final = {"tls": ("tls.crt", "tls.key"), "docker-registry": (".dockerconfigjson",)}
 
 
-def generated(call: Call) -> Named:
+def generated(call: KubectlCall) -> Named:
     """Return the object of a command such as `create priorityclass`. Raises UsageError."""
     if call.verb not in VERBS:
         return _unread_object(call)
@@ -45,7 +45,7 @@ def generated(call: Call) -> Named:
     return Named(kind, name, manifest=manifest)
 
 
-def printed_manifest(call: Call) -> Value:
+def printed_manifest(call: KubectlCall) -> Value:
     """Return the object that such a command prints with --dry-run. Raises UsageError."""
     named = generated(call)
     kind = named.kind
@@ -57,7 +57,7 @@ def printed_manifest(call: Call) -> Value:
     return {"apiVersion": version, "kind": kind.name, **fields, "metadata": metadata}
 
 
-def _unread_object(call: Call) -> Named:
+def _unread_object(call: KubectlCall) -> Named:
     """Return an object of which only the name and the keys matter, such as a Secret."""
     kind, words = kind_named(call.verb.removeprefix("create ")), list(call.arguments)
     keys = list(_KEYS_OF_SECRETS.get(words.pop(0), ())) if kind.name == "Secret" and words else []
@@ -75,7 +75,7 @@ def _unread_object(call: Call) -> Named:
     return Named(kind, words[0], manifest={"metadata": metadata, "data": dict.fromkeys(keys, "")})
 
 
-def _service(call: Call) -> Named:
+def _service(call: KubectlCall) -> Named:
     """Return a Service, which selects the label app with its own name."""
     word, name = call.arguments if len(call.arguments) == 2 else ("", "")
     if word not in _SERVICE_TYPES or not name:
@@ -98,20 +98,20 @@ def _service(call: Call) -> Named:
     return Named(parse_kind("service"), name, manifest=manifest)
 
 
-def _binding(call: Call, kind: str, name: str) -> Value:
+def _binding(call: KubectlCall, kind: str, name: str) -> Value:
     """Return a binding with its role, which cannot be changed later."""
     group, of = "rbac.authorization.k8s.io", "Role" if call.text("role") else "ClusterRole"
     role = {"apiGroup": group, "kind": of, "name": _required(call, of.lower())}
     return {"apiVersion": f"{group}/v1", "kind": kind, "metadata": {"name": name}, "roleRef": role}
 
 
-def _required(call: Call, flag: str) -> str:
+def _required(call: KubectlCall, flag: str) -> str:
     if not call.text(flag):
         raise UnreadableError(f"{call.name} needs --{flag}")
     return call.text(flag)
 
 
-def _deployment(call: Call, name: str) -> Value:
+def _deployment(call: KubectlCall, name: str) -> Value:
     _required(call, "image")
     images, labels = ",".join(call.flags["image"]).split(","), {"app": name}
     containers = [{"name": _container_name(image), "image": image} for image in images]
@@ -130,20 +130,20 @@ def _container_name(image: str) -> str:
     return name.replace("_", "-").replace(".", "-")
 
 
-def _job(call: Call, name: str) -> Value:
+def _job(call: KubectlCall, name: str) -> Value:
     if "from" in call.flags:
         return {}  # the CronJob has its spec
     containers = [{"name": name, "image": _required(call, "image")}]
     return {"spec": {"template": {"spec": {"containers": containers, "restartPolicy": "Never"}}}}
 
 
-def _cron_job(call: Call, name: str) -> Value:
+def _cron_job(call: KubectlCall, name: str) -> Value:
     job = _job(call, name)
     job["spec"]["template"]["spec"]["restartPolicy"] = call.text("restart", "OnFailure")
     return {"spec": {"schedule": _required(call, "schedule"), "jobTemplate": job}}
 
 
-def _budget(call: Call, name: str) -> Value:
+def _budget(call: KubectlCall, name: str) -> Value:
     every = parse_selector_text(_required(call, "selector")).requirements or ()
     exact = {r.key: min(r.values) for r in every if r.operator == IN and len(r.values) == 1}
     rules = [
@@ -164,7 +164,7 @@ def _budget(call: Call, name: str) -> Value:
     return {"spec": {"selector": labels, **counts}}
 
 
-def _priority_class(call: Call, name: str) -> Value:
+def _priority_class(call: KubectlCall, name: str) -> Value:
     policy = call.text("preemption-policy", "PreemptLowerPriority")
     if policy not in ("PreemptLowerPriority", "Never"):
         raise UnreadableError("--preemption-policy must be PreemptLowerPriority or Never")
@@ -176,12 +176,12 @@ def _priority_class(call: Call, name: str) -> Value:
     }
 
 
-def _quota(call: Call, name: str) -> Value:
+def _quota(call: KubectlCall, name: str) -> Value:
     scopes = list(filter(None, call.text("scopes").split(",")))
     return {"spec": {"hard": amounts_in(call, "hard"), "scopes": scopes}}
 
 
-_FIELDS: Final[Mapping[str, Callable[[Call, str], Value]]] = {
+_FIELDS: Final[Mapping[str, Callable[[KubectlCall, str], Value]]] = {
     "cronjob": _cron_job,
     "deployment": _deployment,
     "job": _job,

@@ -12,8 +12,8 @@ from kschedx.changes.deploy.commands import (
     ChangingCommand,
     Command,
     DeleteObjects,
+    KnownResult,
     Progress,
-    Report,
 )
 from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.request import Request
@@ -82,7 +82,7 @@ class ApplyAndPrune(ChangingCommand, kw_only=True):
             )
         if unknown:
             doubt = f"it is not known which {join_all(sorted(set(unknown)))} objects it prunes"
-            yield Report(
+            yield KnownResult(
                 line=self.line,
                 verb=self.verb,
                 request=Request(

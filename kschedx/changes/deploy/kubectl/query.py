@@ -6,7 +6,7 @@ from typing import Final
 from kschedx.base.record import Record
 from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.kind_roles import KindRole, role_of
-from kschedx.changes.deploy.kubectl.flags import GLOBAL_FLAGS, Call, flags_in
+from kschedx.changes.deploy.kubectl.flags import GLOBAL_FLAGS, KubectlCall, flags_in
 from kschedx.changes.deploy.kubectl.json_path import JsonPath, parse_json_path
 from kschedx.changes.deploy.selection import Selection, selection_of
 from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object
@@ -77,7 +77,7 @@ class Query(Record):
 def parse_query(arguments: Sequence[str]) -> Query:
     """Parse the words after "kubectl", whose verb is get. Raises UsageError."""
     flags = flags_in(arguments, _FLAGS, strict=True)
-    call = Call("get", flags.pop("")[1:], flags)
+    call = KubectlCall("get", flags.pop("")[1:], flags)
     selection = selection_of(call, call.arguments, (), needs_all=False)
     kinds = [_held_kind(named) for named in selection.named]
     form, _, template = call.text("output").partition("=")

@@ -15,7 +15,7 @@ from kschedx.changes.deploy.commands import (
     DryRun,
     EditObjects,
     Get,
-    Report,
+    KnownResult,
     Runner,
     SetNamespace,
     Sleep,
@@ -24,7 +24,7 @@ from kschedx.changes.deploy.commands import (
 from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.kubectl import derived, edits
 from kschedx.changes.deploy.kubectl.default_flags import ReadDefaults, default_flags
-from kschedx.changes.deploy.kubectl.flags import READING_VERBS, Call, parse_call
+from kschedx.changes.deploy.kubectl.flags import READING_VERBS, KubectlCall, parse_call
 from kschedx.changes.deploy.kubectl.generators import generated
 from kschedx.changes.deploy.kubectl.prune import ApplyAndPrune, pruned_kinds
 from kschedx.changes.deploy.kubectl.query import STAND_IN
@@ -32,7 +32,7 @@ from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.selection import Selection, named_in, selection_of
 from kschedx.changes.deploy.shell import Line
 from kschedx.changes.deploy.shell.programs import kubectl_arguments, program_of
-from kschedx.changes.deploy.write_manifests import Diff, WriteManifests
+from kschedx.changes.deploy.write_manifests import DiffCommand, WriteManifests
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.model.api.selectors import EVERYTHING, Selector, parse_selector_text
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
@@ -44,7 +44,7 @@ from kschedx.replay.apiserver.named import ManifestFile, Named
 ReadFile = Callable[[str, bool], Iterable[ManifestFile]]
 """A function that returns the files at a path, and is told whether to include subfolders."""
 
-_EDITS: Final[Mapping[str, Callable[[Call], edits.Edited]]] = {
+_EDITS: Final[Mapping[str, Callable[[KubectlCall], edits.Edited]]] = {
     "annotate": edits.mark,
     "cordon": edits.cordon,
     "label": edits.mark,
@@ -133,7 +133,7 @@ class _Reader(Record):
     """Reads one kubectl command."""
 
     line: Line
-    call: Call
+    call: KubectlCall
     readers: Readers
 
     def commands(self) -> list[Command]:
@@ -242,9 +242,11 @@ class _Reader(Record):
             apply = None
             with suppress(KschedxError):  # whatever it names, it changes nothing
                 apply = self._manifest_command("apply", list(self._manifests()))
-            return Diff(**place, apply=apply)
+            return DiffCommand(**place, apply=apply)
         if any(call.text(flag) == "true" for flag in ("follow", "watch", "watch-only")):
-            return Report(**place, request=Request(interruption="it never ends", never_ends=True))
+            return KnownResult(
+                **place, request=Request(interruption="it never ends", never_ends=True)
+            )
         if call.verb in ("describe", "get") and "unknown" not in call.flags:
             with suppress(KschedxError):
                 selection = selection_of(call, call.arguments, (), needs_all=False)
@@ -303,8 +305,8 @@ class _Reader(Record):
         )
 
     @property
-    def _only_namespace(self) -> Call:
-        return Call(self.call.verb, (), {"namespace": (self.call.text("namespace"),)})
+    def _only_namespace(self) -> KubectlCall:
+        return KubectlCall(self.call.verb, (), {"namespace": (self.call.text("namespace"),)})
 
     def _method(self, mode: str) -> Method:
         call, is_apply = self.call, mode == "apply"

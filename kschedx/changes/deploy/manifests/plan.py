@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, Self
 
 from kschedx.base.record import Record, cached_property, field, replace
-from kschedx.base.words import agree, join_names
+from kschedx.base.words import inflect, join_names
 from kschedx.changes.deploy.accounting import made_secrets, may_make_objects
 from kschedx.changes.deploy.contents import contents_after, contents_before
 from kschedx.changes.deploy.helm.release_objects import UNSEEN_IN_RELEASES, objects_of_release
@@ -36,7 +36,7 @@ from kschedx.model.ecosystem.deploy_tools import (
     DeployTool,
     release_of,
 )
-from kschedx.model.ecosystem.tool_options import ARGO_CD_HOOK, Option
+from kschedx.model.ecosystem.tool_options import ARGO_CD_HOOK, ToolOption
 from kschedx.model.snapshot.admission.field_owners import FieldOwners, deployer_of, field_owners
 from kschedx.model.snapshot.admission.object_options import ObjectOptions
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
@@ -48,7 +48,7 @@ from kschedx.model.snapshot.files.unrendered import Unrendered
 from kschedx.model.snapshot.kinds import APPLIED, BY_TYPE, OPERATED, ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Contents, Snapshot, key_of
 from kschedx.replay.apiserver.apply import Method
-from kschedx.replay.apiserver.corrections import Correction, corrected
+from kschedx.replay.apiserver.corrections import FieldCorrection, corrected
 from kschedx.replay.apiserver.server import PROTECTED_NAMESPACES
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.controllers.statefulset_claims import claims_deleted_with
@@ -135,7 +135,7 @@ class ApplyPlan(Record, dict=True):
     pruned_unread: tuple[Write, ...] = ()
     """The deletions of objects that only the base shows, such as Secrets and routes."""
 
-    def corrected(self, corrections: Sequence[Correction]) -> ApplyPlan:
+    def corrected(self, corrections: Sequence[FieldCorrection]) -> ApplyPlan:
         """Return the delivery with other values in some manifests, and without some deletions."""
         documents, kept = self.manifests.documents, {c.name for c in corrections if not c.path}
         names = {each.name for each in corrections if each.path}
@@ -172,7 +172,9 @@ class ApplyPlan(Record, dict=True):
             shown = self.release.deploy_tool
         return declared or shown
 
-    def application_option(self, name: ObjectName, *options: Option | None) -> Option | None:
+    def application_option(
+        self, name: ObjectName, *options: ToolOption | None
+    ) -> ToolOption | None:
         """Return the first of these options that an object's Application has when it prunes."""
         words = self.base.deployer(name.parts).options_at_pruning if self.base else ()
         return next((option for option in options if option and option.word in words), None)
@@ -274,7 +276,8 @@ class ApplyPlan(Record, dict=True):
         """Yield a note on namespaces that only an option such as Helm's would create."""
         if missing := self._missing_namespaces - {n.namespace for n in self.without_namespace}:
             yield (
-                f"namespace {join_names(sorted(missing))} {agree(len(missing), 'does', 'do')} not "
+                f"namespace {join_names(sorted(missing))} "
+                f"{inflect(len(missing), 'does', 'do')} not "
                 "exist, and the check assumes that an option such as --create-namespace is given"
             )
 
@@ -314,7 +317,7 @@ class ApplyPlan(Record, dict=True):
         yield from (reload_note(t.shown, t.reload) for t in self.targets if t.reload)
         if names := list(map(str, self.seem_unchanged)):
             yield (
-                f"{join_names(names)} {agree(len(names), 'does', 'do')} not roll out: kschedx "
+                f"{join_names(names)} {inflect(len(names), 'does', 'do')} not roll out: kschedx "
                 "keeps no environment variables, commands or probes, so only --base shows a change "
                 "of them"
             )

@@ -45,10 +45,10 @@ from kschedx.model.api.workloads.workload import Rollable, Workload, runs_to_com
 from kschedx.model.cluster.mutations.new_pod import admit_pod, next_pod_of
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.placement import HOSTNAME, ZONE
-from kschedx.model.cluster.pod_creation import CreationRefusal, refusals
+from kschedx.model.cluster.pod_creation import CreationRefusal, creation_refusals
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.start_obstacles import StartObstacle
-from kschedx.model.cluster.workload import jobs_of, state_of
+from kschedx.model.cluster.workload import jobs_of, workload_state
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.defaults import apply_defaults
@@ -201,7 +201,7 @@ class SimulatedApply(Record, dict=True):
         if isinstance(item, Workload) and refusal is not None:
             admission = Admission(self.with_non_workloads, self.control_plane.server)
             for pod in item.named_pods:
-                why = refusals(next_pod_of(item, admission, pod.template), admission, item)
+                why = creation_refusals(next_pod_of(item, admission, pod.template), admission, item)
                 if any(each.message == refusal.message for each in why):
                     yield pod.name
 
@@ -305,7 +305,7 @@ def _refusals_of(
         yield from plane.refusals.of(item, admission, reporter)
         return
     if target.workload is not None and not target.why_not_simulated:
-        causes = state_of(cluster, target.workload, admission.server).not_created
+        causes = workload_state(cluster, target.workload, admission.server).not_created
         yield from (cause for cause in causes if isinstance(cause, CreationRefusal))
     yield from filter(None, [plane.refusals.reported(reporter, item, cluster)])
 

@@ -13,7 +13,7 @@ from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
 from kschedx.model.api.served_kinds import served_kinds
 from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass
-from kschedx.model.api.validation import Fault
+from kschedx.model.api.validation import ValidationFault
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import UNKNOWN, DeployTool
 from kschedx.model.snapshot.admission.field_owners import (
@@ -197,7 +197,7 @@ class Sync(Record, dict=True):
             method = replace(method, sent_as=self._senders.method_for(manifest, old, method))
         if not self.manifests.hook_rules.deletes_first(item):
             write = server.apply(named, method, last.value if last else None)
-            is_fixed = any(each.fault is Fault.COMBINATION for each in write.refusals)
+            is_fixed = any(each.fault is ValidationFault.COMBINATION for each in write.refusals)
             if not (options.has(tool.force) and (is_fixed or method.replaces)):
                 return write
         with suppress(RefusedError):  # such as the namespace default

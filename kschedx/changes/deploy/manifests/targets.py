@@ -19,7 +19,7 @@ from kschedx.changes.deploy.target import (
 )
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.validation import Fault
+from kschedx.model.api.validation import ValidationFault
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import (
     Scalable,
@@ -111,7 +111,7 @@ def _target(manifest: Object, sync: Sync) -> Target:
     if write is None and before is not None:
         return Target(before, before, name, place, SAME)
     problems = write.refusals if write else []
-    refused = tuple(each for each in problems if each.fault is Fault.COMBINATION)
+    refused = tuple(each for each in problems if each.fault is ValidationFault.COMBINATION)
     if write is None or write.old is None or before is None:
         item = apply_defaults(manifest, sync.release)
         if isinstance(item, Workload) and write and isinstance(write.new, Workload):
@@ -119,7 +119,7 @@ def _target(manifest: Object, sync: Sync) -> Target:
         return Target(item, None, name, place, NEW, refused, replaces=before)
     keeps_pods = runs_to_completion(before) and (problems or isinstance(before, Pod))
     item = write.item if write.changes_spec and not keeps_pods else before
-    stops = any(each.fault is Fault.CONFLICT for each in problems)
+    stops = any(each.fault is ValidationFault.CONFLICT for each in problems)
     return Target(
         item,
         before,

@@ -37,12 +37,12 @@ from kschedx.model.api.workloads.named_pod import NamedPod
 from kschedx.model.api.workloads.named_pods import NamedPods
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.cluster.operated.additions import overriding_fields, unknown_additions
-from kschedx.model.cluster.operated.places import Place
+from kschedx.model.cluster.operated.places import ResourcePart
 from kschedx.model.cluster.operated.pod_requests import invalid_fields, refused_request
 from kschedx.model.cluster.operated.pod_sets import PodSet
-from kschedx.model.cluster.operated.run_pods import STAGES, Stage, overcommitted_machine
+from kschedx.model.cluster.operated.run_pods import STAGES, RunStage, overcommitted_machine
 from kschedx.model.cluster.operators import Operated, operators_of_pod
-from kschedx.model.cluster.ownership import Owner, controllers
+from kschedx.model.cluster.ownership import Owner, controller_chain
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.operators import NO_SCALE_DOWN, SPREAD
 from kschedx.model.ecosystem.pod_replacement import PARTS
@@ -150,7 +150,7 @@ class _Planner:
 
     def _children(self, item: CustomResource) -> Iterator[Operated]:
         """Yield the resources that own pods for this one, such as a RayJob's RayCluster."""
-        if child := Place(item).rules.child:
+        if child := ResourcePart(item).rules.child:
             name = re.compile(re.escape(item.name) + child[2])
             for namespace, top in self._pods:
                 is_child = isinstance(top, Operated) and (top.group, top.kind) == child[:2]
@@ -167,8 +167,8 @@ class _Planner:
             return change
         parts = list(STAGES[item.group, item.kind](item))
         left_out = list(dict.fromkeys(part for part in parts if isinstance(part, str)))
-        different: dict[str, Stage] = {}
-        for stage in (part for part in parts if isinstance(part, Stage) and part.pods.replicas):
+        different: dict[str, RunStage] = {}
+        for stage in (part for part in parts if isinstance(part, RunStage) and part.pods.replicas):
             different.setdefault(repr((stage.pods.spec, stage.doubt)), stage)
         if len(different) > MAX_STAGES:
             left_out.append(f"only {MAX_STAGES} of its different pods were simulated")
@@ -177,7 +177,7 @@ class _Planner:
         more = f" (and {len(left_out) - 1} more)" if left_out[1:] else ""
         return replace(change, stages=stages, gap="".join(left_out[:1]) + more)
 
-    def _planned(self, change: ResourceChange, empty: NamedPods, stage: Stage) -> PlannedStage:
+    def _planned(self, change: ResourceChange, empty: NamedPods, stage: RunStage) -> PlannedStage:
         def planned(pods: PodSet) -> ResourceChange:
             return self._without_rollout(change, empty, (), {}, [pods])
 
@@ -311,7 +311,9 @@ class _Planner:
             sizes[pod_set.role] += pod_set.replicas if nodes is None else len(nodes)
             templates = [PodTemplate(metadata=pod.metadata, spec=pod.spec) for pod in members]
             if any(changed_template(each, old, pod_set) != each for each in templates):
-                gone = (item for pod in members for item in (pod, *controllers(pod, self._cluster)))
+                gone = (
+                    item for pod in members for item in (pod, *controller_chain(pod, self._cluster))
+                )
                 change = replace(change, deleted=(*change.deleted, *gone))
                 members = []
             elif nodes is None and old is not None and pod_set.replicas <= old.replicas and members:

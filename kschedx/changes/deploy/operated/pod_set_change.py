@@ -10,7 +10,7 @@ from kschedx.base.record import replace
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
 from kschedx.model.api.pod_fields import Trait, fields_with, fields_without
-from kschedx.model.api.quantity import nano
+from kschedx.model.api.quantity import to_nano
 from kschedx.model.cluster.operated.places import ResourceField
 from kschedx.model.cluster.operated.pod_sets import (
     REQUIRED,
@@ -183,7 +183,7 @@ def _amounts(container: Plain) -> dict[tuple[str, str], int]:
     requests = limits | (value_at(container, "resources.requests") or {})
     sides = {"requests": requests, "limits": limits}
     return {
-        (side, name): nano(amounts[name]) for side, amounts in sides.items() for name in amounts
+        (side, name): to_nano(amounts[name]) for side, amounts in sides.items() for name in amounts
     }
 
 

@@ -17,7 +17,7 @@ from kschedx.model.cluster.daemon_pods import (
     target_node_of,
 )
 from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.operated.places import Place, places_of
+from kschedx.model.cluster.operated.places import ResourcePart, places_of
 from kschedx.model.cluster.operated.pod_sets import PodSet, placement_in, pod_set
 from kschedx.model.cluster.operators import Operated, whole_resource
 from kschedx.model.cluster.placement import HOSTNAME
@@ -58,7 +58,7 @@ def tied_nodes(
     place, nodes = pods.place, sorted(cluster.all(Node).values(), key=lambda node: node.name)
     on_disks = place.rules.tied_to == "disks"
     if on_disks:  # Rook skips the nodes that are not fit for an OSD, and leaves their OSDs alone
-        places = (Place(place.resource, place.rules.shared_part), *pods.inherited, place)
+        places = (ResourcePart(place.resource, place.rules.shared_part), *pods.inherited, place)
         pods = replace(pods, spec=placement_in(places, {}))
         nodes = [node for node in nodes if not node.spec.unschedulable]
     if place.field == STORAGE_NODES:

@@ -6,15 +6,15 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
 from kschedx.base.record import Record, field
-from kschedx.base.words import few_names, join_names
+from kschedx.base.words import join_few_names, join_names
 from kschedx.changes.deploy.target import CHANGED, NEW, SAME, Target, WorkloadDifference
-from kschedx.changes.verdicts.origin import Suspect
+from kschedx.changes.verdicts.origin import SuspectField
 from kschedx.model.api.meta import Object
 from kschedx.model.api.validation import InvalidField
 from kschedx.model.api.workloads.named_pods import NamedPods
-from kschedx.model.cluster.operated.places import Place, ResourceField
+from kschedx.model.cluster.operated.places import ResourceField, ResourcePart
 from kschedx.model.cluster.operated.pod_sets import PodSet
-from kschedx.model.cluster.operated.run_pods import Stage
+from kschedx.model.cluster.operated.run_pods import RunStage
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.operators import REPLICAS
 from kschedx.model.snapshot.custom_resources import CustomResource
@@ -103,7 +103,9 @@ class ResourceChange(Record):
         ):
             yield item, change
 
-    def translate(self, suspects: Iterable[Suspect], waiting: Iterable[str]) -> tuple[Suspect, ...]:
+    def translate(
+        self, suspects: Iterable[SuspectField], waiting: Iterable[str]
+    ) -> tuple[SuspectField, ...]:
         """Return the resource's fields for the fields of a pod.
 
         `waiting` names pods without a node.
@@ -119,23 +121,23 @@ class ResourceChange(Record):
         return (*fields, *map(_as_suspect, self.triggers))
 
 
-def _translated(suspect: Suspect, pods: PodSet) -> Iterable[Suspect]:
+def _translated(suspect: SuspectField, pods: PodSet) -> Iterable[SuspectField]:
     if suspect.in_pod:
         return map(_as_suspect, pods.translate(suspect.path))
     return map(_as_suspect, pods.fields(REPLICAS)) if suspect.path[-1] == REPLICAS else (suspect,)
 
 
-def _as_suspect(resource_field: ResourceField) -> Suspect:
+def _as_suspect(resource_field: ResourceField) -> SuspectField:
     steps = (
         step for step in resource_field.path if not (isinstance(step, str) and step.isdecimal())
     )
-    return Suspect(("spec", *steps), object=ObjectName.of(resource_field.resource))
+    return SuspectField(("spec", *steps), object=ObjectName.of(resource_field.resource))
 
 
 class PlannedStage(Record):
     """A stage of a run, with its pods as a workload."""
 
-    stage: Stage
+    stage: RunStage
     change: ResourceChange
     best_case: ResourceChange | None
 
@@ -145,7 +147,9 @@ def limits(changes: Sequence[ResourceChange], failing: Collection[ObjectName]) -
     if read := [str(change.shown) for change in changes if change.is_rolled_by_source]:
         yield f"the rollout of {join_names(read)} is known only from the operator's source"
     for change in (each for each in changes if each.removed):
-        yield f"the removal of {few_names(change.removed)} from {change.shown} is not simulated"
+        yield (
+            f"the removal of {join_few_names(change.removed)} from {change.shown} is not simulated"
+        )
     changes = [change for change in changes if change.shown not in failing]
     for change in (each for each in changes if each.suspension):
         yield (
@@ -157,7 +161,7 @@ def limits(changes: Sequence[ResourceChange], failing: Collection[ObjectName]) -
         yield f"for {names}, volumes and whatever the operator adds to the pods are not checked"
     left_out: dict[str, list[str]] = {}
     for change in new:
-        if what := Place(change.written[0]).rules.left_out:
+        if what := ResourcePart(change.written[0]).rules.left_out:
             left_out.setdefault(what, []).append(str(change.shown))
     for what, owners in left_out.items():
         yield f"also not checked for {join_names(owners)}: {what}"

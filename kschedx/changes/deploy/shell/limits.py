@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.changes.deploy.errors import UnreadableError
 
 MAX_SCRIPT_BYTES: Final = 1 << 20
@@ -30,7 +30,7 @@ class Counted:
 
     def add(self, count: int = 1) -> None:
         """Count more. Raises TooLargeError."""
-        charge(Units.WORD_EXPANDED)
+        charge_work(Units.WORD_EXPANDED)
         self._left -= count
         if self._left < 0:
             raise TooLargeError(self._problem)

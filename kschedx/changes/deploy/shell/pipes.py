@@ -7,7 +7,7 @@ from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.changes.deploy.errors import ShellError
-from kschedx.changes.deploy.kubectl.flags import Call, flags_in, parse_call
+from kschedx.changes.deploy.kubectl.flags import KubectlCall, flags_in, parse_call
 from kschedx.changes.deploy.kubectl.generators import printed_manifest
 from kschedx.changes.deploy.shell.limits import Counted
 from kschedx.changes.deploy.shell.programs import (
@@ -60,7 +60,7 @@ def parse_xargs(words: Sequence[str]) -> Xargs:
     start = next((n for n, word in enumerate(words) if program_of([word]) in READ_PROGRAMS), None)
     if start is None:
         raise error
-    call = Call("xargs", (), flags_in(words[:start], _XARGS_FLAGS, strict=True))
+    call = KubectlCall("xargs", (), flags_in(words[:start], _XARGS_FLAGS, strict=True))
     placeholder = call.text("placeholder")
     most = call.number("max-args", 1)
     if "" in call.flags or most < 1 or (placeholder and most > 1):

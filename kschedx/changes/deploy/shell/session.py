@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from typing import ParamSpec, TypeVar
 
 from kschedx.base.errors import KschedxError
-from kschedx.changes.deploy.commands import Command, Report, Runner
+from kschedx.changes.deploy.commands import Command, KnownResult, Runner
 from kschedx.changes.deploy.errors import NoObjectError, ShellError
 from kschedx.changes.deploy.kubectl.flags import leading_arguments, parse_call
 from kschedx.changes.deploy.kubectl.query import Query, parse_query
@@ -96,7 +96,7 @@ class ShellSession:
         text, errors = self.attempt(query.answer, self._runner.server().snapshot) or (UNKNOWN, [])
         notes = [] if text.strip() or errors else [f"in line {line}, kubectl get prints nothing"]
         request = Request(refusals=list(errors), notes=notes)
-        command = Report(line=line, verb="get", without_effect=ONLY_READS, request=request)
+        command = KnownResult(line=line, verb="get", without_effect=ONLY_READS, request=request)
         return text, self._runner.run(command)
 
     def _carry_out(self, command: Command) -> bool:
@@ -130,7 +130,7 @@ class ShellSession:
                 error.message, "kubectl get has printed no name for it", "no-such-object"
             )
             request = Request(refusals=[refusal])
-            return [Report(line=line.number, verb=parse_call(arguments).verb, request=request)]
+            return [KnownResult(line=line.number, verb=parse_call(arguments).verb, request=request)]
 
 
 def has_unknown(line: Line) -> bool:

@@ -5,10 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.base.words import agree, few_names, format_count, format_range, noun_and_names
-from kschedx.changes.verdicts.assessment import Assessment
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic, would
+from kschedx.base.words import format_count, format_range, inflect, join_few_names, noun_and_names
 from kschedx.changes.detection.next_restart import weight_of
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.missing_pods import (
@@ -18,7 +15,10 @@ from kschedx.changes.scenarios.missing_pods import (
     why_undecided,
 )
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
-from kschedx.diagnosis.rows.effects import workload_name
+from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic, certainty_verb
+from kschedx.diagnosis.rows.effects import effect_workload_name
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.workloads.workload import PodOwner, Rollable, Workload
 from kschedx.model.cluster.claims import exclusive_claims
@@ -31,7 +31,7 @@ from kschedx.model.cluster.scalers import scaler_of
 from kschedx.model.snapshot.kinds import BY_TYPE, OPERATED
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.effect import BARE_POD, Effect
-from kschedx.replay.simulate.effect_reader import budgets_left_broken, pods_under
+from kschedx.replay.simulate.effect_reader import active_pods_of, budgets_left_broken
 from kschedx.replay.simulate.events import Disruption
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
@@ -124,7 +124,7 @@ def workload_risks(world: World, effects: Iterable[Effect]) -> Iterator[Risk]:
 
 def preemptors_of(victim: Owner, world: World) -> list[LivePod]:
     """Return the pods that have preempted those of a workload, as they were while they waited."""
-    keys = {live.key for live in pods_under(victim, world.initial.store)}
+    keys = {live.key for live in active_pods_of(victim, world.initial.store)}
     preemptions = (event for event in world.events if event.code == "preempts")
     return [event.pod for event in preemptions if keys.intersection(event.facts["victims"])]
 
@@ -156,7 +156,7 @@ class _Touched(Record, dict=True):
     @cached_property
     def _pods(self) -> list[LivePod]:
         """The workload's pods before the change."""
-        return pods_under(self.effect.owner, self.world.initial.store)
+        return active_pods_of(self.effect.owner, self.world.initial.store)
 
     @property
     def _item(self) -> Workload | None:
@@ -166,7 +166,7 @@ class _Touched(Record, dict=True):
         self, code: RiskCode, what: str, note: str, cause: str = "", *, is_certain: bool = True
     ) -> Risk:
         effect = self.effect
-        clause = f"{workload_name(effect)} {would(is_certain=is_certain)} {what}"
+        clause = f"{effect_workload_name(effect)} {certainty_verb(is_certain=is_certain)} {what}"
         is_down = effect.ends_down if code is RiskCode.LOSS else effect.goes_down
         is_partly_lost = code is RiskCode.LOSS and not is_down
         breaks_budget = is_partly_lost and any(budgets_left_broken(self.world, effect.owner))
@@ -276,7 +276,7 @@ class _Touched(Record, dict=True):
                 yield self._risk(RiskCode.REMOVED, "be deleted", "deleted", cause)
         elif item.one_per_node:
             if nodes := self._abandoned_nodes():
-                where = agree(len(nodes), nodes[0], f"{len(nodes)} nodes")
+                where = inflect(len(nodes), nodes[0], f"{len(nodes)} nodes")
                 exclusion = why_excluded(item, self.world.cluster.nodes[nodes[0]])
                 cause = f"it {exclusion[0]}" if exclusion else ""
                 if Disruption.TAINTED in effect.disruptions:
@@ -299,7 +299,8 @@ class _Touched(Record, dict=True):
         if effect.is_short:
             return []
         served = {
-            live.node or target_node_of(live.pod) for live in pods_under(effect.owner, world.store)
+            live.node or target_node_of(live.pod)
+            for live in active_pods_of(effect.owner, world.store)
         }
         had = {live.node for live in self._pods if live.ready}
         left = (name for name in had - served if name in world.cluster.nodes)
@@ -344,7 +345,7 @@ class _Touched(Record, dict=True):
 
 
 def _where_they_run(ready: Sequence[LivePod], total: int) -> str:
-    nodes = few_names(sorted({live.node for live in ready}))
+    nodes = join_few_names(sorted({live.node for live in ready}))
     pod = "pod" if len(ready) == total else "Ready pod"
     which = {1: f"its only {pod} runs", 2: f"both of its {pod}s run"}
     return f"{which.get(len(ready), f'all its {pod}s run')} on {nodes}"

@@ -7,10 +7,8 @@ from collections.abc import Callable, Collection, Iterator
 from typing import Final
 
 from kschedx.base.record import Record
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.deploy.target import CHANGED, SAME, Target, template_pod
-from kschedx.changes.verdicts.origin import RiskOrigin, Suspect
-from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
 from kschedx.changes.detection.facts import BudgetNeverAllows, BudgetOverJobs, UndrainableNode
 from kschedx.changes.detection.pod_counts import part_of
 from kschedx.changes.detection.result import ChangeResult
@@ -22,6 +20,8 @@ from kschedx.changes.scenarios.drain.maintenance import Maintenance
 from kschedx.changes.scenarios.drain.report import BlockedPod, DrainOutcome, DrainRun
 from kschedx.changes.scenarios.drain.variants import may_be_lifted
 from kschedx.changes.scenarios.summary import Summary
+from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
+from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
@@ -30,8 +30,8 @@ from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import Scalable, Workload
 from kschedx.model.cluster.budgets import (
     BudgetIndex,
+    budget_health,
     format_budget_limit,
-    health,
     never_allows,
     written_budgets,
 )
@@ -65,7 +65,7 @@ class _Budget(Record):
         return sum(map(replicas_of, self.workloads))
 
     @property
-    def suspects(self) -> tuple[Suspect, ...]:
+    def suspects(self) -> tuple[SuspectField, ...]:
         """The manifest fields to blame for the blocked drain.
 
         They are `maxUnavailable` and `minAvailable` if the risk is about the PodDisruptionBudget
@@ -118,7 +118,7 @@ def _written_budgets(change: ChangeResult) -> set[str]:
 
 
 def _never_allowing(budget: _Budget) -> RiskOrigin:
-    workloads = few_names([str(ObjectName.of(item)) for item in budget.workloads])
+    workloads = join_few_names([str(ObjectName.of(item)) for item in budget.workloads])
     limit, pods = format_budget_limit(budget.item.spec), format_count(budget.pods, "pod")
     return RiskOrigin(
         budget.subject,
@@ -165,7 +165,7 @@ def _budgets_over_jobs(change: ChangeResult, in_manifests: Collection[str]) -> I
             yield RiskOrigin(
                 budget if is_in_manifests else names[0],
                 f"{budget} would block drains",
-                f"it also selects the pods of {few_names(sorted(map(str, names)))}",
+                f"it also selects the pods of {join_few_names(sorted(map(str, names)))}",
                 (Row(Label.WHY, f"with {format_budget_limit(spec)}, it {why}"),),
                 facts=BudgetOverJobs(budgets[key]),
                 suspects=at("spec.selector") if is_in_manifests else (),
@@ -184,12 +184,12 @@ def _blocked_nodes(budget: _Budget, drains: _Drains) -> Iterator[RiskOrigin]:
     worst = max(blocked, key=lambda node: (len(blocked[node]), node))
     lines = [
         f"{node}: {part_of(len(stay), pods_by_node[node], 'pod')} "
-        f"{agree(len(stay), 'stays', 'stay')}"
+        f"{inflect(len(stay), 'stays', 'stay')}"
         for node, stay in sorted(blocked.items())
     ]
     summary = drains.summaries[worst]
     reasons = blocked[worst][0].message, *drains.run(worst).held_by
-    nodes = few_names([worst, *sorted(blocked.keys() - {worst})])
+    nodes = join_few_names([worst, *sorted(blocked.keys() - {worst})])
     yield RiskOrigin(
         budget.subject,
         f"{budget.subject} would block the drain of {nodes}",
@@ -273,7 +273,7 @@ class _Drains:
         """Count a budget's pods on each node that has more than it lets go at once."""
         state = self._plane.initial_state(self._cluster())
         pods = [live for live in state.covered_pods(key_of(budget)) if live.node and live.active]
-        allowed = health(budget.spec, sum(live.ready for live in pods), wanted).allowed
+        allowed = budget_health(budget.spec, sum(live.ready for live in pods), wanted).allowed
         if any(is_one_per_node(p.pod) or len(state.budgets.of(p.pod)) > 1 for p in pods):
             allowed = 0  # the API server refuses every eviction, whatever the numbers say
         nodes = state.cluster.nodes  # a pod can outlive its node

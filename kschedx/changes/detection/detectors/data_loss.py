@@ -4,13 +4,13 @@ from collections.abc import Iterator, Sequence
 from typing import TypeVar
 
 from kschedx.base.record import replace
-from kschedx.base.words import agree, join_names, noun_and_names
+from kschedx.base.words import inflect, join_names, noun_and_names
 from kschedx.changes.deploy.manifests.sync import recreated_claims
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import DRAIN, Risk, RiskCode, RiskTopic
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import ClaimsNotRetained, ForcedClaim, PrunedClaim
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import DRAIN, Risk, RiskCode, RiskTopic
 from kschedx.diagnosis.rows.losses import lost_claim_rows
 from kschedx.model.api.meta import Object
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
@@ -119,10 +119,10 @@ def _of_set(
     follows_policy = len(without_pod) < len(claims)
     reason = f"its policy {policy} is Delete"
     if not follows_policy:
-        reason = f"it is still {agree(len(claims), 'its', 'their')} owner"
+        reason = f"it is still {inflect(len(claims), 'its', 'their')} owner"
     return RiskOrigin(
         name,
-        f"{name} would lose its {agree(len(claims), 'claim', 'claims')} {names}",
+        f"{name} would lose its {inflect(len(claims), 'claim', 'claims')} {names}",
         f"{reason}, and {_fate(claims, before)}",
         facts=ClaimsNotRetained(policy if follows_policy else "", without_pod),
         suspects=suspects.at("spec.replicas"),

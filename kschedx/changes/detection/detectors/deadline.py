@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator
 
-from kschedx.changes.verdicts.risk import DRAIN, Risk, RiskCode
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.report import DrainOutcome
+from kschedx.changes.verdicts.risk import DRAIN, Risk, RiskCode
 from kschedx.model.cluster.clock import (
     CONTROLLER_SECONDS,
     format_age,

@@ -6,26 +6,26 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from kschedx.base.record import replace
-from kschedx.base.words import spellings
+from kschedx.base.words import kind_spellings
 from kschedx.changes.deploy.accounting import short_name
 from kschedx.changes.deploy.kind_roles import admitted_resources
-from kschedx.changes.verdicts.origin import OF_INPUT, RiskOrigin
-from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.changes.detection.failed_starts import doubt_code, start_origin
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.report import DrainOutcome
 from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS
 from kschedx.changes.scenarios.missing_pods import why_undecided
-from kschedx.changes.scenarios.summary import ENDLESS, undecided, unread_budgets
-from kschedx.diagnosis.rows.effects import workload_name
+from kschedx.changes.scenarios.summary import ENDLESS, undecided_summary, unread_budgets
+from kschedx.changes.verdicts.origin import OF_INPUT, RiskOrigin
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
+from kschedx.diagnosis.rows.effects import effect_workload_name
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.workload import Rollable
 from kschedx.model.cluster.missing_facts import unseen_pods
 from kschedx.model.cluster.ownership import Owner, pods_of
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.start_obstacles import StartObstacle
-from kschedx.replay.simulate.effect import harmed_in
-from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.effect import harmed_effects
+from kschedx.replay.simulate.effect_reader import active_pods_of
 
 if TYPE_CHECKING:
     from kschedx.changes.deploy.command_results import CommandResult
@@ -72,7 +72,7 @@ def _after_new_webhooks(commands: Sequence[CommandResult]) -> Iterator[Doubt]:
     for command in commands:
         end = command.end
         for write in (*end.request.other_writes, *end.request.writes):
-            words = set(spellings(write.name.kind.partition(".")[0]))
+            words = set(kind_spellings(write.name.kind.partition(".")[0]))
             for hook in [name for name, resources in watched.items() if resources & words]:
                 del watched[hook]
                 message = f"{hook} may refuse {short_name(write.name)}"
@@ -95,7 +95,7 @@ def _of_simulation(change: ChangeResult) -> Iterator[Doubt]:
     world = change.world
     is_changed = not change.summaries and world.snapshot is not world.initial.snapshot
     if not world.settled or world.not_checked:
-        yield (undecided(world) if world.settled else ENDLESS).as_doubt
+        yield (undecided_summary(world) if world.settled else ENDLESS).as_doubt
     elif is_changed and (unseen := unseen_pods(world.snapshot)):
         yield Doubt(unseen, rows=(SAVE_ALL_PODS,), code=DoubtCode.NOT_READ)
 
@@ -110,7 +110,7 @@ def _of_missing_pods(change: ChangeResult) -> Iterator[Doubt]:
         item = first.workloads.get(owner)
         if not isinstance(item, Rollable) or not (stated := item.ready_in_status):
             continue
-        seen, named = len(pods_under(owner, first)), len(pods_of(cluster, item))
+        seen, named = len(active_pods_of(owner, first)), len(pods_of(cluster, item))
         if seen < stated and (seen < named or not (seen and cluster.complete)):
             lacks = (
                 "the ReplicaSets of"
@@ -129,11 +129,11 @@ def _of_effects(change: ChangeResult) -> Iterator[Doubt]:
         if effect.is_subject and effect.owner not in change.summaries:
             why = why or why_undecided(world, effect.owner)
         if why and effect.owner not in world.starts.doubts:
-            message = f"{workload_name(effect)} may not get its pods: {why}"
+            message = f"{effect_workload_name(effect)} may not get its pods: {why}"
             yield Doubt(message, is_failure or effect.is_subject)
     is_forbidden = PodDisruptionBudget.kind_name in world.snapshot.unread
     if not world.snapshot.read(PodDisruptionBudget) and any(
         e.dips and not e.goes_down and (e.is_bystander or is_forbidden) for e in change.effects
     ):
-        is_about_outcome = is_failure and bool(harmed_in(change.effects))
+        is_about_outcome = is_failure and bool(harmed_effects(change.effects))
         yield replace(unread_budgets(world), is_about_outcome=is_about_outcome)

@@ -3,11 +3,11 @@
 from collections.abc import Iterator, Sequence
 
 from kschedx.changes.deploy.target import Target, image_repositories
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import KnownCorrection
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
 from kschedx.model.api.meta import Object
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.workload import Rollable

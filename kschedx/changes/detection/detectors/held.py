@@ -4,9 +4,9 @@ from collections.abc import Iterator
 
 from kschedx.base.record import replace
 from kschedx.base.words import format_count
-from kschedx.changes.verdicts.risk import ChangeOutcome, Risk, RiskCode
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.changes.verdicts.risk import ChangeOutcome, Risk, RiskCode
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:

@@ -4,11 +4,11 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from kschedx.base.record import replace
-from kschedx.base.words import few_names, format_count, join_all
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import Issue, Risk, RiskCode, RiskTopic, would
+from kschedx.base.words import format_count, join_all, join_few_names
 from kschedx.changes.detection.facts import LostNamespaces, NamespaceDeletion
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import Issue, Risk, RiskCode, RiskTopic, certainty_verb
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
@@ -98,9 +98,9 @@ def _deleted(writes: Sequence[Write], before: Snapshot) -> list[ObjectName]:
     return sorted({ObjectName.of(each) for each in old if not each.metadata.deletion_timestamp})
 
 
-def namespaces_in_words(names: Sequence[ObjectName]) -> str:
+def describe_namespaces(names: Sequence[ObjectName]) -> str:
     """Return the names with their noun."""
-    return few_names(list(map(str, names)))
+    return join_few_names(list(map(str, names)))
 
 
 def _clause(names: Sequence[ObjectName], before: Snapshot, *, is_certain: bool = True) -> str:
@@ -108,8 +108,8 @@ def _clause(names: Sequence[ObjectName], before: Snapshot, *, is_certain: bool =
     counts = Counter(noun for name in names for noun in _contents(name.name, before))
     known = [format_count(count, noun) for noun, count in counts.items()]
     rest = f"{'all else' if known else 'everything'} in {'them' if names[1:] else 'it'}"
-    verb = would(is_certain=is_certain)
-    return f"{namespaces_in_words(names)} {verb} be deleted, with {join_all([*known, rest])}"
+    verb = certainty_verb(is_certain=is_certain)
+    return f"{describe_namespaces(names)} {verb} be deleted, with {join_all([*known, rest])}"
 
 
 def _contents(namespace: str, cluster: Snapshot) -> Iterator[str]:

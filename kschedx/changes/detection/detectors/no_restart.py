@@ -5,12 +5,12 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.target import SAME
-from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
-from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.next_restart import Restart, weight_of
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.summary import Summary
+from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
+from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
 from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.snapshot.admission.admit import Admission

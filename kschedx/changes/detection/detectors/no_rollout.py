@@ -9,8 +9,6 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.target import SAME, Target
-from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin, Suspect
-from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskTopic
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.rollout_result import AssessedRollout, RolloutResult
 from kschedx.changes.detection.suspects import STRATEGY
@@ -18,8 +16,10 @@ from kschedx.changes.scenarios.pending_pod import pending_summary, with_autoscal
 from kschedx.changes.scenarios.rollout.change import RESTARTED, differences
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.scenarios.summary import Summary
+from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin, SuspectField
+from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskTopic
 from kschedx.diagnosis.explain.autoscaling.simulated import scale_up_in, why_scale_up_is_unknown
-from kschedx.diagnosis.explain.evidence import plain_evidence
+from kschedx.diagnosis.explain.evidence import evidence_without_autoscaler
 from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import Object
@@ -37,7 +37,7 @@ from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.kinds import BY_TYPE, WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.engine.scheduler import Scheduler
-from kschedx.replay.simulate.placing import any_node
+from kschedx.replay.simulate.placing import find_fitting_node
 from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.run import Result
 from kschedx.replay.simulate.world import World
@@ -105,7 +105,9 @@ def _next_rollout(
         or _gets_other_additions(change, target)
     )
     if is_simulated:
-        now = RolloutResult.alone(Rollout(change.plane, start.snapshot, steps), change.detect)
+        now = RolloutResult.assess_alone(
+            Rollout(change.plane, start.snapshot, steps), change.detect
+        )
         obstacle = _summary(now) if now.outcome.finding and not now.needs_recovery else None
     else:  # the same answer without a simulation
         obstacle = _why_no_extra_pod(start.world, change.plane.scheduler, target)
@@ -120,7 +122,9 @@ def _next_rollout(
     alone = None
     if change.options.explains:  # the trial of a fix needs no cause
         rollout = Rollout(change.plane, _without_other_workloads(start, target.owner), steps)
-        alone = RolloutResult.alone(rollout, change.detect, undo=is_apply and change.options.undo)
+        alone = RolloutResult.assess_alone(
+            rollout, change.detect, undo=is_apply and change.options.undo
+        )
     never_rolls = alone and alone.outcome is RolloutOutcome.DEADLOCK
     topic = RiskTopic.NEVER_ROLLS if never_rolls else RiskTopic.MAY_STOP
     headline = f"in today's cluster, the next rollout of {name} would get stuck"
@@ -190,12 +194,14 @@ def _stopped_by_quota(change: ChangeResult, target: Target) -> Iterator[Risk]:
         refusal_reason(refusal),
         (*refusal_rows(refusal), *([_SURGE] if is_for_surge else [])),
         "Its pods keep running.",
-        suspects=(Suspect(("spec", "hard", refusal.resource), object=quota),),
+        suspects=(SuspectField(("spec", "hard", refusal.resource), object=quota),),
         about=NEXT_ROLLOUT,
         refusal=refusal,
     )
     if change.placement is not None and change.options.explains:
-        origin = replace(origin, facts=AssessedRollout(RolloutResult.alone(rollout, change.detect)))
+        origin = replace(
+            origin, facts=AssessedRollout(RolloutResult.assess_alone(rollout, change.detect))
+        )
     yield Risk.of(RiskCode.NO_ROLLOUT, RiskTopic.MAY_STOP, origin)
 
 
@@ -285,11 +291,13 @@ def _why_no_extra_pod(world: World, scheduler: Scheduler, target: Target) -> Sum
         if refusal is not None:
             return Summary(refusal_reason(refusal), tuple(refusal_rows(refusal)))
         if scheduler.serves(view):
-            node = any_node(view, world.cluster, scheduler)
+            node = find_fitting_node(view, world.cluster, scheduler)
             new_node = None if node else scale_up_in(world, view.pod)
             if node or (new_node is not None and new_node.adds):
                 return None
-            evidence = replace(plain_evidence(scheduler, view.pod, world.cluster), planned=True)
+            evidence = replace(
+                evidence_without_autoscaler(scheduler, view.pod, world.cluster), planned=True
+            )
             return pending_summary(with_autoscaler(evidence, world), "one more pod")
     return None
 

@@ -3,16 +3,16 @@
 from collections.abc import Iterator, Mapping
 
 from kschedx.base.record import Record
-from kschedx.base.words import agree
+from kschedx.base.words import inflect
 from kschedx.changes.deploy.target import Target
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
 from kschedx.changes.detection.pod_counts import part_of
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.change import Change, Settle
-from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.failure import FailNodes
 from kschedx.replay.simulate.run import run
 
@@ -39,7 +39,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     for name, losses in by_workload.items():
         worst = max(losses, key=lambda loss: loss.unplaced)
         pods = part_of(worst.unplaced, worst.pods, "pod")
-        verb = agree(worst.unplaced, "fits", "fit")
+        verb = inflect(worst.unplaced, "fits", "fit")
         others = Row(Label.NODES, f"the loss of any of {len(losses)} nodes leaves pods Pending")
         origin = RiskOrigin(
             name,
@@ -71,7 +71,7 @@ def _losses(
     world = result.world
     for subject, target in on_node.items():
         effect = result.reader.effect(target.owner)
-        waiting = (live for live in pods_under(target.owner, world.store) if not live.node)
+        waiting = (live for live in active_pods_of(target.owner, world.store) if not live.node)
         unknown = sum(not world.scheduler.serves(live.view) for live in waiting)
         lost = effect.evicted.max
         yield subject, _Loss(node, lost, min(effect.unplaced - unknown, lost))

@@ -6,11 +6,11 @@ from typing import Final
 from kschedx.base.record import replace
 from kschedx.changes.deploy.reloads import changes_data, reloaded_by
 from kschedx.changes.deploy.target import CHANGED
-from kschedx.changes.verdicts.origin import POSSIBLE_ROLLOUT
-from kschedx.changes.verdicts.risk import ChangeOutcome, Issue, Risk, located, restated
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.rollout_result import RolloutResult
 from kschedx.changes.scenarios.rollout.capacity_proof import CapacityProof
+from kschedx.changes.verdicts.origin import POSSIBLE_ROLLOUT
+from kschedx.changes.verdicts.risk import ChangeOutcome, Issue, Risk, located, restated
 from kschedx.model.api.workloads.workload import Rollable
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
@@ -38,7 +38,7 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
             continue
         if not (item.paused or (proof.proves(item) and proof.stays_up(item))):
             rollout = Rollout(change.plane, after, [with_restart_annotation(item)])
-            found = RolloutResult.alone(rollout, change.detect).result.assessment
+            found = RolloutResult.assess_alone(rollout, change.detect).result.assessment
             issues: list[Issue] = [_as_possible(risk, condition) for risk in found.risks[:1]]
             issues += found.doubts[:1]
             for issue in issues:

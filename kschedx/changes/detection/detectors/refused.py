@@ -4,13 +4,20 @@ from collections.abc import Iterator, Sequence
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.request import RefusedWriteError
-from kschedx.changes.verdicts.risk import DRAIN, ChangeOutcome, Risk, RiskCode, RiskTopic, would
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION
 from kschedx.changes.scenarios.drain.report import DrainOutcome
+from kschedx.changes.verdicts.risk import (
+    DRAIN,
+    ChangeOutcome,
+    Risk,
+    RiskCode,
+    RiskTopic,
+    certainty_verb,
+)
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.workloads.workload import Rollable
 from kschedx.model.snapshot.snapshot import Source
@@ -22,7 +29,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     drain = change.drain
     if drain and (blocked := drain.first_blocked) and blocked[0].why in NEEDED_OPTION:
         is_certain = drain.outcome is DrainOutcome.STUCK
-        clause = f"{drain.subject} {would(is_certain=is_certain)} fail"
+        clause = f"{drain.subject} {certainty_verb(is_certain=is_certain)} fail"
         risk = Risk(RiskCode.REFUSED, None, clause, change.summaries[DRAIN].cause, is_certain)
         yield replace(
             risk, outcome=ChangeOutcome.STUCK, line=change.line_of_stuck_drain, part=DRAIN
@@ -62,7 +69,7 @@ def _still_changed(writes: Sequence[Write]) -> Iterator[Row]:
             names[_verb_for(write)].append(str(write.name))
         elif write.old is None and not (write.refusals or write.is_compared):
             names["writes"].append(str(write.name))  # the input does not say whether it exists
-    if clauses := [f"{verb} {few_names(each)}" for verb, each in names.items() if each]:
+    if clauses := [f"{verb} {join_few_names(each)}" for verb, each in names.items() if each]:
         yield Row(Label.NOTE, f"the command still {', and '.join(clauses)}")
 
 

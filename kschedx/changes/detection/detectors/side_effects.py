@@ -2,18 +2,18 @@
 
 from collections.abc import Iterator
 
-from kschedx.base.words import agree, noun_and_names
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import DRAIN, Risk, RiskCode, RiskTopic
+from kschedx.base.words import inflect, noun_and_names
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import DRAIN, Risk, RiskCode, RiskTopic
 from kschedx.diagnosis.explain.remark import ignored_fields_sentence
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import MEMORY, milli
+from kschedx.model.api.quantity import MEMORY, to_milli
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.ownership import template_of
-from kschedx.model.ecosystem.kubelet import meant_memory
+from kschedx.model.ecosystem.kubelet import likely_intended_memory
 from kschedx.replay.apiserver.write import Write
 
 
@@ -63,10 +63,12 @@ def _tiny_memory(item: Object | None) -> set[str]:
     containers = template_of(item).spec.containers if item else ()
     # With such a limit, the container does not even start.
     starting = (
-        c.resources for c in containers if not meant_memory(str(c.resources.limits.get(MEMORY)))
+        c.resources
+        for c in containers
+        if not likely_intended_memory(str(c.resources.limits.get(MEMORY)))
     )
     amounts = (str(each.requests.get(MEMORY, "")) for each in starting)
-    return {each for each in amounts if each.endswith("m") and milli(each) < milli("1Mi")}
+    return {each for each in amounts if each.endswith("m") and to_milli(each) < to_milli("1Mi")}
 
 
 def _fields_without_effect(change: ChangeResult) -> Iterator[Risk]:
@@ -79,7 +81,7 @@ def _fields_without_effect(change: ChangeResult) -> Iterator[Risk]:
             paths = suspects.at(*(field.removeprefix("spec.") for field in fields))
             origin = RiskOrigin(
                 target.shown,
-                f"{target.shown} has {agree(len(fields), 'a field', 'fields')} without effect",
+                f"{target.shown} has {inflect(len(fields), 'a field', 'fields')} without effect",
                 message,
                 suspects=tuple(suspects.in_pod(*each.path) for each in paths),
                 cause=(message,),

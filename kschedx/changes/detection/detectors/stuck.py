@@ -4,14 +4,21 @@ from collections.abc import Iterator
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.accounting import short_name
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import DRAIN, ChangeOutcome, Risk, RiskCode, RiskTopic, would
 from kschedx.changes.detection.failed_starts import start_origin, start_topic
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION
 from kschedx.changes.scenarios.drain.report import DrainOutcome
 from kschedx.changes.scenarios.missing_pods import failure_of, why_missing, why_undecided
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import (
+    DRAIN,
+    ChangeOutcome,
+    Risk,
+    RiskCode,
+    RiskTopic,
+    certainty_verb,
+)
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
@@ -45,7 +52,10 @@ def _drain(change: ChangeResult) -> Iterator[Risk]:
     if not (drain and (blocked := drain.first_blocked)) or blocked[0].why in NEEDED_OPTION:
         return
     summary, is_certain = change.drain_summary, drain.outcome is DrainOutcome.STUCK
-    clause, cause = f"{drain.subject} {would(is_certain=is_certain)} get stuck", summary.cause
+    clause, cause = (
+        f"{drain.subject} {certainty_verb(is_certain=is_certain)} get stuck",
+        summary.cause,
+    )
     if summary.is_conditional:
         clause, cause = f"{clause} {cause}", ""
     elif summary.place:
@@ -58,7 +68,7 @@ def _rollouts(change: ChangeResult) -> Iterator[Risk]:
     for each in (each for each in change.rollouts if each.outcome.finding):
         owner, is_certain = each.worst.owner, each.outcome is RolloutOutcome.DEADLOCK
         when = " if another pod arrives" if each.stuck.new_pod else each.run.deadlock_point
-        clause = f"{each.subject} {would(is_certain=is_certain)} deadlock{when}"
+        clause = f"{each.subject} {certainty_verb(is_certain=is_certain)} deadlock{when}"
         summary = change.summaries[owner]
         risk = Risk(RiskCode.STUCK, each.name, clause, summary.reason, is_certain, part=owner)
         yield replace(risk, shared_cause=summary.shared_cause)

@@ -4,8 +4,6 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, OF_INPUT, OF_ROLLOUT, POSSIBLE_ROLLOUT
-from kschedx.changes.verdicts.risk import Doubt, Issue, RiskCode, RiskTopic
 from kschedx.changes.detection.detectors import (
     availability,
     blocks_drain,
@@ -27,6 +25,8 @@ from kschedx.changes.detection.detectors import (
 )
 from kschedx.changes.detection.orders import with_writes
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult, Detector
+from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, OF_INPUT, OF_ROLLOUT, POSSIBLE_ROLLOUT
+from kschedx.changes.verdicts.risk import Doubt, Issue, RiskCode, RiskTopic
 from kschedx.model.cluster.references import ObjectName
 from kschedx.replay.simulate.scenario import Simulated
 

@@ -8,12 +8,12 @@ from typing import Final
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import noun_and_names
 from kschedx.changes.deploy.target import CHANGED, Target
-from kschedx.changes.verdicts.origin import OF_INPUT, RiskOrigin, Suspect
-from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, Risk, RiskCode, RiskTopic
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.endpoints import Backend, Endpoints, port_key
 from kschedx.changes.detection.facts import SelectsOldRevision, ServiceLeftBehind
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.origin import OF_INPUT, RiskOrigin, SuspectField
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, Risk, RiskCode, RiskTopic
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.core import Service, ServicePort
 from kschedx.model.api.json_patch import escape_key
@@ -253,8 +253,8 @@ class _KeptService(Record, dict=True):
                 Row(Label.FOUND, f"the pods of {workload.kind} {workload.name} {found}"),
             ),
             suspects=(
-                *(Suspect(("spec", "selector", key), object=name) for key in wrong),
-                Suspect(("spec", "template", "metadata", "labels"), object=workload),
+                *(SuspectField(("spec", "selector", key), object=name) for key in wrong),
+                SuspectField(("spec", "template", "metadata", "labels"), object=workload),
             ),
         )
 
@@ -309,11 +309,11 @@ def _of_unknown(service: Service, pods: list[Backend], endpoints: Endpoints) -> 
         yield _doubt(service, "may lead to no pod", why, _port_field(ports[0]))
 
 
-def _port_field(port: ServicePort) -> Suspect:
-    return Suspect(("spec", "ports", Where(("port",), str(port.port)), "targetPort"))
+def _port_field(port: ServicePort) -> SuspectField:
+    return SuspectField(("spec", "ports", Where(("port",), str(port.port)), "targetPort"))
 
 
-def _port_name_field(container: str, port: ServicePort) -> Suspect:
+def _port_name_field(container: str, port: ServicePort) -> SuspectField:
     """Return the name of the container's port that is the targetPort of a Service's port."""
     named = Where(("name",), str(port.target_port))
     return suspects.in_pod("containers", Where(("name",), container), "ports", named, "name")
@@ -331,7 +331,7 @@ def _risk(origin: RiskOrigin, workload: ObjectName, change: ChangeResult) -> Ris
     return replace(risk, workload=None, others=(name,))
 
 
-def _doubt(service: Service, what: str, why: str = "", *fields: Suspect) -> Doubt:
+def _doubt(service: Service, what: str, why: str = "", *fields: SuspectField) -> Doubt:
     name = ObjectName.of(service)
     found = (*fields, *suspects.at("spec.selector"))
     origin = RiskOrigin(name, f"{name} {what}", why, suspects=found, about=_ABOUT)

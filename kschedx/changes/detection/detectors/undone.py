@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.target import Target
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import RiskTopic
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import RiskTopic
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.scalers import scaler_of
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from kschedx.changes.deploy.manifests.scaling import Scaling
 from collections.abc import Iterator
 
-from kschedx.changes.verdicts.risk import Risk, RiskCode, would
+from kschedx.changes.verdicts.risk import Risk, RiskCode, certainty_verb
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
@@ -65,7 +65,8 @@ def _undone_scaling(name: ObjectName, old: int, new: int, limits: ReplicaRange) 
     if (new or limits.starts_from_zero) and new not in (old, max(low, min(old, high))):
         is_certain = not low <= new <= high
         clause = (
-            f"{limits.scaler} {would(is_certain=is_certain)} undo the scaling of {name} to {new}"
+            f"{limits.scaler} {certainty_verb(is_certain=is_certain)} "
+            f"undo the scaling of {name} to {new}"
         )
         yield Risk(RiskCode.UNDONE, name, clause, f"it keeps {low} to {high} replicas", is_certain)
 
@@ -106,7 +107,7 @@ def _undoing(write: Write, snapshot: Snapshot, *, is_by_hand: bool) -> Iterator[
         if undoes is not False:
             is_unsure = any(manager.on_patch == rule.unknown for rule in DRIFT_RULES.values())
             is_certain = bool(undoes) and not is_unsure
-            clause = f"{manager.name} {would(is_certain=is_certain)} undo {what}"
+            clause = f"{manager.name} {certainty_verb(is_certain=is_certain)} undo {what}"
             yield Risk(RiskCode.UNDONE, workload, clause, is_certain=is_certain)
     if operated and (new is None or _spec(old) != _spec(new)):
         clause = f"the operator of {operated} may undo {what}"

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
-from kschedx.base.words import few_names, format_count
+from kschedx.base.words import format_count, join_few_names
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import SAME
 from kschedx.changes.verdicts.origin import RiskOrigin
@@ -44,7 +44,7 @@ def notes_on_additions(additions: Iterable[AssumedAddition]) -> Iterator[str]:
     for clause, workload in dict.fromkeys(additions):
         workloads.setdefault(clause, []).append(str(workload))
     for clause, names in list(workloads.items())[:_MAX_ASSUMPTIONS]:
-        yield f"for {few_names(names)}, the check assumes that {clause}"
+        yield f"for {join_few_names(names)}, the check assumes that {clause}"
     if (more := len(workloads) - _MAX_ASSUMPTIONS) > 0:
         yield f"it makes {format_count(more, 'more assumption')} of this kind"
 

@@ -5,11 +5,11 @@ from typing import Final, Self
 
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import format_count
-from kschedx.changes.verdicts.origin import Suspect
 from kschedx.changes.detection.suspects import of_diagnosis
+from kschedx.changes.verdicts.origin import SuspectField
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.table import all_remarks, diagnose
-from kschedx.diagnosis.explain.evidence import Evidence, plain_evidence
+from kschedx.diagnosis.explain.evidence import Evidence, evidence_without_autoscaler
 from kschedx.diagnosis.explain.rejections.blockers import Blocker
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Label, Row
@@ -32,7 +32,7 @@ class DiagnosedPod(Record, dict=True):
 
     @classmethod
     def of(cls, pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> Self:
-        evidence = replace(plain_evidence(scheduler, pod.pod, cluster), planned=True)
+        evidence = replace(evidence_without_autoscaler(scheduler, pod.pod, cluster), planned=True)
         return cls(evidence, diagnose(evidence), scheduler)
 
     @property
@@ -45,7 +45,7 @@ class DiagnosedPod(Record, dict=True):
         return self.diagnosis.reason(self.evidence) or self.attempt.error
 
     @property
-    def suspects(self) -> tuple[Suspect, ...]:
+    def suspects(self) -> tuple[SuspectField, ...]:
         return of_diagnosis(self.diagnosis, self.evidence)
 
     @property

@@ -7,12 +7,12 @@ from collections.abc import Iterator, Sequence
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.phases import hook_groups, phase_of_hooks
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import Issue, Risk, RiskTopic, origin_of, restated
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import HookBeforeClaim
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.phases import issues_of_phase
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import Issue, Risk, RiskTopic, origin_of, restated
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.cluster.claims import named_claims

@@ -7,11 +7,11 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.operated.pod_sets import pod_sets_of, whole_of
 from kschedx.changes.deploy.target import NEW, Target
-from kschedx.changes.verdicts.origin import RiskOrigin, Suspect
 from kschedx.changes.detection.facts import JobNotAdmitted
 from kschedx.changes.detection.pod_counts import pods_would_not
 from kschedx.changes.detection.suspects import of_diagnosis
 from kschedx.changes.scenarios.pending_pod import pending_summary
+from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
 from kschedx.diagnosis.explain.diagnoses.table import diagnose
 from kschedx.diagnosis.explain.kueue.clauses import in_flavors
 from kschedx.diagnosis.explain.kueue.diagnoses import AdmissionNotChecked, diagnose_admission
@@ -77,7 +77,9 @@ class KueueJob(Record):
 
     def origin(self, headline: str, label: str) -> RiskOrigin:
         """Return an origin that points at the label with its queue."""
-        fields = (Suspect((*above, "metadata", "labels", QUEUE_LABEL)) for above in _LABEL_PLACES)
+        fields = (
+            SuspectField((*above, "metadata", "labels", QUEUE_LABEL)) for above in _LABEL_PLACES
+        )
         return RiskOrigin(self.name, headline, label, suspects=tuple(fields), about="queue")
 
 
@@ -106,7 +108,7 @@ class KueueJobs(Record, dict=True):
         """Yield each new workload that can get quota, but not nodes for all pods."""
         for job in (job for job in self.jobs if job.is_new and not job.diagnosis.lasting):
             fit = job.evidence.fit or job.fit_in_any_flavor()
-            if fit is not None and fit.unplaced is not None and not fit.rescue:
+            if fit is not None and fit.unplaced is not None and not fit.rescue_clause:
                 count, flavors = fit.wanted - fit.placed, in_flavors(job.evidence)
                 quota = [Row(Label.QUOTA, f"Kueue can admit it{flavors}")] if flavors else []
                 yield RiskOrigin(

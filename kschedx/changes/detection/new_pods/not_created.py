@@ -6,13 +6,13 @@ from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import SAME
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import PodsNotCreated
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.pending import counted_pods, wanted_pods
 from kschedx.changes.detection.pod_counts import part_of, pods_would_not
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
 from kschedx.diagnosis.rows.refusals import class_rows, refusal_reason, refusal_rows
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.quotas import QuotaRefusal

@@ -7,13 +7,13 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from kschedx.base.record import Record, cached_property
-from kschedx.base.words import agree, format_count, join_names
+from kschedx.base.words import format_count, inflect, join_names
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import SCALED, Target
-from kschedx.changes.verdicts.origin import RiskFacts, RiskOrigin
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.pod_counts import part_of, pods_would_not
 from kschedx.changes.scenarios.pending_pod import with_autoscaler
+from kschedx.changes.verdicts.origin import RiskFacts, RiskOrigin
 from kschedx.diagnosis.explain.autoscaling.simulated import (
     not_checked_in,
     why_scale_up_is_unknown,
@@ -157,7 +157,8 @@ class NewPods(Record, dict=True):
             volumes = [
                 attached[0]
                 for live in applied.pods(target)
-                if live.node and (attached := world.attachments.elsewhere(live.pod, world.snapshot))
+                if live.node
+                and (attached := world.attachments.attached_elsewhere(live.pod, world.snapshot))
             ]
             if volumes:
                 yield BlockedVolume(target, volumes[0], len(volumes), wanted_pods(applied, target))
@@ -207,7 +208,7 @@ class NewPods(Record, dict=True):
             placed = (live for live in self.applied.pods(target) if live.node)
             wanted, noun = counted_pods(self.applied, target, placed)
             pods = "the pod" if workload is None else part_of(missing, wanted, noun)
-            effect = f"{pods} {agree(missing, 'gets', 'get')} no node"
+            effect = f"{pods} {inflect(missing, 'gets', 'get')} no node"
             headline = pods_would_not(missing, wanted, target.shown, "get a node", noun)
         found = investigate(with_autoscaler(first.evidence, self.applied.world))
         obstacles = obstacles_of(found.evidence) or Obstacles()
@@ -243,7 +244,7 @@ class NewPods(Record, dict=True):
             yield Row(Label.NOTE, "other new pods of these manifests take part of the room")
         if target.workload and target.workload.has_ordinals and len(pending.pods) != missing:
             names = join_names([live.pod.name for live in pending.pods])
-            verb = agree(len(pending.pods), "is", "are")
+            verb = inflect(len(pending.pods), "is", "are")
             yield Row(Label.NOTE, f"the other pods are only created once {names} {verb} Ready")
 
     def _takes_room(self, shortage: Shortage, checked: Target) -> bool:

@@ -2,7 +2,6 @@
 
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.manifests.simulated import ManifestApply
-from kschedx.changes.verdicts.risk import Issue
 from kschedx.changes.detection.detectors.table import find_issues
 from kschedx.changes.detection.failed_starts import new_start_obstacles
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
@@ -12,6 +11,7 @@ from kschedx.changes.detection.new_pods.unknowns import doubts_about_pods
 from kschedx.changes.detection.new_pods.unplaced import unplaced_pods, unstartable_pods
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.changes.scenarios.rollout.analysis import has_invalid_template
+from kschedx.changes.verdicts.risk import Issue
 
 
 def result_of_pods(analysis: NewPodAnalysis) -> ChangeResult:

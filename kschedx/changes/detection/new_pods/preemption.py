@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from kschedx.base.words import few_names, noun_and_names
+from kschedx.base.words import join_few_names, noun_and_names
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.detectors.availability import (
@@ -14,13 +14,13 @@ from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.pending import NewPods
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Risk
-from kschedx.diagnosis.rows.evictions import victims_in_words
+from kschedx.diagnosis.rows.evictions import describe_victims
 from kschedx.diagnosis.rows.naming import Naming
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.cluster.names import relative_name
 from kschedx.model.cluster.references import ObjectName
-from kschedx.replay.simulate.effect import BARE_POD, Effect, harmed_in
+from kschedx.replay.simulate.effect import BARE_POD, Effect, harmed_effects
 from kschedx.replay.simulate.end_state import read_outcome
 from kschedx.replay.simulate.events import SimulationEvent
 from kschedx.replay.simulate.outcome import Outcome
@@ -31,7 +31,7 @@ def preempting_pods(analysis: NewPodAnalysis) -> Iterator[RiskOrigin]:
     yield from _of_new_pods(analysis.new_pods)
     for job in analysis.volcano_jobs:
         if job.group is not None and not job.group.state.finding and job.group.evicted:
-            headline = f"{job.name} would evict {few_names(job.group.evicted)}"
+            headline = f"{job.name} would evict {join_few_names(job.group.evicted)}"
             rows = tuple(map(_victim_row, job.group.evicted))
             yield RiskOrigin(job.name, headline, rows=rows, amount=len(rows))
 
@@ -50,8 +50,8 @@ def _of_new_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:
         victims = (_victim_row(f"{victim} on {node}") for victim, node in sorted(nodes.items()))
         outcome = read_outcome(applied.world, target.owner)
         effects = applied.effects_of(target.owner)
-        harmed, words = harmed_in(effects), _wording(applied)
-        headline = f"{name} would evict {few_names(sorted(nodes))}"
+        harmed, words = harmed_effects(effects), _wording(applied)
+        headline = f"{name} would evict {join_few_names(sorted(nodes))}"
         if outcome.victims:  # otherwise they are new pods too
             headline = _headline(str(name), outcome, effects, words)
         risks = risks_of_victims(applied.world, effects)
@@ -61,7 +61,7 @@ def _of_new_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:
             headline,
             (
                 "its pods have a higher priority, "
-                f"and take the room on {few_names(sorted(set(nodes.values())))}"
+                f"and take the room on {join_few_names(sorted(set(nodes.values())))}"
             ),
             (*_harm_rows(applied, events, name.namespace), *victims),
             "That lasts until its pods have finished." if harmed and is_job else "",
@@ -90,7 +90,7 @@ def preempting_rollouts(analysis: NewPodAnalysis) -> Iterator[Risk]:
                 amount=len(end_state.victims),
                 has_assumptions=True,
                 effects=result.effects,
-                is_minor=not harmed_in(result.effects),
+                is_minor=not harmed_effects(result.effects),
             )
             yield from caused_by_preemption(origin, result.result.assessment.risks)
 
@@ -101,15 +101,15 @@ def _wording(applied: SimulatedApply) -> Naming:
 
 def _headline(who: str, outcome: Outcome, effects: Sequence[Effect], naming: Naming) -> str:
     """Name the workloads that go down, or else the victims. Chance decides between equal pods."""
-    owned = (each for each in harmed_in(effects) if each.workload.kind != BARE_POD)
+    owned = (each for each in harmed_effects(effects) if each.workload.kind != BARE_POD)
     if down := [str(each.workload) for each in owned if not each.after.max]:
-        return f"{who} would leave {few_names(down)} with no Ready pod"
+        return f"{who} would leave {join_few_names(down)} with no Ready pod"
     if not outcome.victims:
         return (
             f"{who} may evict pods of "
-            f"{few_names([str(e.workload) for e in effects if e.is_bystander])}"
+            f"{join_few_names([str(e.workload) for e in effects if e.is_bystander])}"
         )
-    return f"{who} would evict {victims_in_words(outcome.harm, naming)}"
+    return f"{who} would evict {describe_victims(outcome.harm, naming)}"
 
 
 def _victim_row(victim: str) -> Row:

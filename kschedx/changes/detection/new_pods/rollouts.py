@@ -6,6 +6,12 @@ from typing import Final
 from kschedx.base.record import Record, replace
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import CHANGED, NEW, SAME, Target, workloads_of
+from kschedx.changes.detection import suspects
+from kschedx.changes.detection.card import outlook_of
+from kschedx.changes.detection.detectors.table import find_issues
+from kschedx.changes.detection.failed_starts import start_origin, start_topic
+from kschedx.changes.detection.rollout_result import AssessedRollout, RolloutResult
+from kschedx.changes.scenarios.rollout.report import RolloutOutcome, RolloutRun
 from kschedx.changes.verdicts.origin import OF_ROLLOUT, RiskOrigin
 from kschedx.changes.verdicts.risk import (
     Doubt,
@@ -14,15 +20,9 @@ from kschedx.changes.verdicts.risk import (
     Risk,
     RiskCode,
     RiskTopic,
+    certainty_verb,
     located,
-    would,
 )
-from kschedx.changes.detection import suspects
-from kschedx.changes.detection.card import outlook_of
-from kschedx.changes.detection.detectors.table import find_issues
-from kschedx.changes.detection.failed_starts import start_origin, start_topic
-from kschedx.changes.detection.rollout_result import AssessedRollout, RolloutResult
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome, RolloutRun
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.workloads.workload import CHANGED_FIELDS
 from kschedx.model.cluster.attachments import disks_of
@@ -120,7 +120,7 @@ class WrittenRollout(Record):
 
 def deadlock_clause(name: ObjectName, result: RolloutResult) -> str:
     """Return how a rollout gets stuck, such as "the rollout of Deployment a/b may deadlock"."""
-    verb = would(is_certain=result.outcome is RolloutOutcome.DEADLOCK)
+    verb = certainty_verb(is_certain=result.outcome is RolloutOutcome.DEADLOCK)
     return f"the rollout of {name} {verb} deadlock{result.worst.deadlock_point}"
 
 
@@ -141,7 +141,7 @@ def uncertain_rollouts(applied: SimulatedApply, *, undo: bool) -> Iterator[Writt
         # The pods of deleted workloads are still there when the new pod is placed.
         if is_early := bool(applied.plan.pruned) and _uses_disks(applied, target):
             rollout = _in_manifest_order(applied, rollout)
-        result = RolloutResult.alone(
+        result = RolloutResult.assess_alone(
             rollout, find_issues, target.dip, undo=undo, new_pods=applied.tests_arrivals
         )
         reordered = None
@@ -158,7 +158,7 @@ def of_refused_rollouts(applied: SimulatedApply, obstacles: Iterable[Obstacle]) 
     for target in applied.targets:
         if target.change == CHANGED and target.shown in refused and target.rollable:
             rollout = Rollout(applied.control_plane, applied.after, [target.rollable])
-            for risk in RolloutResult.alone(rollout, find_issues).result.assessment.risks:
+            for risk in RolloutResult.assess_alone(rollout, find_issues).result.assessment.risks:
                 if risk.effect and risk.workload == target.shown:
                     yield risk.caused_by(RiskTopic.POD_REFUSED, refused[target.shown])
 
@@ -171,7 +171,7 @@ def of_unusual_starts(applied: SimulatedApply) -> Iterator[Issue]:
             rollout = Rollout(
                 applied.control_plane, applied.with_non_workloads, [item], also=(item,)
             )
-            risks = RolloutResult.alone(rollout, find_issues).result.assessment.risks
+            risks = RolloutResult.assess_alone(rollout, find_issues).result.assessment.risks
             own = (
                 r
                 for r in risks
@@ -211,7 +211,7 @@ def _unstuck_in_manifest_order(
     later = in_order[in_order.index(target) :]
     if all(t.change in (CHANGED, SAME) for t in later) or any(t.is_bare_pod for t in in_order):
         return None
-    result = RolloutResult.alone(_in_manifest_order(applied, rollout), find_issues)
+    result = RolloutResult.assess_alone(_in_manifest_order(applied, rollout), find_issues)
     fits = result.outcome is RolloutOutcome.COMPLETES or result.waits_outside
     return result if fits and not result.worst.displaced else None
 

@@ -5,10 +5,10 @@ from typing import Final
 
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import CHANGED, Target
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import ClaimUsedTwice, Sharers
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import PodAffinityTerm, PodSpec
 from kschedx.model.api.selectors import IN, NodeSelectorTerm, may_match

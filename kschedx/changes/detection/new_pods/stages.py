@@ -6,9 +6,9 @@ from typing import Final
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.phases import phase_of_stage
 from kschedx.changes.deploy.operated.resource_change import PlannedStage, ResourceChange
-from kschedx.changes.verdicts.risk import Doubt, Issue, RiskTopic, origin_of, restated
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.phases import issues_of_phase
+from kschedx.changes.verdicts.risk import Doubt, Issue, RiskTopic, origin_of, restated
 from kschedx.diagnosis.rows.row import Label, Row
 
 _STOPPING: Final = {

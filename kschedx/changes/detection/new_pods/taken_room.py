@@ -3,16 +3,16 @@
 from collections.abc import Iterator
 
 from kschedx.base.record import replace
-from kschedx.base.words import agree, few_names
+from kschedx.base.words import inflect, join_few_names
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import Risk, RiskTopic
 from kschedx.changes.detection.detectors.table import find_issues
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.rollouts import deadlock_clause
 from kschedx.changes.detection.rollout_result import RolloutResult
 from kschedx.changes.scenarios.rollout.change import rollables
 from kschedx.changes.scenarios.rollout.report import Competitor, RolloutOutcome
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import Risk, RiskTopic
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
@@ -45,8 +45,8 @@ def _takers(
             by_workload.setdefault(target.shown, []).append(competitor)
     verb = "would" if result.outcome is RolloutOutcome.DEADLOCK else "may"
     for name, takers in by_workload.items():
-        nodes = few_names(sorted({each.node for each in takers}))
-        pods = agree(len(takers), "its pod gets", f"{len(takers)} of its pods each get")
+        nodes = join_few_names(sorted({each.node for each in takers}))
+        pods = inflect(len(takers), "its pod gets", f"{len(takers)} of its pods each get")
         yield RiskOrigin(
             name,
             f"{name} {verb} take the room that the rollout of {rolling} frees",
@@ -73,11 +73,11 @@ def _stopped_running_rollouts(
         if Owner.of(item) in in_manifests:
             continue
         rollout = Rollout(applied.control_plane, applied.after, [item])
-        result = RolloutResult.alone(rollout, find_issues)
+        result = RolloutResult.assess_alone(rollout, find_issues)
         if (
             result.outcome.finding
             and any(competitor.pod in applied.by_pod for competitor in result.worst.thieves)
-            and not RolloutResult.alone(
+            and not RolloutResult.assess_alone(
                 replace(rollout, snapshot=applied.before), find_issues
             ).outcome.finding
         ):

@@ -6,18 +6,18 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import replace
-from kschedx.base.words import agree, join_names
+from kschedx.base.words import inflect, join_names
 from kschedx.changes.deploy.accounting import WriteAccount, deletion_doubts, short_name
 from kschedx.changes.deploy.kind_roles import KindRole, may_admit_pods
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import CHANGED, Target
-from kschedx.changes.verdicts.origin import OF_INPUT, RiskOrigin
-from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.new_pods.additions import under_new_policies
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.pending import NewPods
+from kschedx.changes.verdicts.origin import OF_INPUT, RiskOrigin
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
 from kschedx.model.cluster.missing_facts import missing_fact
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
@@ -175,7 +175,7 @@ def _unmodelled(applied: SimulatedApply) -> Iterator[RiskOrigin]:
         pod = applied.world.admission.next_pod_of(target.item)
         scheduler = applied.control_plane.scheduler_for(pod)
         if plugins := scheduler.not_modelled(applied.world.cluster.view(pod)):
-            verb = agree(len(plugins), "affects", "affect")
+            verb = inflect(len(plugins), "affects", "affect")
             message = f"{join_names(plugins)} {verb} placement but cannot be replayed"
             yield not_checked(target.shown, message, "not-modelled")
         for kind, name in _unread_classes(applied, target):

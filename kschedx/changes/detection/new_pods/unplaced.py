@@ -9,14 +9,14 @@ from kschedx.base.record import replace
 from kschedx.base.similar import nearest_first
 from kschedx.base.words import join_names
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import WrongNodeName
 from kschedx.changes.detection.failed_starts import start_topic
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.pending import NewPods, wanted_pods
 from kschedx.changes.detection.pod_counts import pods_would_not
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.needs import NeedKind
 from kschedx.replay.simulate import kubelet

@@ -12,14 +12,14 @@ from typing import Final
 
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.target import WITH_PODS
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import ClaimBeforePods, NeedsLaterWave
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import Object
 from kschedx.model.api.storage import WAIT_FOR_FIRST_CONSUMER, PersistentVolumeClaim, StorageClass
-from kschedx.model.cluster.claims import class_of, named_claims
+from kschedx.model.cluster.claims import named_claims, storage_class_name
 from kschedx.model.cluster.ownership import replicas_of, template_of
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.admission.admit import Admission
@@ -95,7 +95,7 @@ def _early_claim(plan: ApplyPlan, claim: PersistentVolumeClaim) -> Iterator[Obst
     manifests, name = plan.manifests, ObjectName.of(claim)
     cluster = plan.with_policies
     admitted = Admission(cluster, plan.sync.release).claim(claim)
-    storage = cluster.get(StorageClass, class_of(admitted))
+    storage = cluster.get(StorageClass, storage_class_name(admitted))
     if storage is None or storage.volume_binding_mode != WAIT_FOR_FIRST_CONSUMER:
         return
     if claim.spec.volume_name or not _is_missing(plan, _CLAIM, claim.name, claim):

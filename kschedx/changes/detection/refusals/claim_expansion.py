@@ -10,12 +10,12 @@ from kschedx.model.api.storage import (
     StorageClass,
 )
 from kschedx.model.api.workloads.workload import Rollable
-from kschedx.model.cluster.claims import class_of, storage_bytes
+from kschedx.model.cluster.claims import storage_bytes, storage_class_name
 from kschedx.model.cluster.printed_commands import compact_json, kubectl
 from kschedx.model.snapshot.snapshot import Snapshot
 
 
-class Expansion(NamedTuple):
+class ClaimExpansionPlan(NamedTuple):
     """The commands that give the existing claims their new size, and the rows on these claims."""
 
     rows: tuple[Row, ...] = ()
@@ -25,17 +25,17 @@ class Expansion(NamedTuple):
 _NEVER_SHRINKS: Final = Row(Label.HARM, "an expanded volume cannot shrink again")
 
 
-def expansion_of(old: Rollable, new: Rollable, cluster: Snapshot) -> Expansion:
+def expansion_of(old: Rollable, new: Rollable, cluster: Snapshot) -> ClaimExpansionPlan:
     """Return how to expand the claims. A larger template only applies to those of new replicas."""
     sizes = {each.metadata.name: _size(each) for each in old.claim_templates}
     grown = [t for t in new.claim_templates if _size(t) > sizes.get(t.metadata.name, _size(t))]
     if not grown:
-        return _note("existing claims stay as they are") if sizes else Expansion()
+        return _note("existing claims stay as they are") if sizes else ClaimExpansionPlan()
     commands = []
     for template in grown:
         claims = _claims_from(template, old, cluster)
         small = [claim for claim in claims if _size(claim) < _size(template)]
-        classes = [cluster.get(StorageClass, class_of(claim)) for claim in small]
+        classes = [cluster.get(StorageClass, storage_class_name(claim)) for claim in small]
         for each in filter(None, classes):
             is_known = each.allow_volume_expansion is not None or not cluster.may_lack_fields
             if is_known and not each.allow_volume_expansion:
@@ -51,13 +51,13 @@ def expansion_of(old: Rollable, new: Rollable, cluster: Snapshot) -> Expansion:
             commands.append(kubectl("patch", "pvc", *names, "-n", old.namespace, "-p", patch))
     if not commands:
         return _note("the existing claims have the new size already")
-    return Expansion(
+    return ClaimExpansionPlan(
         (_NEVER_SHRINKS, Row(Label.NOTE, "the expansion is not simulated")), tuple(commands)
     )
 
 
-def _note(text: str) -> Expansion:
-    return Expansion((Row(Label.NOTE, text),))
+def _note(text: str) -> ClaimExpansionPlan:
+    return ClaimExpansionPlan((Row(Label.NOTE, text),))
 
 
 def _size(claim: PersistentVolumeClaim | PersistentVolumeClaimTemplate) -> int:

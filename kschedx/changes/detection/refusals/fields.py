@@ -5,10 +5,10 @@ from collections.abc import Iterator
 from kschedx.base.words import join_names
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.target import WITH_PODS, Target
-from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import ApplyConflict
-from kschedx.model.api.validation import Fault, InvalidField
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.model.api.validation import InvalidField, ValidationFault
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.kinds import BY_NAME
 
@@ -23,14 +23,16 @@ def refused_fields(
     if certain:
         yield from ((t.shown, invalid) for t in plan.targets for invalid in t.refused)
         yield from ((each.shown, each.refused) for each in plan.resources if each.refused)
-    for name, invalid in problems_in(plan, Fault.COMBINATION):
+    for name, invalid in problems_in(plan, ValidationFault.COMBINATION):
         is_hook = plan.manifests.hook_rules.events(plan.manifests.documents[name.parts].item)
         has_pods = name.kind in BY_NAME and BY_NAME[name.kind].type_if_loaded in WITH_PODS
         if invalid.is_certain == certain and not (is_hook or has_pods):
             yield name, invalid
 
 
-def problems_in(plan: ApplyPlan, fault: Fault) -> Iterator[tuple[ObjectName, InvalidField]]:
+def problems_in(
+    plan: ApplyPlan, fault: ValidationFault
+) -> Iterator[tuple[ObjectName, InvalidField]]:
     """Yield the problems of one kind, each with the name of its object."""
     for name, write in plan.sync.writes.items():
         yield from ((name, each) for each in write.problems if each.fault is fault)
@@ -38,13 +40,13 @@ def problems_in(plan: ApplyPlan, fault: Fault) -> Iterator[tuple[ObjectName, Inv
 
 def invalid_fields(plan: ApplyPlan) -> Iterator[tuple[ObjectName, InvalidField]]:
     """Yield the fields that are refused whatever the cluster has, such as for their format."""
-    for fault in (Fault.VALUE, Fault.UNKNOWN_FIELD):
+    for fault in (ValidationFault.VALUE, ValidationFault.UNKNOWN_FIELD):
         yield from problems_in(plan, fault)
 
 
 def unserved(plan: ApplyPlan) -> Iterator[tuple[ObjectName, InvalidField]]:
     """Yield the manifests that are not served, unless they may be the files of another tool."""
-    return (pair for pair in problems_in(plan, Fault.NOT_SERVED) if pair[1].remedy)
+    return (pair for pair in problems_in(plan, ValidationFault.NOT_SERVED) if pair[1].remedy)
 
 
 def conflict_of(target: Target) -> RiskOrigin:

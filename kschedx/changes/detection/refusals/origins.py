@@ -5,8 +5,6 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Obstacle, RiskTopic
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.facts import RefusedChange, UnknownRelease, UnservedKind
 from kschedx.changes.detection.refusals.fields import (
@@ -15,6 +13,8 @@ from kschedx.changes.detection.refusals.fields import (
     refused_fields,
     unserved,
 )
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Obstacle, RiskTopic
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.served_kinds import served_kinds
 from kschedx.model.api.validation import InvalidField

@@ -5,7 +5,7 @@ from itertools import islice
 from typing import Final, Self
 
 from kschedx.base.record import Record, cached_property
-from kschedx.base.words import agree
+from kschedx.base.words import inflect
 from kschedx.changes.scenarios.drain.blocked_pods import blocked_summary
 from kschedx.changes.scenarios.drain.damage import end_state_beyond_blockers, long_grace_period
 from kschedx.changes.scenarios.drain.description import describe
@@ -94,7 +94,7 @@ class DrainAnalysis(Record, dict=True):
         """The change in words, such as "the upgrade of pool general"."""
         plan = self.worst.maintenance
         count = len(plan.nodes)
-        nodes = agree(count, plan.nodes[0], f"{count} nodes")
+        nodes = inflect(count, plan.nodes[0], f"{count} nodes")
         if count > _FEW_NODES and len(self.pools) == 1 and self.pools[0].is_labelled:
             pool = f"pool {self.pools[0].name}"
             nodes = pool if count == len(self.pools[0].nodes) else f"{nodes} of {pool}"

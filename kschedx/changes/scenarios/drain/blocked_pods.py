@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.changes.scenarios.drain.blocking_budget import budget_summary
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
@@ -35,7 +35,7 @@ def blocked_summary(simulated: SimulatedMaintenance, *, certain: bool = False) -
     """Explain why the first node cannot be drained. `certain` means in any order of events."""
     first = simulated.blocked[0]
     if first.why in NEEDED_OPTION:
-        kinds = few_names([_REFUSED_PODS[why] for why in _refused(simulated)])
+        kinds = join_few_names([_REFUSED_PODS[why] for why in _refused(simulated)])
         rows = (Row(Label.NEEDS, text) for text in needed_options(simulated))
         return DrainSummary(f"the command refuses to evict {kinds}", tuple(rows))
     if first.why is BlockReason.TERMINATING:

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from kschedx.base.record import replace
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.scenarios.drain.evicted_pods import pending_rows, refused_rows
 from kschedx.changes.scenarios.drain.kubectl import BlockReason, UnevictedPod
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
@@ -44,7 +44,7 @@ def _several_budgets(simulated: SimulatedMaintenance, first: UnevictedPod) -> Dr
     """Explain a pod with several budgets. One that selects it only for now comes first."""
     keys = first.budgets
     rows = (
-        Row(Label.FOUND, f"PodDisruptionBudgets {few_names(keys)} select the pod"),
+        Row(Label.FOUND, f"PodDisruptionBudgets {join_few_names(keys)} select the pod"),
         Row(Label.WHY, "the API server evicts no pod that has more than one budget"),
     )
     for key in keys:
@@ -100,7 +100,7 @@ def _not_ready(simulated: SimulatedMaintenance, pods: Sequence[LivePod]) -> Row:
     """Return the row that names a pod which has a node but is not Ready, and its fault."""
     live, more = min(pods, key=simulated.is_new), len(pods) - 1
     text = f"{pod_name(simulated.world, live)} {state_on_node(live, simulated.world)}"
-    others = f", and {more} more {agree(more, 'is', 'are')} not Ready" if more else ""
+    others = f", and {more} more {inflect(more, 'is', 'are')} not Ready" if more else ""
     return Row(Label.FOUND, f"{text}{others}")
 
 

@@ -6,7 +6,7 @@ from itertools import groupby
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.base.words import agree, format_count, join_names
+from kschedx.base.words import format_count, inflect, join_names
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason, UnevictedPod
 from kschedx.changes.scenarios.drain.local_data import lost_claims, tied_node
 from kschedx.changes.scenarios.drain.maintenance import NodeStep, SimulatedMaintenance
@@ -382,7 +382,7 @@ class _Description:
                 message = f"{names} evicted" if why == "evicted" else f"{names} deleted"
                 detail = "" if why == "evicted" else why
             case "eviction-refused":
-                verb = agree(len(pods), "stays", "stay")
+                verb = inflect(len(pods), "stays", "stay")
                 message = f"{names} {verb} for now"
                 detail = f"{join_names(first.facts['budgets'])} allows no eviction"
             case "preempts":

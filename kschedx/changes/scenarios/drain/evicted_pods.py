@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 
-from kschedx.base.words import agree, few_names
+from kschedx.base.words import inflect, join_few_names
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.changes.scenarios.missing_pods import why_no_place
 from kschedx.diagnosis.rows.refusals import refusal_reason, refusal_rows
@@ -25,7 +25,7 @@ def refused_rows(refusals: Mapping[Owner, CreationRefusal]) -> Iterator[Row]:
     for owner, refusal in refusals.items():
         alike.setdefault((refusal.code, refusal.about or refusal.name), []).append(owner)
     for owners in alike.values():
-        who = f"{few_names(list(map(str, owners)))} {agree(len(owners), 'gets', 'get')}"
+        who = f"{join_few_names(list(map(str, owners)))} {inflect(len(owners), 'gets', 'get')}"
         yield Row(Label.WHY, f"{who} no new pod: {refusal_reason(refusals[owners[0]])}")
     if len(refusals) == 1:
         yield from refusal_rows(next(iter(refusals.values())))

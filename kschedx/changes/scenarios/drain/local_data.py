@@ -3,7 +3,11 @@
 from kschedx.changes.scenarios.drain.maintenance import NodeReturn, SimulatedMaintenance
 from kschedx.model.api.node import Node
 from kschedx.model.api.storage import PersistentVolume
-from kschedx.model.cluster.claims import affinity_of, bound_volumes, reaches
+from kschedx.model.cluster.claims import (
+    bound_volumes,
+    satisfies_volume_affinity,
+    volume_node_affinity,
+)
 from kschedx.model.cluster.new_nodes import clone_node, per_node_labels
 from kschedx.model.cluster.placement import HOSTNAME, ZONE
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -33,7 +37,9 @@ def tied_node(live: LivePod, simulated: SimulatedMaintenance) -> tuple[str, tupl
     name is empty.
     """
     plan, nodes = simulated.maintenance, simulated.world.initial.cluster.nodes
-    volumes = [pair for pair in bound_volumes(live.pod, plan.snapshot) if affinity_of(pair[1])]
+    volumes = [
+        pair for pair in bound_volumes(live.pod, plan.snapshot) if volume_node_affinity(pair[1])
+    ]
     for name in plan.nodes:
         node, host = nodes[name].node, live.pod.spec.node_selector.get(HOSTNAME)
         claims = tuple(claim for claim, each in volumes if _is_on_node(each, node, plan.snapshot))
@@ -52,7 +58,9 @@ def zonal_pods(simulated: SimulatedMaintenance) -> list[LivePod]:
         for node in nodes
         for view in node.pods
         if any(
-            not all(reaches(affinity_of(volume), labels) for labels in zones)
+            not all(
+                satisfies_volume_affinity(volume_node_affinity(volume), labels) for labels in zones
+            )
             and not _is_on_node(volume, node.node, plan.snapshot)
             for _, volume in bound_volumes(view.pod, plan.snapshot)
         )
@@ -61,8 +69,10 @@ def zonal_pods(simulated: SimulatedMaintenance) -> list[LivePod]:
 
 def _is_on_node(volume: PersistentVolume, node: Node, snapshot: Snapshot) -> bool:
     """Whether the volume is a path on the node, or no copy of the node could reach it."""
-    terms = affinity_of(volume)
+    terms = volume_node_affinity(volume)
     if terms is None:
         return volume.spec.host_path is not None
     copy = clone_node(node, f"{node.name}-new", per_node_labels(node, snapshot))
-    return reaches(terms, node.labels) and not reaches(terms, copy.labels)
+    return satisfies_volume_affinity(terms, node.labels) and not satisfies_volume_affinity(
+        terms, copy.labels
+    )

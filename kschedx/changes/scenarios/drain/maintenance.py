@@ -8,7 +8,6 @@ from typing import Final, Self, cast
 
 from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.base.words import OnProgress, no_progress
-from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.changes.scenarios.drain.kubectl import (
     BlockReason,
     DrainedNode,
@@ -19,9 +18,10 @@ from kschedx.changes.scenarios.drain.kubectl import (
 from kschedx.changes.scenarios.drain.operators.operators import Operators
 from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS
 from kschedx.changes.scenarios.summary import unread_budgets
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.node import Node
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.api.quantity import amount, exact
+from kschedx.model.api.quantity import format_exact, scheduler_amount
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.budgets import never_allows
 from kschedx.model.cluster.clock import Seconds, Timing
@@ -68,7 +68,7 @@ class NodeReturn(enum.Enum):
     """A new, empty node with a new name."""
 
 
-class Replacement(Record):
+class NodeReplacement(Record):
     """The strategy with which an upgrade replaces nodes."""
 
     surge: int = 0
@@ -93,8 +93,8 @@ class Replacement(Record):
 
     def upgrade_node(self, node: Node) -> Node:
         for resource, delta in self.allocatable:
-            before = amount(resource, node.status.allocatable.get(resource, "0"))
-            node = node.with_allocatable(resource, exact(resource, max(before + delta, 0)))
+            before = scheduler_amount(resource, node.status.allocatable.get(resource, "0"))
+            node = node.with_allocatable(resource, format_exact(resource, max(before + delta, 0)))
         return node
 
 
@@ -103,7 +103,7 @@ class Maintenance(Scenario):
 
     nodes: tuple[str, ...]
     options: DrainOptions = field(default_factory=DrainOptions)
-    replacement: Replacement | None = None
+    replacement: NodeReplacement | None = None
     """The strategy with which an upgrade replaces the nodes.
 
     None means that there is no upgrade. One kubectl drain command then drains all the nodes.
@@ -434,7 +434,7 @@ class _Drainer:
             self._record_step("cordoned", name)
             nodes.cordon(self.world, name)
 
-    def _replace_all(self, replacement: Replacement) -> None:
+    def _replace_all(self, replacement: NodeReplacement) -> None:
         if replacement.cordon_first:
             self._cordon_all()
         if replacement.surge:
@@ -455,7 +455,7 @@ class _Drainer:
         if replacement.comes_back is not NodeReturn.NEW_NAME and self._new_node_count:
             self._remove_surge_nodes()
 
-    def _bring_back(self, name: str, replacement: Replacement) -> None:
+    def _bring_back(self, name: str, replacement: NodeReplacement) -> None:
         if replacement.comes_back is NodeReturn.UNCORDONED:
             self._record_step("uncordoned", name)
             nodes.uncordon(
@@ -503,7 +503,7 @@ class _Drainer:
     def _add(self, name: str, like: str) -> None:
         self._record_step("added", name)
         old = self._plan.snapshot.all(Node)[like]
-        replacement = self._plan.replacement or Replacement()
+        replacement = self._plan.replacement or NodeReplacement()
         model = next(self._models, old)
         new = clone_node(model, name, per_node_labels(old, self._plan.snapshot))
         new = with_lasting_fault(new, model, self._plan.snapshot)

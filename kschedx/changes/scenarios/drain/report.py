@@ -5,7 +5,7 @@ from typing import Self
 
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record
-from kschedx.base.words import agree, join_names
+from kschedx.base.words import inflect, join_names
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.readiness import WorkloadReadiness
@@ -184,7 +184,7 @@ class DrainRun(Record):
             return ""
         first = next((b for b in self.blocked if b.node == self.stopped_at), self.blocked[0])
         alike = [b.pod for b in self.blocked if (b.node, b.message) == (first.node, first.message)]
-        verb = agree(len(alike), "stays", "stay")
+        verb = inflect(len(alike), "stays", "stay")
         return f"{join_names(alike)} {verb}: {first.message}"
 
 

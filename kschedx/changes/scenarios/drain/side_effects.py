@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.scenarios.drain.kubectl import BlockReason
 from kschedx.changes.scenarios.drain.local_data import zonal_pods
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance, ailing_workloads
@@ -12,7 +12,7 @@ from kschedx.changes.scenarios.summary import ailing_rows, assumption_row
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import UNSCHEDULABLE
 from kschedx.model.cluster.ownership import KRUISE_DAEMON_SET, is_one_per_node
-from kschedx.model.cluster.placement import ZONE, tolerated
+from kschedx.model.cluster.placement import ZONE, is_tolerated
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.replay.simulate.eviction import is_in_phase_pending
 from kschedx.replay.simulate.live_pod import LivePod
@@ -22,7 +22,7 @@ def left_behind(simulated: SimulatedMaintenance) -> Iterator[Row]:
     """Yield the harm of pods that are still on a drained node, or on it again."""
     world = simulated.world
     if returning := _returning_pods(simulated):
-        verb = agree(
+        verb = inflect(
             len(returning), "tolerates the cordon and lands", "tolerate the cordon and land"
         )
         yield Row(Label.HARM, f"{name_pods(returning, world)} {verb} on a cordoned node")
@@ -46,13 +46,13 @@ def _returning_pods(simulated: SimulatedMaintenance) -> list[LivePod]:
         if event.code == "bound" and event.node in cordoned and not is_one_per_node(event.pod.pod):
             pods.append(event.pod)
     # A script may have uncordoned the node meanwhile.
-    return [live for live in pods if tolerated(UNSCHEDULABLE, live.pod.spec.tolerations)]
+    return [live for live in pods if is_tolerated(UNSCHEDULABLE, live.pod.spec.tolerations)]
 
 
 def operator_rows(simulated: SimulatedMaintenance) -> Iterator[Row]:
     """Yield what operators do or may do, and what is assumed of those that are not known."""
     world, operators = simulated.world, simulated.operators
-    if doubt := may_end(simulated):
+    if doubt := describe_who_may_unblock(simulated):
         yield Row(Label.UNSURE, doubt)
     acts = dict.fromkeys(e.facts["sentence"] for e in world.events if e.code == "operator")
     for act in list(acts)[:1]:
@@ -62,10 +62,10 @@ def operator_rows(simulated: SimulatedMaintenance) -> Iterator[Row]:
     deleted = {event.workload: event.pod for event in world.events if event.code == "deleted"}
     if unknown := sorted(str(o) for o, live in deleted.items() if operators.is_unknown(live)):
         same = "recreates pods with the same names and claims"
-        yield assumption_row(f"the operator of {few_names(unknown)} {same}")
+        yield assumption_row(f"the operator of {join_few_names(unknown)} {same}")
 
 
-def may_end(simulated: SimulatedMaintenance) -> str:
+def describe_who_may_unblock(simulated: SimulatedMaintenance) -> str:
     """Return a clause on who may still let the blocked pods go; empty if nobody may."""
     operators = simulated.operators
     for first in simulated.blocked[:1]:
@@ -74,7 +74,7 @@ def may_end(simulated: SimulatedMaintenance) -> str:
     pods = (each.pod for each in simulated.blocked if each.budgets)
     unknown = (live for live in pods if operators.managed_of(live) is None)
     owners = filter(None, map(simulated.world.store.workload_of, unknown))
-    names = few_names(sorted({str(o) for o in owners if o.kind not in WORKLOADS_BY_NAME}))
+    names = join_few_names(sorted({str(o) for o in owners if o.kind not in WORKLOADS_BY_NAME}))
     may_act = "is not simulated, and may move its pods or change its budget"
     return f"the operator of {names} {may_act}" if names else ""
 
@@ -91,7 +91,7 @@ def doubts_of_any_drain(simulated: SimulatedMaintenance, run: DrainRun) -> Itera
         event.pod
         for event in (world.events if plan.options.until_empty else ())
         if event.code == "deleted" and event.pod.owner is not None
-        if tolerated(UNSCHEDULABLE, event.pod.pod.spec.tolerations)
+        if is_tolerated(UNSCHEDULABLE, event.pod.pod.spec.tolerations)
         if not is_one_per_node(event.pod.pod) and not event.pod.terminal
     ]
     if plan.replacement is not None and (pods := _returning_pods(simulated) or tolerant):
@@ -107,7 +107,9 @@ def doubts_of_complete_drain(simulated: SimulatedMaintenance, run: DrainRun) -> 
         blocks = f"PodDisruptionBudget {budget} would block it"
         yield Row(Label.UNSURE, f"{blocks} if its pod were running, and not in phase Pending")
     if pods := _pods_needing_their_zone(simulated):
-        tied = f"{name_pods(pods, simulated.world)} cannot take {agree(len(pods), 'its', 'their')}"
+        tied = (
+            f"{name_pods(pods, simulated.world)} cannot take {inflect(len(pods), 'its', 'their')}"
+        )
         yield Row(Label.UNSURE, f"a surge node may come in another zone, where {tied} volume")
 
 

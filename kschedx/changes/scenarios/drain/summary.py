@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.base.words import agree, few_names, format_count, join_all, noun_and_names
+from kschedx.base.words import format_count, inflect, join_all, join_few_names, noun_and_names
 from kschedx.changes.scenarios.drain import side_effects
 from kschedx.changes.scenarios.drain.blocked_pods import (
     blocked_summary,
@@ -18,7 +18,7 @@ from kschedx.changes.scenarios.drain.report import DrainOutcome, DrainRun, Drain
 from kschedx.changes.scenarios.drain.variants import Blockers
 from kschedx.changes.scenarios.drain.webhooks import webhook_names
 from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS
-from kschedx.changes.scenarios.summary import ENDLESS, preemption_rows, undecided
+from kschedx.changes.scenarios.summary import ENDLESS, preemption_rows, undecided_summary
 from kschedx.diagnosis.rows.losses import loss_rows, lost_data_rows
 from kschedx.diagnosis.rows.naming import Naming
 from kschedx.diagnosis.rows.row import Label, Row
@@ -89,7 +89,7 @@ class DrainSummarizer(Record, dict=True):
                 f"{budget} waits for pods that are not simulated", (Row(Label.WHY, keeps),)
             )
         if world.not_checked:
-            return DrainSummary.of(undecided(world))
+            return DrainSummary.of(undecided_summary(world))
         return self._with_open_question()
 
     def _with_open_question(self) -> DrainSummary:
@@ -98,7 +98,7 @@ class DrainSummarizer(Record, dict=True):
             outlook = f"Nothing else stops the {self._noun}."
             first = self.simulated.doubts[0]
             return DrainSummary(first.message, first.rows, outlook)
-        if names := few_names(self.simulated.needing_recovery(self.run.losing)):
+        if names := join_few_names(self.simulated.needing_recovery(self.run.losing)):
             doubt = "it evicts pods that are not Ready now, and nothing shows that they recover"
             outlook = f"Nothing stops the {self._noun} itself."
             return DrainSummary(
@@ -122,7 +122,7 @@ class DrainSummarizer(Record, dict=True):
 
         if budgets := [each.budget for each in run.budgets]:
             names = noun_and_names("PodDisruptionBudget", budgets)
-            yield f"{names} only {agree(len(budgets), 'delays', 'delay')} it."
+            yield f"{names} only {inflect(len(budgets), 'delays', 'delay')} it."
 
     def _stuck(self, blockers: Blockers) -> DrainSummary:
         stuck, further = blockers.stuck, blockers.with_options
@@ -160,7 +160,9 @@ class DrainSummarizer(Record, dict=True):
         if node.ending == "waits":
             is_leaving = any(each.pod.terminating for each in simulated.blocked)
             how = (
-                "until that changes" if is_leaving or side_effects.may_end(simulated) else "forever"
+                "until that changes"
+                if is_leaving or side_effects.describe_who_may_unblock(simulated)
+                else "forever"
             )
             return f"The {self._noun} waits{at} {how}."
         has_time_limit = plan.replacement is not None and seconds
@@ -180,8 +182,8 @@ class DrainSummarizer(Record, dict=True):
             names = others[:_MAX_BUDGETS]
             if rest := others[_MAX_BUDGETS:]:
                 names.append(f"{len(rest)} more")
-            noun = agree(len(others), "PodDisruptionBudget", "PodDisruptionBudgets")
-            verb = agree(len(others), "blocks", "block")
+            noun = inflect(len(others), "PodDisruptionBudget", "PodDisruptionBudgets")
+            verb = inflect(len(others), "blocks", "block")
             yield Row(Label.THEN, f"{noun} {join_all(names)} also {verb} the {self._noun}")
 
     def _by_force(self) -> DrainSummary:
@@ -215,11 +217,14 @@ class DrainSummarizer(Record, dict=True):
         """Yield clauses on what the drain leaves behind, and no workload's effect shows."""
         known = {str(each.workload) for each in self.effects if each.is_short}
         waiting = (each.workload for each in self.run.workloads if each.pending)
-        if names := few_names([name for name in waiting if name not in known]):
+        if names := join_few_names([name for name in waiting if name not in known]):
             yield f"an evicted pod of {names} stays Pending"
         if count := sum(max(0, each.before - each.after.min) for each in self._spared):
-            pods = f"{format_count(count, 'pod')} of {few_names(sorted({*self._spared.values()}))}"
-            nodes = agree(len(self.simulated.maintenance.nodes), "the node", "the nodes")
+            pods = (
+                f"{format_count(count, 'pod')} of "
+                f"{join_few_names(sorted({*self._spared.values()}))}"
+            )
+            nodes = inflect(len(self.simulated.maintenance.nodes), "the node", "the nodes")
             yield f"{pods} would wait for {nodes} to return, which is routine"
         yield from (row.text for row in side_effects.left_behind(self.simulated))
 
@@ -238,7 +243,7 @@ class DrainSummarizer(Record, dict=True):
         for row in lost_data_rows(self.end_state, self._words):
             yield replace(row, is_detail=is_accepted)
         back = (each for each in self._spared if each.lowest.min < each.after.min)
-        if names := few_names(sorted({self._spared[each] for each in back})):
+        if names := join_few_names(sorted({self._spared[each] for each in back})):
             yield Row(Label.HARM, f"{names} has less redundancy meanwhile, as its budgets allow")
 
     def _further_rows(self) -> Iterator[Row]:

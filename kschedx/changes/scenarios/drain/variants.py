@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
 from kschedx.base.record import Record, replace
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.scenarios.drain.description import describe
 from kschedx.changes.scenarios.drain.kubectl import (
@@ -169,7 +169,7 @@ def _other_node_orders(run: SimulatedMaintenance) -> Iterator[tuple[Maintenance,
 def _after_taints(run: SimulatedMaintenance) -> Iterator[tuple[Maintenance, str]]:
     """Yield the plan as it goes once taints have evicted their pods, as on a dead node."""
     if nodes := sorted({live.node for live in run.world.initial.evicted_by_taints}):
-        risk = f"depends on when a taint evicts the pods of {few_names(nodes)}"
+        risk = f"depends on when a taint evicts the pods of {join_few_names(nodes)}"
         yield replace(run.maintenance, after_taint_evictions=True), risk
 
 

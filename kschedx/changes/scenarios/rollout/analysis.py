@@ -5,7 +5,6 @@ from typing import Self
 
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import format_count
-from kschedx.changes.verdicts.risk import Doubt
 from kschedx.changes.scenarios.rollout.assumptions import assumption_on_grace, deciding_assumptions
 from kschedx.changes.scenarios.rollout.change import RESTARTED, action_of, differences, is_under_way
 from kschedx.changes.scenarios.rollout.new_pods import extra_pods, search_blocking_pod
@@ -18,6 +17,7 @@ from kschedx.changes.scenarios.rollout.summary import (
     why_without_pods,
 )
 from kschedx.changes.scenarios.summary import Summary, assumption_row
+from kschedx.changes.verdicts.risk import Doubt
 from kschedx.diagnosis.explain.remark import ignored_fields_sentence
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Rollable, Scalable, as_rollable

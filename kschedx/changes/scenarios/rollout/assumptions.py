@@ -4,10 +4,10 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.base.words import agree, few_names, join_names
+from kschedx.base.words import inflect, join_few_names, join_names
 from kschedx.changes.scenarios.rollout.change import RESTARTED, differences
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
-from kschedx.diagnosis.explain.evidence import plain_evidence
+from kschedx.diagnosis.explain.evidence import evidence_without_autoscaler
 from kschedx.model.api.workloads.workload import Rollable, as_rollable
 from kschedx.model.cluster.clock import format_duration, grace_period
 from kschedx.model.cluster.daemon_pods import pin_to_node
@@ -103,7 +103,7 @@ def _fits_instead(stuck: LivePod, old: LivePod, simulated: SimulatedRollout) -> 
     cluster = cluster_now(world)
     if not simulated.item.needs_spare_capacity:
         cluster = cluster.without_pods([old.key])
-    attempt = plain_evidence(world.scheduler, replace(pod, spec=spec), cluster).attempt
+    attempt = evidence_without_autoscaler(world.scheduler, replace(pod, spec=spec), cluster).attempt
     return bool(attempt.feasible or (attempt.preemption and attempt.preemption.candidates))
 
 
@@ -114,16 +114,16 @@ def _assumptions_on_pods(simulated: SimulatedRollout) -> Iterator[str]:
         pods = world.initial.store.pods_of_workload(simulated.owner)
         unready = [live.key for live in pods if live.active and live.node and not live.ready]
         if unready and simulated.complete:
-            verb = agree(len(unready), "is", "are")
-            yield f"its pods become Ready, although {few_names(unready)} {verb} not Ready now"
+            verb = inflect(len(unready), "is", "are")
+            yield f"its pods become Ready, although {join_few_names(unready)} {verb} not Ready now"
         if simulated.complete:
             return
     if stuck := [live.key for live in simulated.unstopped_obstacles()]:
-        yield f"{few_names(stuck)} never {agree(len(stuck), 'stops', 'stop')}"
+        yield f"{join_few_names(stuck)} never {inflect(len(stuck), 'stops', 'stop')}"
     failing = world.initial.unready.failing
     left = [live.key for live in simulated.not_ready if failing.get(live.key) == live]
     if left and not simulated.doubted_pods:
-        yield f"{few_names(left)} {agree(len(left), 'stays', 'stay')} not Ready"
+        yield f"{join_few_names(left)} {inflect(len(left), 'stays', 'stay')} not Ready"
 
 
 def assumption_on_grace(simulated: SimulatedRollout) -> Iterator[str]:
@@ -163,6 +163,9 @@ def _assumptions_about(name: str, simulated: SimulatedRollout) -> Iterator[str]:
         if view.pod.spec.scheduler_name == name
     ]
     if waiting:
-        waits, takes = agree(len(waiting), "waits", "wait"), agree(len(waiting), "takes", "take")
+        waits, takes = (
+            inflect(len(waiting), "waits", "wait"),
+            inflect(len(waiting), "takes", "take"),
+        )
         names = join_names(waiting)
         yield f"{names} {waits} for {schedulers[name].name} and {takes} none of the freed room"

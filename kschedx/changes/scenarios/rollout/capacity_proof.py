@@ -26,7 +26,7 @@ from kschedx.model.api.policy import PodDisruptionBudget, ResourceQuota
 from kschedx.model.api.scheduling import PREEMPT_NEVER
 from kschedx.model.api.workloads.workload import Rollable
 from kschedx.model.cluster.attachments import disks_of
-from kschedx.model.cluster.budgets import health
+from kschedx.model.cluster.budgets import budget_health
 from kschedx.model.cluster.clock import grace_period
 from kschedx.model.cluster.majority import lacks_majority
 from kschedx.model.cluster.missing_facts import missing_fact
@@ -43,7 +43,7 @@ from kschedx.replay.engine.plugin import CycleError
 from kschedx.replay.engine.rules import Rules
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.kinds import why_not_simulated
-from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.live_pod import LivePod
 
 
@@ -137,13 +137,13 @@ class CapacityProof:
 
     def stays_up(self, item: Rollable) -> bool:
         """Return whether a rollout that `proves` accepts keeps a pod, budgets and a majority."""
-        pods = pods_under(Owner.of(item), self._state.store)
+        pods = active_pods_of(Owner.of(item), self._state.store)
         down = len(pods) if item.recreates else item.max_unavailable_of(len(pods))
         if not down:
             return True
         budgets = self._state.snapshot.all(PodDisruptionBudget)
         specs = (budgets[key].spec for live in pods[:1] for key in self._state.budgets.of(live.pod))
-        needed = max([1, *(health(spec, 0, len(pods)).desired for spec in specs)])
+        needed = max([1, *(budget_health(spec, 0, len(pods)).desired for spec in specs)])
         left = len(pods) - down
         return item.replaces_pods and left >= needed and not lacks_majority(item, left, len(pods))
 

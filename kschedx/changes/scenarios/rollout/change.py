@@ -8,7 +8,7 @@ from typing import Final
 from kschedx.base.errors import UsageError
 from kschedx.base.record import replace
 from kschedx.model.api.pod import Container, Pod, PodTemplate
-from kschedx.model.api.quantity import canonical
+from kschedx.model.api.quantity import canonical_quantity
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import (
     CHANGED_FIELDS,
@@ -176,7 +176,7 @@ def _container_differences(old: Container, new: Container, *, alone: bool) -> It
     # A limit is the request too if none is stated.
     requests = [{**r.limits, **r.requests} for r in (old.resources, new.resources)]
     for resource in sorted(requests[0].keys() | requests[1].keys()):
-        was, now = (canonical(r[resource]) if resource in r else "none" for r in requests)
+        was, now = (canonical_quantity(r[resource]) if resource in r else "none" for r in requests)
         if was != now:
             yield f"{resource} request{where} {was} -> {now}"
 

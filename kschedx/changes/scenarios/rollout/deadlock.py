@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.scenarios.pending_pod import (
     evidence_with_autoscaler,
     pending_summary,
@@ -20,7 +20,7 @@ from kschedx.diagnosis.rows.workloads import max_unavailable_row
 from kschedx.model.cluster.attachments import AttachedElsewhere
 from kschedx.model.cluster.clock import format_duration, format_roughly
 from kschedx.model.cluster.daemon_pods import target_node_of
-from kschedx.model.cluster.names import name_owner, outranks, relative_name
+from kschedx.model.cluster.names import describe_outranking, name_owner, relative_name
 from kschedx.model.cluster.ownership import workload_kind
 from kschedx.model.cluster.quotas import REPLICA_SETS, QuotaRefusal
 from kschedx.replay.simulate.events import SimulationEvent
@@ -39,7 +39,7 @@ class PodNames(Record):
     rollout: SimulatedRollout
     new_pod: NewPod | None
 
-    def own(self, live: LivePod) -> str:
+    def name_own_pod(self, live: LivePod) -> str:
         """Name a pod of the workload, such as "pod db-0" or "the new pod"."""
         rollout = self.rollout
         first = rollout.world.initial.store.pods.get(live.key)
@@ -108,7 +108,7 @@ class DeadlockCause(Record, dict=True):
                 return replace(summary, symptom=where)
             # That a nameless pod stays Pending follows from the cause.
             return summary if self._names.has_name(live) else replace(summary, symptom="")
-        name = self._names.own(live)
+        name = self._names.name_own_pod(live)
         if live.terminating:
             return Summary(f"{name} {why_not_removed(rollout.world, live)}")
         if obstacle := rollout.world.cannot_start.get(live.uid):
@@ -123,7 +123,7 @@ class DeadlockCause(Record, dict=True):
         pods, world = self.rollout.doubted_pods, self.rollout.world
         young = world.initial.unready.young
         first = min(pods, key=lambda live: live.key in young)
-        who = agree(len(pods), f"pod {first.pod.name} is", f"{len(pods)} of its pods are")
+        who = inflect(len(pods), f"pod {first.pod.name} is", f"{len(pods)} of its pods are")
         if first.key in young:
             why = f"pod {first.pod.name} has just started, and no pod of its revision is Ready"
             rows = Row(Label.WHY, why), Row(Label.UNSURE, "it is stuck only if that lasts")
@@ -137,9 +137,9 @@ class DeadlockCause(Record, dict=True):
         evidence = evidence_with_autoscaler(world, live)
         if self._may_lack_only_surge(live):
             evidence = with_old_pods(evidence, world)
-        summary = pending_summary(evidence, self._names.own(live), world.initial.cluster)
+        summary = pending_summary(evidence, self._names.name_own_pod(live), world.initial.cluster)
         for old in (each for each in self.rollout.not_ready if each.terminating):
-            stays = f"{self._names.own(old)} {why_not_removed(world, old)}"
+            stays = f"{self._names.name_own_pod(old)} {why_not_removed(world, old)}"
             return summary.with_rows(Row(Label.WHY, stays))
         return summary
 
@@ -163,12 +163,12 @@ class DeadlockCause(Record, dict=True):
         old = {each.key for each in self.rollout.old}
         users = ("the old pod" if key in old else self._names.other(key) for key in volume.pods)
         rows = [Row(Label.NEEDS, f"the volume of claim {claim} on {live.node}")]
-        if names := few_names(list(dict.fromkeys(users))):
+        if names := join_few_names(list(dict.fromkeys(users))):
             rows.append(Row(Label.USED_BY, f"{names}, on {volume.node}"))
         else:
             rows.append(Row(Label.FOUND, f"it stays attached to {volume.node}"))
         cause = f"the volume of claim {claim} attaches to only one node at a time"
-        return Summary(cause, tuple(rows), symptom=f"{self._names.own(live)} cannot start")
+        return Summary(cause, tuple(rows), symptom=f"{self._names.name_own_pod(live)} cannot start")
 
     @cached_property
     def _holders(self) -> list[Competitor]:
@@ -181,7 +181,7 @@ class DeadlockCause(Record, dict=True):
         first, *more = self._holders
         other, waited = self._names.other(first.pod), first.waiting_seconds or 0
         needs = Row(Label.NEEDS, format_requests(live.view.requests))
-        symptom = f"{self._names.own(live)} stays Pending"
+        symptom = f"{self._names.name_own_pod(live)} stays Pending"
         if self.new_pod is not None:
             old = self._names.old(self._freed_for(first) or live)
             rows: tuple[Row, ...] = (
@@ -194,9 +194,9 @@ class DeadlockCause(Record, dict=True):
         waits = f"has been Pending for {format_roughly(waited)}" if is_long else "is Pending"
         why = f"{other} {waits} and needs {first.takes}, so it gets {first.node} first"
         takers = f"{other} and {format_count(len(more), 'other pod')}" if more else other
-        cause = f"{takers} {agree(len(self._holders), 'takes', 'take')} its place"
+        cause = f"{takers} {inflect(len(self._holders), 'takes', 'take')} its place"
         rows = needs, Row(Label.WHY, why)
-        if clause := outranks(self.rollout.world.store.pods[first.pod].pod, live.pod):
+        if clause := describe_outranking(self.rollout.world.store.pods[first.pod].pod, live.pod):
             rows += (Row(Label.WHY, f"{other} {clause}"),)
         if self.run.has_more_competitors:
             rows += (Row(Label.WHY, "without it, other waiting pods would take that room"),)
@@ -213,12 +213,12 @@ class DeadlockCause(Record, dict=True):
             nodes = sorted(filter(None, map(target_node_of, waiting)))
             if not nodes or (len(nodes) == 1 and nodes[0] in cause):
                 return ""
-            return f"it stops at {few_names(nodes)}"
+            return f"it stops at {join_few_names(nodes)}"
         count = sum(each.active and bool(each.node) for each in rollout.new)
         if not count or live not in rollout.new or self._names.has_name(live):
             return ""
         pods = "new pods" if self.run.end_state.replaces_pods else "pods"
-        return f"only {count} of its {pods} {agree(count, 'fits', 'fit')}"
+        return f"only {count} of its {pods} {inflect(count, 'fits', 'fit')}"
 
     def _freed_for(self, competitor: Competitor) -> LivePod | None:
         """Return the workload's last pod that stopped on the competitor's node before it came."""
@@ -247,11 +247,11 @@ class DeadlockCause(Record, dict=True):
         if item.one_per_node and item.has_simple_rollout:
             limit, down = item.max_unavailable_of(self.run.wanted), len(rollout.not_ready)
             if down >= limit:
-                pods = f"{format_count(down, 'pod')} {agree(down, 'is', 'are')} down"
+                pods = f"{format_count(down, 'pod')} {inflect(down, 'is', 'are')} down"
                 text = f"maxUnavailable {limit} lets no more old pods stop while {pods}"
                 yield Row(Label.STRATEGY, text)
         elif step is not None and step.name and needs_room:
-            new = agree(step.new_pods, "the new one is", f"{step.new_pods} new ones are")
+            new = inflect(step.new_pods, "the new one is", f"{step.new_pods} new ones are")
             yield Row(Label.STRATEGY, f"keeps {format_count(old, 'old pod')} until {new} Ready")
         elif limits is not None and limits.max_unavailable and needs_room:
             yield max_unavailable_row(limits.max_unavailable)
@@ -295,5 +295,5 @@ class DeadlockCause(Record, dict=True):
             case "bound" if any(live.key == competitor.pod for competitor in self._holders):
                 return f"{self._names.other(live.key)} takes that room"
             case "unschedulable" if (live.key, live.uid) == (stuck.key, stuck.uid):
-                return f"{self._names.own(live)} stays Pending"
+                return f"{self._names.name_own_pod(live)} stays Pending"
         return ""

@@ -5,7 +5,7 @@ from enum import StrEnum
 
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, field
-from kschedx.base.words import agree, format_count, join_names
+from kschedx.base.words import format_count, inflect, join_names
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.names import name_owner, relative_name
 from kschedx.model.cluster.ownership import Owner
@@ -102,7 +102,7 @@ class Wait(Record):
     def message(self) -> str:
         """The dependency as a sentence, such as "db-2 waits for room held by report-x"."""
         held = f" held by {join_names(self.held_by)}" if self.held_by else ""
-        verb = agree(len(self.who), "waits", "wait")
+        verb = inflect(len(self.who), "waits", "wait")
         return f"{join_names(self.who)} {verb} for {self.waits_for}{held}"
 
 

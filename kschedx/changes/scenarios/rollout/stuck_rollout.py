@@ -128,7 +128,7 @@ class StuckRollout(Record, dict=True):
         if waits:
             # Its controller waits for it instead of replacing it.
             key = undone.not_ready[0].key
-            pods = undone.result.then(DeletePods((key,)), Settle()).world.store.pods
+            pods = undone.result.continue_with(DeletePods((key,)), Settle()).world.store.pods
             waits = key not in pods or bool(pods[key].node)
             need = "be deleted by hand, or get room" if waits else "get room"
             reason = f"{relative_name(key, old.namespace)} must {need}"

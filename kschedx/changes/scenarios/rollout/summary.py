@@ -5,12 +5,12 @@ from collections.abc import Iterable, Iterator
 from itertools import islice
 
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.scenarios.margin import room_rows
 from kschedx.changes.scenarios.pods import name_pods
 from kschedx.changes.scenarios.rollout.deadlock import DeadlockCause
 from kschedx.changes.scenarios.rollout.report import NewPod, RolloutOutcome, RolloutRun
-from kschedx.changes.scenarios.summary import ENDLESS, Summary, preemption_rows, undecided
+from kschedx.changes.scenarios.summary import ENDLESS, Summary, preemption_rows, undecided_summary
 from kschedx.diagnosis.rows.effects import has_table
 from kschedx.diagnosis.rows.naming import Naming
 from kschedx.diagnosis.rows.outcomes import Dip, growth
@@ -18,8 +18,8 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.daemon_pods import misspelled_selector
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.admission.admit import Admission
-from kschedx.replay.simulate.effect import Effect, harmed_in
-from kschedx.replay.simulate.effect_reader import pods_under
+from kschedx.replay.simulate.effect import Effect, harmed_effects
+from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.rollout import SimulatedRollout
 
@@ -70,7 +70,7 @@ class RolloutSummarizer(Record, dict=True):
             outlook = f"The new pods fit, so it can go on once {wait.until}."
             return Summary(run.reason, outlook=outlook, symptom="it has to wait")
         outlook = (
-            f"{format_count(run.old, 'pod')} {agree(run.old, 'keeps', 'keep')} the old revision."
+            f"{format_count(run.old, 'pod')} {inflect(run.old, 'keeps', 'keep')} the old revision."
         )
         return Summary(run.reason, outlook=outlook, symptom="that is on purpose")
 
@@ -91,10 +91,10 @@ class RolloutSummarizer(Record, dict=True):
     def _room(self) -> Iterator[Row]:
         """Yield the room that is left after a change that adds pods or requests."""
         rollout = self.rollout
-        before = pods_under(rollout.owner, rollout.world.initial.store)
+        before = active_pods_of(rollout.owner, rollout.world.initial.store)
         placed = [live for live in rollout.new if live.node]
         grows = len(placed) > len(before) or _requests(placed) - _requests(before)
-        if grows and not harmed_in(self.effects):
+        if grows and not harmed_effects(self.effects):
             yield from room_rows(rollout.world, placed[-1])
 
     def _serving(self) -> Iterator[str]:
@@ -106,7 +106,7 @@ class RolloutSummarizer(Record, dict=True):
         if not old or self._ends_lower:
             return
         if old == end_state.ready_after:
-            yield agree(old, "The old pod keeps serving.", f"The {old} old pods keep serving.")
+            yield inflect(old, "The old pod keeps serving.", f"The {old} old pods keep serving.")
         else:
             yield f"{end_state.ready_after} pods keep serving, {old} of them with the old revision."
 
@@ -142,7 +142,7 @@ class RolloutSummarizer(Record, dict=True):
         displaced = world.store.pods.with_keys(self.run.end_state.displaced)
         if pods := [live for live in displaced if world.store.workload_of(live) in world.subjects]:
             names = name_pods(pods, world, self._words.namespace)
-            text = f"{names} {agree(len(pods), 'stays', 'stay')} Pending"
+            text = f"{names} {inflect(len(pods), 'stays', 'stay')} Pending"
             # Beside a stuck rollout, the card names the other stuck workloads as risks.
             yield Row(Label.HARM, text, is_detail=self.outcome.finding)
 
@@ -211,14 +211,14 @@ def not_checked_summary(rollout: SimulatedRollout, run: RolloutRun) -> Summary:
     """Return why the end of a rollout is not known."""
     world = rollout.world
     if plugins := run.not_modelled:
-        cause = f"the simulation leaves out {few_names(plugins)}"
+        cause = f"the simulation leaves out {join_few_names(plugins)}"
         result = "completes" if rollout.succeeds else "gets stuck"
         doubt = f"it {result} in the simulation, but the real scheduler may decide otherwise"
         return Summary(cause, (Row(Label.UNSURE, doubt),))
     if not world.settled:
         return ENDLESS
     if world.not_checked:
-        return undecided(world, rollout.owner.namespace)
+        return undecided_summary(world, rollout.owner.namespace)
     cause = f"only {len(rollout.pods)} of its {rollout.wanted} pods were simulated"
     return Summary(cause, (Row(Label.UNSURE, "those get a node, but the others may not"),))
 

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from kschedx.base.words import agree, format_count, join_names, noun_and_names
+from kschedx.base.words import format_count, inflect, join_names, noun_and_names
 from kschedx.model.cluster.clock import format_age
 from kschedx.model.ecosystem.karpenter import NODE_POOL
 from kschedx.model.ecosystem.node_groups import EXPENDABLE_PRIORITY_CUTOFF
@@ -89,7 +89,7 @@ _WORDS: Final[Mapping[Why, str | Callable[..., str]]] = {
         f"and the pod needs {join_names(zones, 'or')}"
     ),
     Why.MAY_TAKE_STARTING: lambda reason, starting: (
-        f"{reason}, but {starting} {agree(starting, 'node starts', 'nodes start')} now "
+        f"{reason}, but {starting} {inflect(starting, 'node starts', 'nodes start')} now "
         "and may take the pod"
     ),
     Why.WINNER_UNKNOWN: (

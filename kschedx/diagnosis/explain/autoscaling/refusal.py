@@ -4,7 +4,7 @@ from kschedx.base.words import join_names
 from kschedx.diagnosis.explain.autoscaling.cloud_errors import quota_name
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.model.cluster.names import domain_word
+from kschedx.model.cluster.names import topology_word
 from kschedx.model.ecosystem.karpenter import NODE_POOL
 from kschedx.model.ecosystem.node_groups import KARPENTER
 from kschedx.replay.autoscalers.reasons import Reason, Why
@@ -136,12 +136,12 @@ def _unsuitable_pool(scale_up: ScaleUpReport) -> str:
             why=Why.VOLUME_LABEL_CLASH,
             values={"label": str(key), "wanted": Reason(Why.IN, {"text": value})},
         ):
-            return f"{pool} does not allow {domain_word(key)} {value}, where its volume is"
+            return f"{pool} does not allow {topology_word(key)} {value}, where its volume is"
         case Reason(
             why=Why.POD_LABEL_CLASH,
             values={"label": str(key), "wanted": Reason(Why.IN, {"text": value})},
         ):
-            return f"{pool} does not allow {domain_word(key)} {value}, which the pod requires"
+            return f"{pool} does not allow {topology_word(key)} {value}, which the pod requires"
         case Reason(why=Why.NOT_FOR_SALE, values={"zones": tuple(zones), "offered": (_, *_)}):
             return f"{pool} has no subnet in zone {join_names([*map(str, zones)], 'or')}"
         case Reason(why=Why.NO_SUBNET):

@@ -3,18 +3,18 @@
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.base.words import few_names, format_count, format_range, join_names
+from kschedx.base.words import format_count, format_range, join_few_names, join_names
 from kschedx.diagnosis.explain.autoscaling.cloud_errors import deciding_words
 from kschedx.diagnosis.explain.autoscaling.reasons import in_words
 from kschedx.diagnosis.explain.autoscaling.refusal import is_outside_node_pools, maximum_sizes
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpEvent, ScaleUpReport
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.rejections.funnel import Stage
-from kschedx.diagnosis.explain.rejections.funnel_rows import requirement_words
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
+from kschedx.diagnosis.explain.rejections.funnel_rows import describe_requirement
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Taint
 from kschedx.model.cluster.clock import format_age
-from kschedx.model.cluster.names import domain_word
+from kschedx.model.cluster.names import topology_word
 from kschedx.model.cluster.units import Unit
 from kschedx.model.ecosystem.node_groups import KARPENTER, zonal_name
 from kschedx.replay.autoscalers.reasons import Reason, Why
@@ -40,10 +40,10 @@ def autoscaler_rows(evidence: Evidence) -> Iterator[Row]:
     if (scale_up := evidence.scale_up) is None:
         return
     if is_outside_node_pools(evidence):
-        yield _row(f"{KARPENTER} does not manage the nodes{evidence.scope}")
+        yield _row(f"{KARPENTER} does not manage the nodes{evidence.node_scope_text}")
         return
     # New nodes have the taints of the others, which the verdict names.
-    is_tainted = any(group.stage is Stage.TAINTS for group in evidence.left)
+    is_tainted = any(group.stage is FunnelStage.TAINTS for group in evidence.left)
     is_obvious = is_tainted and scale_up.adds is False and not scale_up.obstacle
     yield from (row.as_detail() if is_obvious else row for row in scale_up_rows(scale_up))
 
@@ -122,7 +122,7 @@ def _at_maximum(scale_up: ScaleUpReport) -> str:
     if len(pools) == 1:
         pool = _pool(min(pools), scale_up)
         return f"{pool} is at its maximum in {len(sizes)} zones ({nodes} each)"
-    return f"pools {few_names(sorted(sizes))} are at their maximum of {nodes} each"
+    return f"pools {join_few_names(sorted(sizes))} are at their maximum of {nodes} each"
 
 
 def _refusal(answer: GroupAnswer, scale_up: ScaleUpReport) -> str:
@@ -191,7 +191,7 @@ def _phrase(cause: Cause) -> str:
         case placement.UntoleratedTaint(key=key, value=value, effect=effect):
             return f"it would have the taint {Taint(key, value, effect)}"
         case placement.NodeAffinityMismatch(failed=(first, *_)):
-            return f"it would not match {requirement_words(first)}"
+            return f"it would not match {describe_requirement(first)}"
         case claims.VolumeOutOfReach() | claims.VolumeInOtherZone():
             return "it could not reach the pod's volume"
         case neighbours.PodToBeApartFrom() | neighbours.RepelledByPod():
@@ -204,5 +204,5 @@ def _phrase(cause: Cause) -> str:
 
 
 def _domain(topology_key: str) -> str:
-    word = domain_word(topology_key)
+    word = topology_word(topology_key)
     return "it" if word == "node" else f"its {word}"

@@ -3,15 +3,15 @@
 from collections.abc import Iterator
 from typing import Final, Self
 
-from kschedx.base.words import agree
+from kschedx.base.words import inflect
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.nodes.state import clause_on
 from kschedx.diagnosis.explain.diagnoses.scheduler.decision import early_causes
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.rejections.funnel import NodeGroup
-from kschedx.diagnosis.explain.rejections.funnel_rows import phrase
+from kschedx.diagnosis.explain.rejections.funnel import RejectionGroup
+from kschedx.diagnosis.explain.rejections.funnel_rows import describe_rejection
 from kschedx.diagnosis.explain.rejections.node_rows import excluded_rows, node_rows, rejection_rows
-from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.events import events_of
 from kschedx.model.snapshot.events import event_subjects
@@ -36,12 +36,12 @@ class MixedCauses(Diagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         closest = evidence.funnel.left[-1]
-        return clause_on(closest.nodes, phrase(closest, evidence), evidence)
+        return clause_on(closest.nodes, describe_rejection(closest, evidence), evidence)
 
     def shared_reason(self, evidence: Evidence) -> str:
         left = evidence.funnel.left
         words = ("one of its nodes", "some of its nodes") if left[1:] else ("its node", "its nodes")
-        return f"{agree(len(left[-1].nodes), *words)} {phrase(left[-1], evidence)}"
+        return f"{inflect(len(left[-1].nodes), *words)} {describe_rejection(left[-1], evidence)}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         *others, closest = evidence.funnel.left
@@ -54,8 +54,8 @@ class MixedCauses(Diagnosis):
             yield from node_rows(evidence, covered=closest.nodes)
 
 
-def _example_row(group: NodeGroup) -> Row:
-    example = agree(len(group.nodes), "", ", for example")
+def _example_row(group: RejectionGroup) -> Row:
+    example = inflect(len(group.nodes), "", ", for example")
     text = f"on {group.nodes[0]}{example}: {', and '.join(group.cause.clauses())}"
     return Row(Label.WHY, text, is_replayed=True)
 
@@ -93,7 +93,7 @@ class OtherCause(Diagnosis):
                 text = f": {event.text}" if event.text else ""
                 whose = "the pod" if item is evidence.pod else f"claim {item.name}"
                 message = f"event {event.reason} of {whose}{times}{text}"
-                yield remark("event", message, item, reason=event.reason, count=event.times)
+                yield make_remark("event", message, item, reason=event.reason, count=event.times)
 
     def reason(self, evidence: Evidence) -> str:
         causes = early_causes(evidence)

@@ -11,12 +11,12 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.node import Taint
 from kschedx.model.api.pod_fields import RuleKind
-from kschedx.model.api.quantity import amount
+from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.cluster.mutations.addition import added_rule_clause, additions_of
 from kschedx.model.cluster.node_kinds import is_openshift
-from kschedx.model.cluster.ownership import controllers
-from kschedx.model.cluster.placement import tolerated
+from kschedx.model.cluster.ownership import controller_chain
+from kschedx.model.cluster.placement import is_tolerated
 from kschedx.model.cluster.template_differences import (
     NODE_RULES,
     PlacementRule,
@@ -118,9 +118,9 @@ def _is_due_to(cause: Cause, rule: PlacementRule, evidence: Evidence, *, added: 
     if rule.kind is RuleKind.TOLERATION and added:
         return isinstance(cause, neighbours.SkewTooLarge)
     if isinstance(cause, UntoleratedTaint) and rule.kind is RuleKind.TOLERATION:
-        written = controllers(evidence.pod, evidence.snapshot)[0].template.spec.tolerations
+        written = controller_chain(evidence.pod, evidence.snapshot)[0].template.spec.tolerations
         taint = Taint(cause.key, cause.value, cause.effect)
-        return rule.key in ("", cause.key) and tolerated(taint, written)
+        return rule.key in ("", cause.key) and is_tolerated(taint, written)
     if rule.kind is RuleKind.RUNTIME_CLASS:
         return added and _is_due_to_runtime(cause, evidence)
     return (added or rule.kind is RuleKind.PRIORITY_CLASS) and rule[:2] in _blamed(cause)
@@ -149,7 +149,7 @@ def _blamed(cause: Cause) -> Iterator[tuple[RuleKind, str]]:
 def _is_due_to_runtime(cause: Cause, evidence: Evidence) -> bool:
     if isinstance(cause, InsufficientResource):
         overhead = evidence.pod.spec.overhead.get(cause.resource, 0)
-        return amount(cause.resource, overhead) >= cause.short_by()
+        return scheduler_amount(cause.resource, overhead) >= cause.short_by()
     failed = cause.failed if isinstance(cause, NodeAffinityMismatch) else ()
     return any(each.key in _runtime_selector(evidence) for each in failed)
 
@@ -171,10 +171,10 @@ def _widens_spread(rule: PlacementRule, evidence: Evidence) -> bool:
 
 def _lost_priority(evidence: Evidence) -> bool:
     """Return whether the template's PriorityClass would let the pod evict more pods."""
-    written = controllers(evidence.pod, evidence.snapshot)[0].template.spec.priority_class_name
+    written = controller_chain(evidence.pod, evidence.snapshot)[0].template.spec.priority_class_name
     item = evidence.snapshot.get(PriorityClass, written)
     wanted, priority = item.value if item else 0, evidence.attempt.pod.priority
-    nodes = (evidence.cluster.nodes[name] for name in evidence.funnel.left_nodes)
+    nodes = (evidence.cluster.nodes[name] for name in evidence.funnel.remaining_nodes)
     return priority < wanted and any(
         priority <= pod.priority < wanted for node in nodes for pod in node.pods
     )

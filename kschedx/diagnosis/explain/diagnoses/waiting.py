@@ -3,10 +3,9 @@
 from collections.abc import Iterable, Iterator
 from typing import Self
 
-from kschedx.base.words import agree, best_names, few_names, format_count
+from kschedx.base.words import best_names, format_count, inflect, join_few_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.neighbours.scope import (
-    domain_noun,
     groups_of,
     is_sibling,
     location,
@@ -15,13 +14,14 @@ from kschedx.diagnosis.explain.diagnoses.neighbours.scope import (
     on_all_available,
     pods_named,
     source_of_ports,
+    topology_noun,
 )
 from kschedx.diagnosis.explain.diagnoses.neighbours.spread import empty_tainted_nodes
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import Outlook, outlook_of, waits_until
+from kschedx.diagnosis.explain.forecasts.outlook import Outlook, outlook_of, waiting_outlook
 from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
 from kschedx.diagnosis.explain.leads.waits import finalizer_needs
-from kschedx.diagnosis.explain.rejections.funnel import Stage
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
 from kschedx.diagnosis.explain.rejections.node_rows import node_rows, rejection_rows
 from kschedx.diagnosis.explain.resources.rows import needs_row, room_rows
 from kschedx.diagnosis.explain.situation import FITS_NO_NODE, Situation
@@ -89,8 +89,8 @@ class RolloutStuck(Diagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         count = len(self.old_pods)
-        old = f"the old {agree(count, 'pod', 'pods')} of its rollout"
-        holds = f"{old} {agree(count, 'holds', 'hold')}"
+        old = f"the old {inflect(count, 'pod', 'pods')} of its rollout"
+        holds = f"{old} {inflect(count, 'holds', 'hold')}"
         match cause := self._cause(evidence):
             case InsufficientResource(resource=resource) if is_extended(resource):
                 unit = evidence.unit(resource)
@@ -98,7 +98,7 @@ class RolloutStuck(Diagnosis):
                 if sum(node.allocatable.get(resource, 0) for node in nodes) == 1:
                     return f"{holds} the only {unit.noun_for(1)}"
                 if self._is_shared(resource, evidence):
-                    lack = f"no node{evidence.scope} has enough free {unit.noun}"
+                    lack = f"no node{evidence.node_scope_text} has enough free {unit.noun}"
                     return f"{lack} for the extra pod of its rollout"
                 return f"{holds} the {unit.noun} that it needs"
             case room.HostPortTaken(port=port):
@@ -106,7 +106,7 @@ class RolloutStuck(Diagnosis):
             case room.ClaimInUse(claim=claim):
                 return f"{holds} claim {evidence.name(claim)}"
             case neighbours.PodToBeApartFrom() | neighbours.RepelledByPod():
-                also = f", and it has more replicas than {domain_noun(cause.topology_key)}s"
+                also = f", and it has more replicas than {topology_noun(cause.topology_key)}s"
                 return f"anti-affinity keeps it away from {old}{also if self.domains else ''}"
             case neighbours.SkewTooLarge():
                 return _spread_clause(cause, old, evidence)
@@ -114,13 +114,13 @@ class RolloutStuck(Diagnosis):
             return f"{holds} the devices that it needs"
         if _is_plain_room(cause):
             return f"{_lack_of_room(evidence)} for the extra pod of its rollout"
-        return f"{old} {agree(count, 'is', 'are')} in its way"
+        return f"{old} {inflect(count, 'is', 'are')} in its way"
 
     @staticmethod
     def _is_shared(resource: str, evidence: Evidence) -> bool:
         """Return whether all its nodes lack the resource, and other workloads hold some."""
         shortage = evidence.shortage
-        if shortage is None or shortage.others or resource not in shortage.common:
+        if shortage is None or shortage.others or resource not in shortage.short_everywhere:
             return False
         pods = (pod for name in shortage.nodes for pod in evidence.cluster.nodes[name].pods)
         return any(p.requests.get(resource) and not is_sibling(p.pod, evidence) for p in pods)
@@ -133,12 +133,12 @@ class RolloutStuck(Diagnosis):
         else:
             yield from self._rows_on_old_pods(cause, evidence)
             yield from node_rows(evidence, covered=funnel.causes(type(cause), funnel.left))
-        unreachable = (group for group in funnel.excluded if group.stage is Stage.VOLUMES)
+        unreachable = (group for group in funnel.excluded if group.stage is FunnelStage.VOLUMES)
         yield from rejection_rows((n for group in unreachable for n in group.nodes), evidence)
         yield self._strategy_row(evidence)
         owner = evidence.template_owner
         if self.domains and owner is not None and isinstance(cause, neighbours.PodToBeApartFrom):
-            domains = format_count(self.domains, domain_noun(cause.topology_key))
+            domains = format_count(self.domains, topology_noun(cause.topology_key))
             text = f"even without old pods, {owner.replicas} replicas do not fit on {domains}"
             yield Row(Label.THEN, text)
 
@@ -148,14 +148,14 @@ class RolloutStuck(Diagnosis):
             case room.HostPortTaken():
                 yield Row(Label.NEEDS, f"{cause.describe_port()}{source_of_ports(evidence)}")
             case neighbours.PodToBeApartFrom() | neighbours.RepelledByPod():
-                yield Row(Label.NEEDS, f"a {domain_noun(key)} without an old pod (anti-affinity)")
+                yield Row(Label.NEEDS, f"a {topology_noun(key)} without an old pod (anti-affinity)")
             case neighbours.SkewTooLarge():
-                text = f"an even spread over {domain_noun(key)}s (maxSkew {cause.max_skew})"
+                text = f"an even spread over {topology_noun(key)}s (maxSkew {cause.max_skew})"
                 yield Row(Label.NEEDS, text)
         if isinstance(cause, TOO_FEW_DEVICES.if_loaded):
             yield Row(Label.NEEDS, cause.describe_requests())
         where = location(map(node_of, pods_named(self.old_pods, evidence)), evidence, key)
-        yield Row(Label.FOUND, f"{agree(len(self.old_pods), 'the old pod', 'old pods')} {where}")
+        yield Row(Label.FOUND, f"{inflect(len(self.old_pods), 'the old pod', 'old pods')} {where}")
 
     def _strategy_row(self, evidence: Evidence) -> Row:
         assert evidence.what_if.deadlock is not None
@@ -172,7 +172,7 @@ def _spread_clause(cause: neighbours.SkewTooLarge, old_pods: str, evidence: Evid
     if not tainted:
         return f"its spread rule also counts {old_pods}"
     domains = {evidence.cluster.nodes[name].labels[cause.topology_key] for name in tainted}
-    empty = agree(len(domains), "an empty domain", "empty domains")
+    empty = inflect(len(domains), "an empty domain", "empty domains")
     counted = f"{format_count(len(tainted), 'tainted node')} as {empty}"
     return f"its spread rule counts {counted}, and also counts {old_pods}"
 
@@ -180,16 +180,16 @@ def _spread_clause(cause: neighbours.SkewTooLarge, old_pods: str, evidence: Evid
 def _lack_of_room(evidence: Evidence) -> str:
     """Say what all usable nodes lack, such as "no node of pool web has enough free memory"."""
     shortage = evidence.shortage
-    if shortage is None or shortage.others or not shortage.common:
+    if shortage is None or shortage.others or not shortage.short_everywhere:
         lacking = "room"
-    elif PODS in shortage.common:
+    elif PODS in shortage.short_everywhere:
         lacking = "a free pod slot"
     else:
-        nouns = [evidence.unit(name).noun for name in shortage.common]
-        lacking = f"enough free {few_names(nouns)}"
+        nouns = [evidence.unit(name).noun for name in shortage.short_everywhere]
+        lacking = f"enough free {join_few_names(nouns)}"
     if is_one_per_node(evidence.pod):
         return f"its node does not have {lacking}"
-    return f"no node{evidence.scope} has {lacking}"
+    return f"no node{evidence.node_scope_text} has {lacking}"
 
 
 def _too_few_domains(evidence: Evidence) -> int:
@@ -291,7 +291,7 @@ class TerminationStuck(Diagnosis):
         return finalizer_needs(evidence.snapshot.all(Pod)[self.pod], evidence)
 
     def outlook(self, evidence: Evidence) -> Outlook:
-        return waits_until(f"pod {evidence.name(self.pod)} is gone")
+        return waiting_outlook(f"pod {evidence.name(self.pod)} is gone")
 
 
 def _nomination_row(node: str) -> Row:
@@ -325,7 +325,7 @@ class WaitsForTermination(Diagnosis):
         return cls(nodes, tuple(pod.key for pod in pods), nominated) if pods else None
 
     def reason(self, evidence: Evidence) -> str:
-        have = agree(len(self.pods), "has", "have")
+        have = inflect(len(self.pods), "has", "have")
         pods = name_pods(self.pods, evidence)
         return f"it fits {best_names(self.nodes)} once {pods} {have} terminated"
 
@@ -336,14 +336,14 @@ class WaitsForTermination(Diagnosis):
         if self.nominated:
             yield _nomination_row(self.nodes[0])
         if evidence.snapshot.taken_at and left > 0:
-            which = agree(len(pods), "the", "the last")
+            which = inflect(len(pods), "the", "the last")
             yield Row(Label.WHY, f"{which} grace period ends in {format_duration(left)}")
 
     def outlook(self, evidence: Evidence) -> Outlook:
         outcome = evidence.waiting_outcome
         simulated = outlook_of(outcome) if outcome is not None else None
-        return simulated or waits_until(
-            agree(len(self.pods), "the terminating pod is gone", "the terminating pods are gone")
+        return simulated or waiting_outlook(
+            inflect(len(self.pods), "the terminating pod is gone", "the terminating pods are gone")
         )
 
 
@@ -370,7 +370,7 @@ class NominationOutdated(Diagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         if evidence.preemption is not None and evidence.preemption.victims:
-            where = few_names(evidence.preemption.nodes, "or")
+            where = join_few_names(evidence.preemption.nodes, "or")
             return f"it no longer fits its nominated node {self.node}, and must preempt on {where}"
         return f"it is nominated to {self.node}, but no longer fits there"
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import product
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from kschedx.base.deferred import ByClass, entry_for
+from kschedx.base.deferred import ByClass, entry_for_class
 from kschedx.base.errors import KschedxError
 from kschedx.diagnosis.explain.rejections.closest_nodes import (
     MAX_SETS_PER_NODE,
@@ -21,9 +21,9 @@ from kschedx.model.api.storage import (
 )
 from kschedx.model.cluster.claims import (
     bound_volumes,
-    class_of,
     is_own_claim,
     recreate_unbound,
+    storage_class_name,
     volume_of,
 )
 from kschedx.model.cluster.host_ports import ports_overlap
@@ -32,7 +32,7 @@ from kschedx.model.cluster.node_kinds import (
 )
 from kschedx.model.cluster.ownership import (
     is_one_per_node,
-    ordinal,
+    ordinal_of,
     waits_for,
     workload_kind,
 )
@@ -63,7 +63,7 @@ from kschedx.replay.engine.causes.room import (
     VolumeLimitReached,
 )
 from kschedx.replay.engine.scheduler import Scheduler
-from kschedx.replay.simulate.placing import any_node
+from kschedx.replay.simulate.placing import find_fitting_node
 
 if TYPE_CHECKING:
     from kschedx.replay.engine.causes.devices import NoDevices
@@ -142,7 +142,7 @@ def _closed_nodes(attempt: Attempt) -> set[str]:
 
 def deletions_for(cause: Cause, on: PodAndRejectingNode) -> Iterable[Deletion]:
     """Return the sets of pods without which the node no longer rejects the pod for this cause."""
-    find = entry_for(type(cause), _DELETIONS)
+    find = entry_for_class(type(cause), _DELETIONS)
     return find(cause, on) if find and not is_serverless(on.node.node) else ()
 
 
@@ -235,7 +235,7 @@ def _skew_deletions(cause: SkewTooLarge, on: PodAndRejectingNode) -> Iterator[De
 
 
 def _creation_order(pod: PodView) -> tuple[str, int]:
-    number = ordinal(pod.pod)
+    number = ordinal_of(pod.pod)
     return pod.pod.metadata.creation_timestamp or "", -1 if number is None else number
 
 
@@ -311,7 +311,7 @@ def _get_nodes(pods: Sequence[Pod], cluster: ClusterView, scheduler: Scheduler) 
     """Return whether each pod's replacement fits a node."""
     for pod in pods:
         view, cluster = cluster.with_replacement(pod)
-        if not (node := any_node(view, cluster, scheduler)):
+        if not (node := find_fitting_node(view, cluster, scheduler)):
             return False
         cluster = scheduler.bind(view, cluster, node)
     return True
@@ -341,7 +341,7 @@ def with_empty_claims(keys: Sequence[str], cluster: ClusterView) -> ClusterView:
     """Return the cluster after these claims have been deleted and created again."""
     claims = [cluster.snapshot.all(PersistentVolumeClaim)[key] for key in keys]
     cluster = cluster.without_objects(PersistentVolume, volumes_deleted_with(keys, cluster))
-    return cluster.with_objects(recreate_unbound(each, class_of(each)) for each in claims)
+    return cluster.with_objects(recreate_unbound(each, storage_class_name(each)) for each in claims)
 
 
 def is_affinity_partner(pod: PodView, other: PodView, cluster: ClusterView) -> bool:

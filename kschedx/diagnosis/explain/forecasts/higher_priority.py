@@ -20,7 +20,7 @@ from kschedx.model.cluster.ownership import (
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.engine.attempt import Attempt, Candidate
+from kschedx.replay.engine.attempt import Attempt, PreemptionCandidate
 from kschedx.replay.engine.scheduler import Scheduler
 
 _MAX_PRIORITIES: Final = 20
@@ -28,7 +28,7 @@ MAX_USER_PRIORITY: Final = 1_000_000_000
 """Maximum value of a user-defined PriorityClass. Higher values are reserved for the system."""
 
 
-def class_in_words(name: str, value: int) -> str:
+def describe_class(name: str, value: int) -> str:
     """Return words such as "PriorityClass high (1000)". Without a name, the class is new."""
     return f"PriorityClass {name} ({value})" if name else f"a new PriorityClass of value {value}"
 
@@ -47,7 +47,7 @@ class Priority(Record):
     @property
     def class_words(self) -> str:
         """The PriorityClass in words, such as "PriorityClass high (1000)"."""
-        return class_in_words(self.priority_class, self.priority)
+        return describe_class(self.priority_class, self.priority)
 
     def with_class(self, cluster: ClusterView) -> ClusterView:
         """Return the cluster in which the PriorityClass exists."""
@@ -57,7 +57,7 @@ class Priority(Record):
         return cluster.with_objects([PriorityClass(metadata=metadata, value=self.priority)])
 
 
-HelpfulPriority = tuple[Priority, Candidate]
+HelpfulPriority = tuple[Priority, PreemptionCandidate]
 """A priority with which a pod preempts, and where it does."""
 
 
@@ -108,7 +108,7 @@ class PriorityReplay(Record):
         return None
 
 
-def chosen_in(attempt: Attempt) -> Candidate | None:
+def chosen_in(attempt: Attempt) -> PreemptionCandidate | None:
     """Return the node that the dry run of preemption chooses; None if it finds none."""
     preemption = attempt.preemption
     return preemption.candidates[preemption.best[0]] if preemption and preemption.best else None

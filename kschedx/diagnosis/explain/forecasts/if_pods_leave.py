@@ -9,14 +9,14 @@ from typing import Final
 
 from kschedx.base.published import Hidden, NodeNames, published
 from kschedx.base.record import Record, field, replace
-from kschedx.base.words import agree, format_count, join_names
+from kschedx.base.words import format_count, inflect, join_names
 from kschedx.base.work import extra_work_limit
 from kschedx.diagnosis.explain.forecasts.deletions import (
     claims_left_behind,
     deletion_candidates,
     lost_partners,
 )
-from kschedx.diagnosis.explain.forecasts.waiting import Waiting
+from kschedx.diagnosis.explain.forecasts.waiting import WaitingSimulations
 from kschedx.model.api.node import UNSCHEDULABLE
 from kschedx.model.api.pod import Pod, Toleration
 from kschedx.model.api.policy import PodDisruptionBudget
@@ -24,13 +24,13 @@ from kschedx.model.api.workloads.workload import REVISION_LABEL, Rollable
 from kschedx.model.cluster.attachments import unattachable_nodes
 from kschedx.model.cluster.daemon_pods import target_node_of
 from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.ownership import ordinal, owner_of, pods_of, rollable_owner
+from kschedx.model.cluster.ownership import ordinal_of, owner_of, pods_of, rollable_owner
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.printed_commands import kschedx
 from kschedx.model.cluster.references import ObjectName, PodReference, TerminatingPod
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.taints import STARTING, UNHEALTHY, UNREACHABLE
-from kschedx.replay.engine.attempt import Attempt, Candidate, Preemption
+from kschedx.replay.engine.attempt import Attempt, Preemption, PreemptionCandidate
 from kschedx.replay.engine.causes.cause import Cause, FilterResult
 from kschedx.replay.engine.causes.legacy import UnhealthyNode
 from kschedx.replay.engine.causes.placement import NodeCordoned, UntoleratedTaint
@@ -73,7 +73,7 @@ class Victim(Record):
         return f"{self.pod.key} (priority {self.pod.priority}){violates}{terminating}"
 
 
-def victims_of(candidate: Candidate) -> tuple[Victim, ...]:
+def victims_of(candidate: PreemptionCandidate) -> tuple[Victim, ...]:
     """Return the pods that would be evicted from the candidate node, most important first."""
     return tuple(
         Victim(
@@ -130,7 +130,7 @@ class PreemptionSummary(Record):
         victims = [f"{v.pod.key} (priority {v.pod.priority})" for v in self.victims]
         yield f"would evict {join_names(victims)} on {node}{self.or_equals}"
         if others:
-            yield f"{join_names(others)} {agree(len(others), 'is', 'are')} equally good"
+            yield f"{join_names(others)} {inflect(len(others), 'is', 'are')} equally good"
         violated = sorted({budget for v in self.victims for budget in v.budgets_violated})
         if violated:
             yield f"violates disruption budget {join_names(violated)}"
@@ -143,7 +143,7 @@ class PreemptionSummary(Record):
 
     def _obstacles(self) -> Iterator[str]:
         if self.nothing_to_evict_count:
-            verb = agree(self.nothing_to_evict_count, "has", "have")
+            verb = inflect(self.nothing_to_evict_count, "has", "have")
             nodes = format_count(self.nothing_to_evict_count, "node")
             yield f"{nodes} {verb} no pods of lower priority"
         for subject, count in self.still_rejected.items():
@@ -221,7 +221,7 @@ class Deadlock(Record):
     @published
     def message(self) -> str:
         """The rollout deadlock, described in one sentence."""
-        older = agree(len(self.pods), "pod", "pods")
+        older = inflect(len(self.pods), "pod", "pods")
         names = join_names([pod.key for pod in self.pods])
         used_up = ", used up" if self.max_unavailable else ""
         limit = f"maxUnavailable {self.max_unavailable}{used_up}"
@@ -323,7 +323,7 @@ class WhatIf(Record):
 NOTHING = WhatIf()
 
 
-def outdated(attempt: Attempt, waiting: Waiting) -> Outdated | None:
+def outdated(attempt: Attempt, waiting: WaitingSimulations) -> Outdated | None:
     """Simulate deleting a stuck StatefulSet pod that has an old revision, so that it is recreated.
 
     Return None if the StatefulSet would replace it anyway, or if the new pod gets no node either.
@@ -335,13 +335,13 @@ def outdated(attempt: Attempt, waiting: Waiting) -> Outdated | None:
     revision, current = pod.labels.get(REVISION_LABEL, ""), item.newest_revision
     if not revision or not current or revision == current:
         return None
-    index = (ordinal(pod) or 0) - item.first_ordinal
+    index = (ordinal_of(pod) or 0) - item.first_ordinal
     others = (
         other.key
         for other in pods_of(waiting.cluster.snapshot, item)
         if other.key in waiting.cluster.waiting
         and other.labels.get(REVISION_LABEL) == revision
-        and (ordinal(other) or 0) - item.first_ordinal >= min(index, item.partition)
+        and (ordinal_of(other) or 0) - item.first_ordinal >= min(index, item.partition)
     )
     pods, experiment = tuple(sorted({pod.key, *others})), waiting.experiment(pod)
     partition = item.partition if index < item.partition else 0

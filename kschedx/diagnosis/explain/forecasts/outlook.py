@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from kschedx.base.record import Record
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import PreemptionVerdict
 from kschedx.diagnosis.explain.rejections.blockers import is_cordon
@@ -52,14 +52,14 @@ class Outlook(Record):
 STAYS: Final = Outlook(Trend.STAYS)
 
 
-def waits_until(event: str) -> Outlook:
+def waiting_outlook(event: str) -> Outlook:
     """Return the outlook of a pod that waits for an event, such as "its image is pulled"."""
     return Outlook(Trend.WAITS, event)
 
 
 _RETRIES: Final[Mapping[Obstacle | None, Outlook]] = {
-    Obstacle.NO_MACHINE: waits_until("the cloud has capacity again"),
-    Obstacle.NOT_READY: waits_until("the pool is ready again"),
+    Obstacle.NO_MACHINE: waiting_outlook("the cloud has capacity again"),
+    Obstacle.NOT_READY: waiting_outlook("the pool is ready again"),
 }
 """The outlook of an autoscaler that tries again. After a fault, that may never succeed."""
 
@@ -93,9 +93,9 @@ def default_outlook(evidence: Evidence) -> Outlook | None:
     if outcome is not None and (simulated := outlook_of(outcome, has_joined=has_joined)):
         return simulated
     if verdict is PreemptionVerdict.WOULD_EVICT:
-        return waits_until("preemption has made room for it")
+        return waiting_outlook("preemption has made room for it")
     if scale_up is not None and scale_up.adds:
-        return waits_until(f"{scale_up.autoscaler} has added a node")
+        return waiting_outlook(f"{scale_up.autoscaler} has added a node")
     if scale_up is not None and scale_up.retries and scale_up.obstacle is not Obstacle.QUOTA:
         return _RETRIES.get(scale_up.obstacle)
     if evidence.situation not in LACKS_A_NODE - {Situation.REJECTED_BEFORE_NODES}:
@@ -103,9 +103,9 @@ def default_outlook(evidence: Evidence) -> Outlook | None:
     if verdict is PreemptionVerdict.NOT_CHECKED or (scale_up is not None and scale_up.adds is None):
         return None
     if nodes := _recovering_nodes(evidence):
-        return waits_until(f"{few_names(nodes, 'or')} can be used again")
+        return waiting_outlook(f"{join_few_names(nodes, 'or')} can be used again")
     if job := job_in_the_way(evidence):
-        return waits_until(f"other pods finish, such as {job}")
+        return waiting_outlook(f"other pods finish, such as {job}")
     if has_unknown_event(evidence.pod, evidence.cluster):
         return None  # an unknown autoscaler may be adding a node
     return None if outcome is not None and outcome.not_checked else STAYS
@@ -122,7 +122,7 @@ def old_pods_outlook(evidence: Evidence) -> Iterator[str]:
     old = outdated(owner, pods, snapshot)
     count = sum(each.ready and each.key in old for each in pods)
     if count and pod.key not in old:
-        yield f"{format_count(count, 'old pod')} {agree(count, 'keeps', 'keep')} serving."
+        yield f"{format_count(count, 'old pod')} {inflect(count, 'keeps', 'keep')} serving."
 
 
 def _recovering_nodes(evidence: Evidence) -> list[str]:

@@ -4,14 +4,14 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.base.words import agree, few_names
+from kschedx.base.words import inflect, join_few_names
 from kschedx.diagnosis.explain.autoscaling.refusal import refusal_clause
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.higher_priority import HelpfulPriority, PriorityReplay
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import ByHand, PreemptionVerdict
 from kschedx.diagnosis.explain.forecasts.victims_fate import Fate, fate_of
 from kschedx.diagnosis.explain.history.change import Suspect
-from kschedx.diagnosis.explain.rejections.funnel import Stage
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.evictions import eviction_rows, priority_rows
 from kschedx.diagnosis.rows.naming import Naming
@@ -21,7 +21,7 @@ from kschedx.model.api.scheduling import PREEMPT_NEVER
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import is_one_per_node, owner_of, pods_of, template_owner
 from kschedx.model.snapshot.unknown_fields import PRIORITY
-from kschedx.replay.engine.attempt import Candidate
+from kschedx.replay.engine.attempt import PreemptionCandidate
 from kschedx.replay.engine.causes.claims import StorageExhausted
 from kschedx.replay.engine.causes.neighbours import (
     NoPodToBeNear,
@@ -69,7 +69,7 @@ def _is_blocked_by_pods(evidence: Evidence) -> bool:
     if (shortage := evidence.shortage) is not None and shortage.too_small and not shortage.others:
         return False
     groups = (group for group in evidence.left if not isinstance(group.cause, _NOT_BY_PODS))
-    return any(group.stage in (Stage.NEIGHBOURS, Stage.CAPACITY) for group in groups)
+    return any(group.stage in (FunnelStage.NEIGHBOURS, FunnelStage.CAPACITY) for group in groups)
 
 
 def _row(text: str) -> Row:
@@ -87,7 +87,8 @@ def name_pods(keys: Iterable[str], evidence: Evidence) -> str:
         by_workload.setdefault(evidence.workload_of(pod), []).append(key)
     if len(by_workload) > 1 and all(len(pod_keys) == 1 for pod_keys in by_workload.values()):
         return (
-            f"pods {few_names([evidence.name(pod_keys[0]) for pod_keys in by_workload.values()])}"
+            "pods "
+            f"{join_few_names([evidence.name(pod_keys[0]) for pod_keys in by_workload.values()])}"
         )
     names = [
         f"pod {evidence.name(pod_keys[0])}"
@@ -95,7 +96,7 @@ def name_pods(keys: Iterable[str], evidence: Evidence) -> str:
         else f"{len(pod_keys)} pods of {workload}"
         for workload, pod_keys in by_workload.items()
     ]
-    return few_names(names)
+    return join_few_names(names)
 
 
 def _no_preemption_rows(evidence: Evidence) -> Iterator[Row]:
@@ -108,7 +109,7 @@ def _no_preemption_rows(evidence: Evidence) -> Iterator[Row]:
         why = why_by_hand(by_hand, evidence)
         yield _row(f"it would fit {by_hand.nodes[0]} without {pods}, but {why}")
     elif nodes := evidence.what_if.preempts_on:
-        yield _row(f"can help once {few_names(nodes, 'or')} can be used again")
+        yield _row(f"can help once {join_few_names(nodes, 'or')} can be used again")
     elif why := why_not_tried(evidence) or _why_no_victims(evidence):
         # For a port or a neighbour, only a priority raises the question.
         is_asked = evidence.pod.priority and not (
@@ -119,7 +120,7 @@ def _no_preemption_rows(evidence: Evidence) -> Iterator[Row]:
 
 
 def _lacks_room(evidence: Evidence) -> bool:
-    return any(group.stage is Stage.CAPACITY for group in evidence.left)
+    return any(group.stage is FunnelStage.CAPACITY for group in evidence.left)
 
 
 def may_need_priority(evidence: Evidence) -> bool:
@@ -129,7 +130,7 @@ def may_need_priority(evidence: Evidence) -> bool:
         return False
     if evidence.pod.status.nominated_node_name:  # it waits for its victims
         return False
-    is_known = PRIORITY not in evidence.snapshot.unknown_in(Pod)
+    is_known = PRIORITY not in evidence.snapshot.unknown_fields_in(Pod)
     return is_known and _lacks_room(evidence) and _is_blocked_by_pods(evidence)
 
 
@@ -138,7 +139,7 @@ def lowest_priority_that_helps(evidence: Evidence) -> HelpfulPriority | None:
     assert evidence.waiting is not None
     scheduler = evidence.waiting.control_plane.scheduler_for(evidence.pod)
     replay = PriorityReplay(evidence.pod, evidence.cluster, scheduler)
-    return replay.lowest(replay.above(evidence.attempt, evidence.funnel.left_nodes))
+    return replay.lowest(replay.above(evidence.attempt, evidence.funnel.remaining_nodes))
 
 
 def priority_row(
@@ -174,10 +175,12 @@ def priority_row(
         elif _hits_bystanders(chosen, displacement, evidence):
             evicts = f"{priority} would only move the problem: it evicts {victims}"
             is_detail = not is_one_per_node(evidence.pod)
-    return replace(_row(f"{evicts}, {which} {agree(end.count, *verbs)}"), is_detail=is_detail)
+    return replace(_row(f"{evicts}, {which} {inflect(end.count, *verbs)}"), is_detail=is_detail)
 
 
-def _hits_bystanders(chosen: Candidate, displacement: Suspect | None, evidence: Evidence) -> bool:
+def _hits_bystanders(
+    chosen: PreemptionCandidate, displacement: Suspect | None, evidence: Evidence
+) -> bool:
     """Return whether any victim belongs to a workload that did not take the pod's place."""
     takers = set(map(evidence.workload_of, displacement.pods if displacement else ()))
     return any(evidence.workload_of(victim.pod) not in takers for victim in chosen.victims)
@@ -204,8 +207,8 @@ def _cannot_help(why: str) -> Row:
 
 def _blocks_itself(evidence: Evidence) -> bool:
     """Return whether only pods of the pod's own workload are in its way, and no lack of room."""
-    groups = [group for group in evidence.left if group.stage >= Stage.NEIGHBOURS]
-    if any(group.stage is Stage.CAPACITY for group in groups):
+    groups = [group for group in evidence.left if group.stage >= FunnelStage.NEIGHBOURS]
+    if any(group.stage is FunnelStage.CAPACITY for group in groups):
         return False
     pods = evidence.snapshot.all(Pod)
     return evidence.situation is Situation.ROLLOUT_DEADLOCK or all(
@@ -237,7 +240,7 @@ def _why_no_victims(evidence: Evidence) -> str:
     preemption = evidence.attempt.preemption
     if preemption is None:
         return ""
-    left = set(evidence.funnel.left_nodes)
+    left = set(evidence.funnel.remaining_nodes)
     if not left.isdisjoint(preemption.still_rejected):
         return "evicting all pods of lower priority would not be enough on any node"
     nodes = [node for node in preemption.no_victims if node in left]
@@ -246,7 +249,7 @@ def _why_no_victims(evidence: Evidence) -> str:
             NO_DEVICES.if_loaded
         )
         return _KEEPS_DEVICES if in_use else ""
-    is_assumed = evidence.pod.priority > 0 and PRIORITY in evidence.snapshot.unknown_in(Pod)
+    is_assumed = evidence.pod.priority > 0 and PRIORITY in evidence.snapshot.unknown_fields_in(Pod)
     if is_assumed and "No preemption victims" not in evidence.agreement.recorded:
         return ""
     return f"no pod {f'on {nodes[0]}' if len(nodes) == 1 else 'there'} has a lower priority"

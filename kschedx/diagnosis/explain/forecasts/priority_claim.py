@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.claims import affinity_of, bound_volumes
+from kschedx.model.cluster.claims import bound_volumes, volume_node_affinity
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.unknown_fields import PRIORITY
@@ -29,13 +29,13 @@ def has_claim_to_priority(
     is_own_fault = any(each.is_own and each.revision and each.change.suffices for each in suspects)
     if waits_for_old_pods or is_own_fault:
         return False
-    return any(affinity_of(volume) for _, volume in bound_volumes(pod, snapshot))
+    return any(volume_node_affinity(volume) for _, volume in bound_volumes(pod, snapshot))
 
 
 def outranks_running_pods(evidence: Evidence) -> bool:
     """Return whether any pod on a node has, or may have, a lower priority than this pod."""
     snapshot, priority = evidence.snapshot, evidence.pod.priority
-    if snapshot.lacks_pods or PRIORITY in snapshot.unknown_in(Pod):
+    if snapshot.lacks_pods or PRIORITY in snapshot.unknown_fields_in(Pod):
         return priority > 0
     return evidence.cluster.cached_for_pods(_has_pod_below, priority)
 

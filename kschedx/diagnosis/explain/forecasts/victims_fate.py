@@ -8,7 +8,7 @@ from kschedx.diagnosis.explain.forecasts.higher_priority import chosen_in
 from kschedx.model.cluster.ownership import owner_of
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
-from kschedx.replay.engine.attempt import Candidate
+from kschedx.replay.engine.attempt import PreemptionCandidate
 from kschedx.replay.simulate.control_plane import ControlPlane
 
 _MAX_VICTIMS: Final = 5
@@ -34,7 +34,7 @@ class VictimsFate(Record):
 
 
 def fate_of(
-    pod: PodView, chosen: Candidate, cluster: ClusterView, plane: ControlPlane
+    pod: PodView, chosen: PreemptionCandidate, cluster: ClusterView, plane: ControlPlane
 ) -> VictimsFate:
     """Replay the victims' replacements, once the pod has its node and stopping pods are gone."""
     victims = [each.pod for each in chosen.victims]

@@ -11,7 +11,7 @@ from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.world import World
 
 
-class Waiting:
+class WaitingSimulations:
     """The simulations of one unchanged cluster."""
 
     def __init__(self, control_plane: ControlPlane, cluster: ClusterView) -> None:

@@ -8,7 +8,7 @@ from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import Quantity, full_amount, is_quantity, show_each
+from kschedx.model.api.quantity import Quantity, format_amounts, full_amount, is_quantity
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.cluster.clock import Calendar, age_of, format_nearest, format_roughly
 from kschedx.model.cluster.references import ObjectName
@@ -113,4 +113,4 @@ def in_one_unit(resource: str, *quantities: Quantity) -> list[str]:
     first, *others = amounts = [full_amount(resource, quantity) for quantity in quantities]
     unit = Unit.of(resource, first, others)
     shown = [unit.number(amount) for amount in amounts]
-    return shown if len(set(shown)) == len(shown) else show_each(resource, *amounts)
+    return shown if len(set(shown)) == len(shown) else format_amounts(resource, *amounts)

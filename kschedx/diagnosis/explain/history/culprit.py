@@ -8,7 +8,7 @@ from itertools import islice, zip_longest
 from typing import Final
 
 from kschedx.base.record import Record, replace
-from kschedx.base.words import agree, join_all
+from kschedx.base.words import inflect, join_all
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, Suspect
 from kschedx.diagnosis.explain.history.limits import LimitChanges
@@ -20,14 +20,14 @@ from kschedx.diagnosis.explain.situation import LACKS_A_NODE
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import LimitRange
-from kschedx.model.api.quantity import show_each
+from kschedx.model.api.quantity import format_amounts
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import seconds_between
-from kschedx.model.cluster.names import outranks
+from kschedx.model.cluster.names import describe_outranking
 from kschedx.model.cluster.ownership import is_one_per_node, job_of_pod, pods_in_namespace, pods_of
 from kschedx.model.cluster.pod_creation import CreationRefusal, SecurityRefusal
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.cluster.workload_progress import living, outdated
+from kschedx.model.cluster.workload_progress import active_pods, outdated
 from kschedx.model.snapshot.snapshot import Snapshot
 
 MAX_CHANGES: Final = 3
@@ -83,7 +83,7 @@ class Culprit(Record):
         is_said = any(change.code is ChangeCode.PREEMPTED for change in self.changes)
         single = None if is_said or evidence.shortage is None else self.single
         for other in single.pods[:1] if single and not single.is_of_nodes else ():
-            if not is_one_per_node(other) and (clause := outranks(other, evidence.pod)):
+            if not is_one_per_node(other) and (clause := describe_outranking(other, evidence.pod)):
                 yield Row(Label.WHY, f"{evidence.workload_of(other)} {clause}")
 
     def _changed_rows(self) -> tuple[Row, ...]:
@@ -94,9 +94,9 @@ class Culprit(Record):
         if self.result and not others:
             clauses[-1] += f". Without that, {self.result}"
         elif self.result and all(change.suffices for change in self.changes):
-            clauses.append(f"without {agree(others, 'either', 'any')} of these, {self.result}")
+            clauses.append(f"without {inflect(others, 'either', 'any')} of these, {self.result}")
         elif self.result:
-            clauses.append(f"{self.result} only if {agree(others, 'both', 'all')} are undone")
+            clauses.append(f"{self.result} only if {inflect(others, 'both', 'all')} are undone")
         rows = []
         for text, change in zip_longest(clauses, self.changes):
             if text:
@@ -204,7 +204,7 @@ def _grown_daemons(suspects: Sequence[Suspect], cluster: ClusterView) -> Iterato
         old = cluster.view(earlier).requests
         new = cluster.view(cluster.snapshot.all(Pod)[earlier.key]).requests
         raised = (name for name in sorted(new) if new[name] > old.get(name, 0))
-        sizes = {name: show_each(name, old.get(name, 0), new[name]) for name in raised}
+        sizes = {name: format_amounts(name, old.get(name, 0), new[name]) for name in raised}
         if steps := [f"from {before} to {now} {name}" for name, (before, now) in sizes.items()]:
             yield suspect.with_change(what=f"grew {join_all(steps)} per pod")
 
@@ -241,7 +241,7 @@ def _is_up_to_autoscaler(evidence: Evidence) -> bool:
 def _lacks_only_added_pods(growth: Suspect, trial: PastTrial) -> bool:
     """Return whether the workload has its earlier number of pods, and no rollout is under way."""
     snapshot = trial.evidence.snapshot
-    pods = living(pods_of(snapshot, trial.workload))
+    pods = active_pods(pods_of(snapshot, trial.workload))
     placed = sum(bool(pod.spec.node_name) for pod in pods)
     return 0 < (growth.replicas or 0) <= placed and not outdated(trial.workload, pods, snapshot)
 

@@ -6,7 +6,7 @@ from itertools import islice
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.base.words import few_names, format_count
+from kschedx.base.words import format_count, join_few_names
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, Suspect
 from kschedx.diagnosis.explain.history.period import Period, has_older_claim
@@ -72,7 +72,9 @@ def _taken_place(evidence: Evidence) -> Suspect | None:
         others = (each for each in new if top_workload(each, evidence.snapshot) != own)
         return sorted(others, key=lambda each: (-_waited(each), each.key))
 
-    by_node = ((name, pods) for name in evidence.funnel.left_nodes if (pods := newcomers(name)))
+    by_node = (
+        (name, pods) for name in evidence.funnel.remaining_nodes if (pods := newcomers(name))
+    )
     for name, pods in islice(by_node, _MAX_NODES):
 
         def fits_without(gone: Iterable[Pod], node: str = name) -> bool:
@@ -137,4 +139,4 @@ def _is_rolled_out(pod: Pod, item: Rollable, evidence: Evidence) -> bool:
 
 def workloads_of(pods: Iterable[Pod], evidence: Evidence) -> str:
     """Return the names of these pods' workloads."""
-    return few_names(list(dict.fromkeys(map(evidence.workload_of, pods))))
+    return join_few_names(list(dict.fromkeys(map(evidence.workload_of, pods))))

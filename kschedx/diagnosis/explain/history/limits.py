@@ -9,7 +9,7 @@ from kschedx.diagnosis.explain.history.period import Period
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.policy import LimitRange, LimitRangeItem, LimitRangeSpec, ResourceQuota
-from kschedx.model.api.quantity import nano
+from kschedx.model.api.quantity import to_nano
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.history.limits import is_unchanged_since_creation, last_change_of
 from kschedx.model.cluster.names import object_name
@@ -62,8 +62,12 @@ class LimitChanges(Record):
         created = (p.metadata.creation_timestamp or "" for p in pods_of(snapshot, self.workload))
         if any(time > last.write.time for time in created):
             return
-        higher = {name: a for name, a in last.hard.items() if nano(a) > nano(hard.get(name, a))}
-        overdrawn = [name for name in sorted(hard) if nano(used.get(name, 0)) > nano(hard[name])]
+        higher = {
+            name: a for name, a in last.hard.items() if to_nano(a) > to_nano(hard.get(name, a))
+        }
+        overdrawn = [
+            name for name in sorted(hard) if to_nano(used.get(name, 0)) > to_nano(hard[name])
+        ]
         if higher:
             # Other writes may lie between the manifest and this one.
             name, amounts = min(higher), hard | higher

@@ -8,11 +8,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.base.words import agree, noun_and_names
+from kschedx.base.words import inflect, noun_and_names
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, Suspect
 from kschedx.diagnosis.explain.history.period import Period
-from kschedx.diagnosis.explain.rejections.funnel import Stage, stage_of
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, stage_of
 from kschedx.model.api.node import UNSCHEDULABLE, Node, Taint
 from kschedx.model.api.pod import MIRROR, Pod
 from kschedx.model.cluster.claims import bound_volumes
@@ -21,7 +21,7 @@ from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.placement import untolerated_taints
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.taints import TROUBLES, UNHEALTHY, is_startup_taint
-from kschedx.model.snapshot.managed_fields import Write, added_taint, later_writes_of
+from kschedx.model.snapshot.managed_fields import ManagerWrite, added_taint, later_writes_of
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.claims import VolumeInOtherZone, VolumeOutOfReach
 
@@ -37,7 +37,7 @@ class _NodeChange(NamedTuple):
     words: tuple[str, str]
     """The predicate for one node and for several."""
     earlier: Node
-    write: Write | None = None
+    write: ManagerWrite | None = None
     """The time and the manager, if they are certain."""
 
 
@@ -60,7 +60,12 @@ class NodeChanges(Record, dict=True):
         nodes = self.evidence.cluster.nodes
         for group in self.evidence.attempt.grouped.alike:
             stages = set(map(stage_of, group.example.causes))
-            if stages & {Stage.LABELS, Stage.TAINTS, Stage.STATE, Stage.VOLUMES}:
+            if stages & {
+                FunnelStage.LABELS,
+                FunnelStage.TAINTS,
+                FunnelStage.STATE,
+                FunnelStage.VOLUMES,
+            }:
                 yield from (nodes[name] for name in group.causes)
 
     def _changes_of(self, view: NodeView) -> Iterator[_NodeChange]:
@@ -78,7 +83,7 @@ class NodeChanges(Record, dict=True):
         names = tuple(sorted(each.earlier.name for each in changes))
         who = self.evidence.nodes_in_words(names) if names[2:] else noun_and_names("node", names)
         item = ObjectName(Node.kind_name, "", names[0])
-        change = RecentChange(first.code, item, who, agree(len(names), *first.words))
+        change = RecentChange(first.code, item, who, inflect(len(names), *first.words))
         writes = [each.write for each in changes if each.write]
         ages = {change.dated(each.time, cluster.calendar).age for each in writes}
         if len(writes) == len(changes) and len(ages) == 1:
@@ -106,7 +111,7 @@ class NodeChanges(Record, dict=True):
                 )
                 words = (f"became {trouble.words}",) * 2
                 earlier = replace(node, spec=spec, status=status)
-                yield _NodeChange(ChangeCode.FAILED, words, earlier, Write("", time))
+                yield _NodeChange(ChangeCode.FAILED, words, earlier, ManagerWrite("", time))
 
     def _cordon(self, view: NodeView) -> Iterator[_NodeChange]:
         node = view.node
@@ -160,7 +165,7 @@ class NodeChanges(Record, dict=True):
             if set(values) == {value}:
                 yield pod
 
-    def _is_recent(self, certain: Write | None, before: Iterable[Pod]) -> bool:
+    def _is_recent(self, certain: ManagerWrite | None, before: Iterable[Pod]) -> bool:
         """Return whether a change is in the period. The pods `before` got the node without it."""
         if certain is not None:
             return self.period.includes(certain.time)
@@ -171,11 +176,11 @@ def _was(state: str) -> tuple[str, str]:
     return f"was {state}", f"were {state}"
 
 
-def _write_of(node: Node, path: str) -> Write | None:
+def _write_of(node: Node, path: str) -> ManagerWrite | None:
     return next((write for write in later_writes_of(node) if path in write.fields), None)
 
 
-def _if_alone(write: Write | None) -> Write | None:
+def _if_alone(write: ManagerWrite | None) -> ManagerWrite | None:
     """Return the write if its manager owns one field, so that its time is that field's."""
     return write if write is not None and len(write.fields) == 1 else None
 

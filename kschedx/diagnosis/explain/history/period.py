@@ -20,7 +20,7 @@ from kschedx.model.cluster.ownership import owner_of, pods_of
 from kschedx.model.cluster.revisions import is_of_revision, previous_revision, revisions_of
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.cluster.workload import jobs_of
-from kschedx.model.cluster.workload_progress import living
+from kschedx.model.cluster.workload_progress import active_pods
 from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_of
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -48,7 +48,7 @@ class Period(Record):
     def of(cls, workload: Workload, cluster: ClusterView) -> Self | None:
         """Return the period; None if nothing shows that the workload has ever run."""
         snapshot, calendar = cluster.snapshot, cluster.calendar
-        pods = living(pods_of(snapshot, workload))
+        pods = active_pods(pods_of(snapshot, workload))
         if revisions := revisions_of(workload, snapshot):
             revision = _last_working(workload, revisions, pods, snapshot)
             since = revision and revision.metadata.creation_timestamp

@@ -7,14 +7,14 @@ from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.diagnosis.explain.blame import with_template
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.history.change import in_one_unit
 from kschedx.diagnosis.explain.leads.changes import can_cause
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.pod_fields import POD_FIELDS, RuleKind, paths_of_rules
-from kschedx.model.cluster.revisions import HIDDEN, FieldChange
+from kschedx.model.cluster.revisions import HIDDEN, TemplateFieldChange
 from kschedx.model.cluster.template_differences import PlacementRule, placement_rules
 
 _AMOUNT: Final = lazy_compile(r"resources\.(request|limit)s\.(.+)")
@@ -23,13 +23,13 @@ _SINGLE_VALUES: Final = (RuleKind.RUNTIME_CLASS, RuleKind.SCHEDULER, RuleKind.PR
 
 
 def blocking_change(
-    changes: Sequence[FieldChange], old: PodTemplate, new: PodTemplate, evidence: Evidence
-) -> FieldChange:
+    changes: Sequence[TemplateFieldChange], old: PodTemplate, new: PodTemplate, evidence: Evidence
+) -> TemplateFieldChange:
     """Return the change that is likeliest to keep the pod from a node, or from being admitted."""
     if evidence.subject is not None:
         refusals = " ".join(each.message for each in evidence.subject.state.not_created)
 
-        def is_named(change: FieldChange) -> tuple[bool, ...]:
+        def is_named(change: TemplateFieldChange) -> tuple[bool, ...]:
             """Rank a change by its field in the refusal, or else the object around that field."""
             *_, parent, field = "", *map(str, change.steps)
             return field in refusals, is_of_request(change), bool(parent) and parent in refusals
@@ -47,7 +47,7 @@ def blocking_change(
         repair = with_template(new, replace(new, spec=spec), evidence)
         return repair is not None and repair.replay(evidence) is None
 
-    def blame(change: FieldChange) -> tuple[bool, ...]:
+    def blame(change: TemplateFieldChange) -> tuple[bool, ...]:
         is_short = change.path.endswith(f"s.{short}")
         is_enough = fits_without(change.steps[0])
         return is_enough, can_cause(change, evidence), is_short, is_of_request(change)
@@ -55,13 +55,16 @@ def blocking_change(
     return max(changes, key=blame)
 
 
-def is_of_request(change: FieldChange) -> bool:
+def is_of_request(change: TemplateFieldChange) -> bool:
     """Return whether a request has changed. That matters more than a limit."""
     return ".requests." in change.path
 
 
 def describe_changes(
-    main: FieldChange, changes: Sequence[FieldChange], old: PodTemplate, new: PodTemplate
+    main: TemplateFieldChange,
+    changes: Sequence[TemplateFieldChange],
+    old: PodTemplate,
+    new: PodTemplate,
 ) -> str:
     """Return the main change in words, and say if there are others."""
     words = _in_words(main, old, new)
@@ -69,7 +72,7 @@ def describe_changes(
     return f"{words}, among other changes" if has_others else words
 
 
-def _in_words(change: FieldChange, old: PodTemplate, new: PodTemplate) -> str:
+def _in_words(change: TemplateFieldChange, old: PodTemplate, new: PodTemplate) -> str:
     for kind in RuleKind:
         is_rule = kind not in _SINGLE_VALUES and re.search(paths_of_rules(kind), change.path)
         if is_rule and (words := _changed_rules(kind, old, new)):
@@ -104,13 +107,15 @@ def _changed_rules(kind: RuleKind, old: PodTemplate, new: PodTemplate) -> str:
     lost = list(dict.fromkeys(_subjects(before, but=after)))
     gained = list(dict.fromkeys(_subjects(after, but=before)))
     if lost and gained:
-        name = kind.value.format(few_names(lost))
+        name = kind.value.format(join_few_names(lost))
         is_named = "{}" in kind.value and lost != gained
-        return f"changed its {name} to {few_names(gained)}" if is_named else f"changed its {name}"
+        return (
+            f"changed its {name} to {join_few_names(gained)}" if is_named else f"changed its {name}"
+        )
     if gained:
-        name = kind.value.format(few_names(gained))
+        name = kind.value.format(join_few_names(gained))
         return f"added {'an' if kind is RuleKind.ANTI_AFFINITY else 'a'} {name}"
-    return f"removed its {kind.value.format(few_names(lost))}" if lost else ""
+    return f"removed its {kind.value.format(join_few_names(lost))}" if lost else ""
 
 
 def _subjects(rules: Sequence[PlacementRule], but: Sequence[PlacementRule]) -> Iterator[str]:

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.history.change import Suspect
-from kschedx.diagnosis.explain.rejections.funnel import Stage, stage_of
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, stage_of
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
@@ -14,7 +14,7 @@ from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.ownership import pods_in_namespace, pods_of
-from kschedx.model.cluster.pod_creation import CreationRefusal, refusals
+from kschedx.model.cluster.pod_creation import CreationRefusal, creation_refusals
 from kschedx.model.cluster.quotas import quota_refusals
 from kschedx.model.cluster.revisions import template_of_revision
 from kschedx.model.cluster.views import ClusterView
@@ -117,7 +117,7 @@ class FitTrial(PastTrial):
     def _lacks_only_room(self) -> bool:
         """Whether only the pods on a node itself can be in the pod's way there."""
         causes = (c for group in self.evidence.attempt.grouped.alike for c in group.example.causes)
-        return all(stage_of(cause) is not Stage.NEIGHBOURS for cause in causes)
+        return all(stage_of(cause) is not FunnelStage.NEIGHBOURS for cause in causes)
 
     def may_suffice(self, suspect: Suspect) -> bool:
         if not (self._lacks_only_room and suspect.pods) or suspect.is_of_nodes:
@@ -131,7 +131,7 @@ class FitTrial(PastTrial):
 
     @cached_property
     def _usable(self) -> frozenset[str]:
-        return frozenset(self.evidence.funnel.left_nodes)
+        return frozenset(self.evidence.funnel.remaining_nodes)
 
     def pods_in_the_way(self, reopened: Iterable[str]) -> Iterator[Pod]:
         """Yield the pods that may keep the pod from its nodes, or from the `reopened` ones."""
@@ -152,7 +152,7 @@ class AdmissionTrial(PastTrial):
         snapshot, admission = cluster.snapshot, Admission(cluster.snapshot, Release())
         pod = next_pod_of(self.workload, admission, self.template(suspects))
         source = next((each.revision for each in suspects if each.is_own and each.revision), None)
-        yield from refusals(pod, admission, source or self.workload)
+        yield from creation_refusals(pod, admission, source or self.workload)
         others = (cluster.view(p) for p in pods_in_namespace(snapshot, namespace) if not p.terminal)
         quotas = snapshot.in_namespace(ResourceQuota, namespace).values()
         yield from quota_refusals(cluster.view(pod), quotas, others)

@@ -20,17 +20,17 @@ from kschedx.model.api.pod import Container, Pod, PodTemplate, ResourceRequireme
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.workload import PodOwner, Rollable, Workload
 from kschedx.model.cluster.clock import seconds_between
-from kschedx.model.cluster.history.growth import Growth, ScalingHistory
+from kschedx.model.cluster.history.growth import ReplicaGrowth, ScalingHistory
 from kschedx.model.cluster.history.scaling_events import SAME_STEP_SECONDS, scaling_steps
 from kschedx.model.cluster.mutations.example import stored_workload
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.names import name_owner, object_name
 from kschedx.model.cluster.owners import owners_of
-from kschedx.model.cluster.ownership import Owner, ordinal, owner_of, pods_of
+from kschedx.model.cluster.ownership import Owner, ordinal_of, owner_of, pods_of
 from kschedx.model.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.model.cluster.references import ObjectIdentity, ObjectName
 from kschedx.model.cluster.revisions import (
-    FieldChange,
+    TemplateFieldChange,
     changes_since,
     revisions_of,
     template_changes,
@@ -39,7 +39,7 @@ from kschedx.model.cluster.revisions import (
 from kschedx.model.cluster.scalers import scaler_name, scaler_of
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.cluster.workload import jobs_of
-from kschedx.model.cluster.workload_progress import living
+from kschedx.model.cluster.workload_progress import active_pods
 from kschedx.model.snapshot.admission.pod_security import traits_of
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -84,7 +84,7 @@ class WorkloadChanges(Record):
         if isinstance(item, Pod):
             return [item]
         owners = [item] if isinstance(item, Workload) else jobs_of(cast("PodOwner", item), snapshot)
-        return living(pod for owner in owners for pod in pods_of(snapshot, owner))
+        return active_pods(pod for owner in owners for pod in pods_of(snapshot, owner))
 
     def _creation(self, item: Object) -> Suspect:
         time = item.metadata.creation_timestamp
@@ -105,7 +105,7 @@ class WorkloadChanges(Record):
         change = replace(change, autoscaler=self._autoscaler_behind(growth, item))
         return Suspect(change, tuple(pods[growth.before :]), replicas=growth.before)
 
-    def _autoscaler_behind(self, growth: Growth, item: Workload) -> str:
+    def _autoscaler_behind(self, growth: ReplicaGrowth, item: Workload) -> str:
         """Return a clause on the autoscaler that has set the replicas; empty if none has."""
         snapshot = self.cluster.snapshot
         scaler = scaler_of(ObjectIdentity.of(item), snapshot)
@@ -226,11 +226,11 @@ def _top_of(pod: Pod, snapshot: Snapshot) -> Object | None:
 def _seniority(pod: Pod, item: Workload) -> tuple[object, ...]:
     """Return the key that sorts the pods which a scale-up has added to the end."""
     if item.has_ordinals:
-        return ordinal(pod) or 0, pod.name
+        return ordinal_of(pod) or 0, pod.name
     return not pod.spec.node_name, _created(pod), pod.name
 
 
-def _concerns_others(change: FieldChange) -> bool:
+def _concerns_others(change: TemplateFieldChange) -> bool:
     if ".resources." in change.path:
         return ".requests." in change.path or ".limits." in change.path
     return bool(_OF_ROOM.search(change.path) or _OF_PLACE.search(change.path))

@@ -3,7 +3,7 @@
 from typing import Final
 
 from kschedx.base.credentials import without_credentials
-from kschedx.base.words import agree, few_names, quoted
+from kschedx.base.words import inflect, join_few_names, quoted
 from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence
 from kschedx.model.api.kueue import ClusterQueue, KueueWorkload, LocalQueue
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -51,7 +51,7 @@ def quote(message: str) -> str:
 
 def inactivity(inactive: results.Inactivity) -> str:
     """Return why a ClusterQueue is inactive, as words that follow its name."""
-    return _INACTIVE[inactive.reason].format(few_names(inactive.names))
+    return _INACTIVE[inactive.reason].format(join_few_names(inactive.names))
 
 
 def gap(part: results.UncheckedPart, evidence: AdmissionEvidence | None = None) -> str:
@@ -73,9 +73,11 @@ def in_flavors(evidence: AdmissionEvidence) -> str:
     labels = [
         f"{key}={value}" for flavor in flavors for key, value in flavor.spec.node_labels.items()
     ]
-    noun, add = agree(len(flavors), "flavor", "flavors"), agree(len(flavors), "adds", "add")
-    adds = f", which {add} the nodeSelector {few_names(labels)}" if labels else ""
-    return f" in {noun} {few_names([flavor.name for flavor in flavors])}{adds}" if flavors else ""
+    noun, add = inflect(len(flavors), "flavor", "flavors"), inflect(len(flavors), "adds", "add")
+    adds = f", which {add} the nodeSelector {join_few_names(labels)}" if labels else ""
+    return (
+        f" in {noun} {join_few_names([flavor.name for flavor in flavors])}{adds}" if flavors else ""
+    )
 
 
 def lacks(evidence: AdmissionEvidence) -> str:

@@ -3,8 +3,8 @@
 from collections.abc import Iterable, Iterator
 from typing import ClassVar, Final, Self
 
-from kschedx.base.words import agree, few_names, noun_and_names
-from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waits_until
+from kschedx.base.words import inflect, join_few_names, noun_and_names
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.explain.kueue import clauses, never_admitted
 from kschedx.diagnosis.explain.kueue.diagnosis import AdmissionDiagnosis
 from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence, missing, no_node_reason
@@ -38,13 +38,13 @@ class AdmissionCheckOpen(AdmissionDiagnosis):
         return None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
-        return f"it has quota, and waits for the admission check {few_names(self.checks)}"
+        return f"it has quota, and waits for the admission check {join_few_names(self.checks)}"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
         return check_rows(evidence)
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
-        return waits_until(agree(len(self.checks), "that check passes", "those checks pass"))
+        return waiting_outlook(inflect(len(self.checks), "that check passes", "those checks pass"))
 
 
 class AdmittedWithoutNodes(AdmissionDiagnosis):
@@ -141,7 +141,9 @@ class AdmissionNotChecked(AdmissionDiagnosis):
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
         queue = evidence.queued.metadata.labels.get(QUEUE_LABEL)
-        return None if evidence.queued.workload else waits_until(f"LocalQueue {queue} admits it")
+        return (
+            None if evidence.queued.workload else waiting_outlook(f"LocalQueue {queue} admits it")
+        )
 
 
 class AdmissibleNow(AdmissionDiagnosis):
@@ -173,7 +175,11 @@ class AdmissibleNow(AdmissionDiagnosis):
             yield Row(Label.UNSURE, f"it must then pass {checks}, which is not simulated")
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
-        return waits_until("Kueue acts, which normally takes seconds") if evidence.is_real else None
+        return (
+            waiting_outlook("Kueue acts, which normally takes seconds")
+            if evidence.is_real
+            else None
+        )
 
 
 class VictimsNotLeaving(AdmissionDiagnosis):
@@ -192,20 +198,23 @@ class VictimsNotLeaving(AdmissionDiagnosis):
         return cls(tuple(workload.key for workload in victims)) if recorded else None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
-        are, hold = agree(len(self.victims), "is", "are"), agree(len(self.victims), "holds", "hold")
+        are, hold = (
+            inflect(len(self.victims), "is", "are"),
+            inflect(len(self.victims), "holds", "hold"),
+        )
         return f"{evidence.names(self.victims)} {are} evicted, but still {hold} the quota"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
         victim, name = evidence.about(self.victims[0]), evidence.name(self.victims[0])
         yield Row(Label.USED_BY, f"{name}, which Kueue evicted{victim.ago('Evicted')}")
         for pod in victim.queued.pods[:1]:
-            held = f", with the finalizer {few_names(pod.metadata.finalizers)}"
+            held = f", with the finalizer {join_few_names(pod.metadata.finalizers)}"
             state = "is still Terminating" if pod.terminating else "has not been deleted"
             text = f"its pod {pod.name} {state}{held if pod.metadata.finalizers else ''}"
             yield Row(Label.WHY, text)
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
-        return waits_until(f"the pods of {evidence.names(self.victims)} are gone")
+        return waiting_outlook(f"the pods of {evidence.names(self.victims)} are gone")
 
 
 class EvictsOthers(AdmissionDiagnosis):
@@ -234,7 +243,7 @@ class EvictsOthers(AdmissionDiagnosis):
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
         is_next = not evidence.kueue.quick and evidence.admitted_later
-        return waits_until("the evicted pods are gone") if is_next else None
+        return waiting_outlook("the evicted pods are gone") if is_next else None
 
 
 class BehindTheHead(AdmissionDiagnosis):
@@ -247,13 +256,13 @@ class BehindTheHead(AdmissionDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        verdict, now = evidence.verdict, evidence.now
+        verdict, now = evidence.verdict, evidence.current_attempt
         fits = now is not None and now.obstacle in (None, QueueObstacle.PREEMPTING)
         behind = verdict.behind and (fits or verdict.obstacle is not QueueObstacle.TWIN)
         return cls(verdict.behind) if behind else None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
-        fits = "would fit, but " if evidence.now and evidence.stuck is None else ""
+        fits = "would fit, but " if evidence.current_attempt and evidence.stuck is None else ""
         return f"it {fits}waits behind {evidence.name(self.head)}"
 
     def shared_reason(self, evidence: AdmissionEvidence) -> str:
@@ -278,7 +287,7 @@ class BehindTheHead(AdmissionDiagnosis):
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
         if diagnose_admission(evidence.about(self.head)).lasting:
             return STAYS
-        return waits_until(f"{evidence.name(self.head)} is admitted")
+        return waiting_outlook(f"{evidence.name(self.head)} is admitted")
 
 
 class QuotaUsed(AdmissionDiagnosis):
@@ -318,7 +327,7 @@ class QuotaUsed(AdmissionDiagnosis):
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
         amount = evidence.unit(evidence.shortfalls[0]).amount(self.missing, needed=True)
-        return waits_until(f"others give back at least {amount}")
+        return waiting_outlook(f"others give back at least {amount}")
 
 
 class PreemptionNotAllowed(QuotaUsed):

@@ -8,7 +8,7 @@ from itertools import islice
 from typing import Final
 
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.diagnosis.explain.diagnoses.table import diagnose
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.kueue.owners import Queued, QueuedIndex
@@ -63,7 +63,7 @@ class NodeFit(Record, dict=True):
         return preemption is not None and bool(preemption.victims)
 
     @cached_property
-    def rescue(self) -> str:
+    def rescue_clause(self) -> str:
         """What may get the unplaced pod a node anyway, as a clause; empty if nothing does."""
         if self.unplaced is None:
             return ""
@@ -77,7 +77,7 @@ class NodeFit(Record, dict=True):
     @property
     def is_blocked(self) -> bool:
         """Whether a pod gets no node, not even by preemption or an autoscaler."""
-        return self.unplaced is not None and not self.rescue
+        return self.unplaced is not None and not self.rescue_clause
 
     @property
     def reason(self) -> str:
@@ -91,7 +91,7 @@ class NodeFit(Record, dict=True):
 def no_node_reason(evidence: Evidence) -> str:
     """Return why a pod gets no node, such as "no node has 8 free GPUs"."""
     shortage = evidence.shortage
-    if shortage is None or shortage.too_small or shortage.others or not shortage.common:
+    if shortage is None or shortage.too_small or shortage.others or not shortage.short_everywhere:
         return diagnose(evidence).reason(evidence)
     unit, need = evidence.unit(shortage.resource), shortage.need(shortage.resource)
     which = "" if len(shortage.nodes) == len(evidence.cluster.nodes) else " that it may use"
@@ -332,7 +332,7 @@ class AdmissionEvidence(Record, dict=True):
         return f"{kind} {relative_name(f'{namespace}/{name}', self.namespace)}"
 
     def names(self, keys: Iterable[str]) -> str:
-        return few_names(list(dict.fromkeys(map(self.name, keys))))
+        return join_few_names(list(dict.fromkeys(map(self.name, keys))))
 
     def since(self, timestamp: str | None, words: str = " {} ago") -> str:
         """Put the time since a timestamp into `words`; return "" if it is unknown."""
@@ -346,7 +346,7 @@ class AdmissionEvidence(Record, dict=True):
         return self.since(found.last_transition_time) if found else ""
 
     @cached_property
-    def now(self) -> AdmissionTry | None:
+    def current_attempt(self) -> AdmissionTry | None:
         """A try of it as the head of its queue; None if it has quota or no ClusterQueue."""
         verdict = self.verdict
         if not (self.kueue.quick and verdict.obstacle):
@@ -372,13 +372,17 @@ class AdmissionEvidence(Record, dict=True):
     @cached_property
     def never_fitting(self) -> PodSetQuota | None:
         """The pod set that gets no flavor even if all quota is free, if there is one."""
-        idle = self._idle if self.now and self.now.obstacle is QueueObstacle.NO_FLAVOR else None
+        idle = (
+            self._idle
+            if self.current_attempt and self.current_attempt.obstacle is QueueObstacle.NO_FLAVOR
+            else None
+        )
         return next((quota for quota in idle.pod_sets if quota.misfits), None) if idle else None
 
     @cached_property
     def stuck(self) -> PodSetQuota | None:
         """The pod set that lacks quota or a flavor, if there is one."""
-        tried = self.now.pod_sets if self.now else ()
+        tried = self.current_attempt.pod_sets if self.current_attempt else ()
         return self.never_fitting or next((quota for quota in tried if quota.misfits), None)
 
     @cached_property
@@ -496,7 +500,11 @@ class AdmissionEvidence(Record, dict=True):
         """Its pod sets with the flavors that they have or would get; empty if that is unknown."""
         if not self.waits:
             return self.verdict.pod_sets
-        for found in (self.now, self._idle) if self.now and not self.kueue.quick else ():
+        for found in (
+            (self.current_attempt, self._idle)
+            if self.current_attempt and not self.kueue.quick
+            else ()
+        ):
             if found and found.obstacle in (
                 None,
                 QueueObstacle.PREEMPTING,

@@ -4,8 +4,8 @@ import enum
 from collections.abc import Iterator
 from typing import ClassVar, Self
 
-from kschedx.base.words import agree, as_sentence, few_names, join_names, noun_and_names
-from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waits_until
+from kschedx.base.words import as_sentence, inflect, join_few_names, join_names, noun_and_names
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.explain.kueue import clauses
 from kschedx.diagnosis.explain.kueue.diagnosis import AdmissionDiagnosis
 from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence
@@ -60,7 +60,7 @@ class NoWorkload(AdmissionDiagnosis):
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
         if is_managed(evidence) and _missing_pods(evidence.queued):
-            return waits_until("all pods of the group exist")
+            return waiting_outlook("all pods of the group exist")
         return STAYS if self.remedy else None
 
 
@@ -81,13 +81,17 @@ def why_no_workload(evidence: AdmissionEvidence) -> tuple[str, str, Prerequisite
         remedy = f"Make managedJobsNamespaceSelector in Kueue's settings match {name}"
         return f"Kueue does not manage namespace {name}", remedy, Prerequisite.NAMESPACE
     if missing := _missing_pods(queued):
-        count, pods = len(queued.pods), agree(missing, "missing pod", f"{missing} missing pods")
+        count, pods = len(queued.pods), inflect(missing, "missing pod", f"{missing} missing pods")
         cause = f"only {count} of the {count + missing} pods of group {labels[GROUP_LABEL]}"
-        return f"{cause} {agree(count, 'exists', 'exist')}", f"Create the {pods}", Prerequisite.PODS
+        return (
+            f"{cause} {inflect(count, 'exists', 'exist')}",
+            f"Create the {pods}",
+            Prerequisite.PODS,
+        )
     wanted = labels.get(PRIORITY_LABEL)
     known = snapshot.all(WorkloadPriorityClass)
     if wanted and wanted not in known and snapshot.read(WorkloadPriorityClass):
-        other = f", or name {few_names(list(known), 'or')} in the label {PRIORITY_LABEL}"
+        other = f", or name {join_few_names(list(known), 'or')} in the label {PRIORITY_LABEL}"
         remedy = f"Create WorkloadPriorityClass {wanted}{other if known else ''}"
         return f"WorkloadPriorityClass {wanted} does not exist", remedy, Prerequisite.PRIORITY_CLASS
     frameworks = evidence.kueue.replay.settings.integrations.frameworks
@@ -174,7 +178,10 @@ class QueueInactive(AdmissionDiagnosis):
             case QueueObstacle.CLUSTER_QUEUE_INACTIVE:
                 cause = f"{queue} {clauses.inactivity(evidence.inactive[0])}"
                 return cls(cause, "that makes the queue inactive, so it admits nothing")
-        if evidence.now is None or evidence.now.obstacle is not QueueObstacle.NAMESPACE:
+        if (
+            evidence.current_attempt is None
+            or evidence.current_attempt.obstacle is not QueueObstacle.NAMESPACE
+        ):
             return None
         detail = "the labels of the namespace do not match the queue's namespaceSelector"
         if evidence.queue.spec.namespace_selector is None:
@@ -200,13 +207,13 @@ class InvalidRequests(AdmissionDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        now = evidence.now
+        now = evidence.current_attempt
         return cls(now.invalid[0].resources, now.invalid[0].bound) if now and now.invalid else None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
         bounds = {"limits": "above its limit", "max": "above the maximum of a LimitRange"}
         bound = bounds.get(self.bound, "below the minimum of a LimitRange")
-        return f"its {few_names(self.resources)} is {bound}"
+        return f"its {join_few_names(self.resources)} is {bound}"
 
 
 class ResourceNotCovered(AdmissionDiagnosis):
@@ -223,7 +230,7 @@ class ResourceNotCovered(AdmissionDiagnosis):
         return cls(tuple(evidence.uncovered)) if evidence.uncovered else None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
-        names = few_names(self.resources)
+        names = join_few_names(self.resources)
         return f"it requests {names}, which {evidence.queue_name} does not cover"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
@@ -240,7 +247,9 @@ class ResourceNotCovered(AdmissionDiagnosis):
             and any(name in item.default | item.default_request for item in limit_range.spec.limits)
         ]
         source = f", a default of LimitRange {ranges[0]}" if ranges else ""
-        source = f", for container {few_names(list(dict.fromkeys(askers)))}" if askers else source
+        source = (
+            f", for container {join_few_names(list(dict.fromkeys(askers)))}" if askers else source
+        )
         needed = Unit.of(name, amount, ()).amount(amount, needed=True)
         yield Row(Label.NEEDS, f"{needed}{source}")
         groups = (group for group in evidence.queue.spec.resource_groups if group.flavors)
@@ -311,7 +320,7 @@ class NoSuitableFlavor(AdmissionDiagnosis):
         specs = {each.name: each.template.spec for each in evidence.workload.spec.pod_sets}
         labels = [f"{key}={value}" for key, value in specs[self.pod_set].node_selector.items()]
         if labels and any(isinstance(misfit, FlavorLabels) for misfit in misfits):
-            yield Row(Label.NEEDS, f"nodes with {few_names(labels)}")
+            yield Row(Label.NEEDS, f"nodes with {join_few_names(labels)}")
         yield from flavor_rows(evidence)
 
 
@@ -349,9 +358,9 @@ class WorkloadHeld(AdmissionDiagnosis):
             case QueueObstacle.DEACTIVATED:
                 return STAYS
             case QueueObstacle.GATED:
-                return waits_until("the controller that set the gate removes it")
+                return waiting_outlook("the controller that set the gate removes it")
             case QueueObstacle.BACKOFF if at:
                 left = calendar.seconds(at) if calendar.known else None
                 when = f"in {format_duration(left)}" if left and left > 0 else f"at {at}"
-                return waits_until(f"Kueue puts it back in line, {when}")
+                return waiting_outlook(f"Kueue puts it back in line, {when}")
         return None

@@ -31,7 +31,7 @@ def admission_outcome(
         return replace(outcome, not_checked=diagnosis.reason(after))
     if not after.alone and (not after.waits or after.admitted_later):
         return _admitted(outcome, end_state, after)
-    if after.alone and not diagnosis.lasting and (after.now or not after.waits):
+    if after.alone and not diagnosis.lasting and (after.current_attempt or not after.waits):
         stop = (
             Stop(StopCode.NO_NODE, reason=after.fit.reason)
             if after.fit and after.fit.unplaced
@@ -57,7 +57,9 @@ def _admitted(outcome: Outcome, end_state: QueueEndState, after: AdmissionEviden
     if fit is not None:
         placed = count - (fit.wanted - fit.placed)
         stop = Stop(StopCode.NO_NODE, reason=fit.reason) if fit.unplaced else stop
-        end_state = replace(end_state, nodes_checked=True, rescue=fit.rescue, preempts=fit.preempts)
+        end_state = replace(
+            end_state, nodes_checked=True, rescue=fit.rescue_clause, preempts=fit.preempts
+        )
     end_state = replace(end_state, stage=stage, admitted=count)
     return replace(
         outcome, ready=placed, ready_after=placed, placed=placed, stop=stop, queue=end_state

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.base.words import agree, few_names, join_names
+from kschedx.base.words import inflect, join_few_names, join_names
 from kschedx.diagnosis.explain.kueue.clauses import gap, quote
 from kschedx.diagnosis.explain.kueue.evidence import AdmissionEvidence
 from kschedx.diagnosis.rows.row import Label, Row
@@ -70,7 +70,7 @@ def _borrowing_limit(evidence: AdmissionEvidence) -> str:
     if limit is not None and used + shortfall.earlier + shortfall.request > account.nominal + limit:
         return f"its borrowingLimit is {evidence.unit(shortfall).amount(limit)}"
     if keepers := evidence.keepers(shortfall):
-        return f"the lendingLimit of ClusterQueue {few_names(keepers)} keeps more from it"
+        return f"the lendingLimit of ClusterQueue {join_few_names(keepers)} keeps more from it"
     return f"cohort {cohort} has no more to lend" if is_in_use and not account.lent else ""
 
 
@@ -85,11 +85,11 @@ def _holder_rows(evidence: AdmissionEvidence, shortfall: QuotaInUse) -> Iterator
         held[evidence.name(key), notes] += amount
     if ranked := sorted(held.items(), key=lambda item: (-item[1], item[0])):
         names = [f"{name} ({unit.amount(amount)}{notes})" for (name, notes), amount in ranked]
-        yield Row(Label.USED_BY, few_names(names))
+        yield Row(Label.USED_BY, join_few_names(names))
     borrowers = sorted(evidence.borrowers(shortfall).items(), key=lambda item: -item[1].borrowed)
     if borrowers:
         names = [f"ClusterQueue {name} ({unit.amount(each.borrowed)})" for name, each in borrowers]
-        yield Row(Label.USED_BY, f"{few_names(names)}, by borrowing")
+        yield Row(Label.USED_BY, f"{join_few_names(names)}, by borrowing")
 
 
 def flavor_rows(evidence: AdmissionEvidence, besides: str = "") -> Iterator[Row]:
@@ -100,7 +100,7 @@ def flavor_rows(evidence: AdmissionEvidence, besides: str = "") -> Iterator[Row]
             why[misfit.flavor] = f"has the taint {misfit.taint}, which the pods do not tolerate"
         elif isinstance(misfit, FlavorLabels):
             labels = evidence.snapshot.all(ResourceFlavor)[misfit.flavor].spec.node_labels
-            named = few_names([f"{key}={value}" for key, value in labels.items()])
+            named = join_few_names([f"{key}={value}" for key, value in labels.items()])
             why[misfit.flavor] = f"has {named}, which the pods' selector or affinity excludes"
         elif isinstance(misfit, AboveMaximum):
             why[misfit.flavor] = f"can give at most {evidence.unit(misfit).amount(misfit.maximum)}"
@@ -149,10 +149,10 @@ def node_rows(evidence: AdmissionEvidence) -> Iterator[Row]:
         yield Row(Label.UNSURE, "whether its pods would fit the nodes", is_detail=True)
     elif fit.is_blocked:
         yield Row(Label.THEN, f"quota alone would not help: {fit.reason}", is_replayed=True)
-    elif fit.rescue:
-        yield Row(Label.NODES, f"{fit.reason}, but {fit.rescue}", is_replayed=True)
+    elif fit.rescue_clause:
+        yield Row(Label.NODES, f"{fit.reason}, but {fit.rescue_clause}", is_replayed=True)
     else:
-        pods = agree(fit.wanted, "its pod", f"its {fit.wanted} pods")
+        pods = inflect(fit.wanted, "its pod", f"its {fit.wanted} pods")
         when = "only once other workloads have finished" if now.unplaced else "now"
         yield Row(Label.NODES, f"{pods} would fit {when}", is_detail=True, is_replayed=True)
 

@@ -6,7 +6,7 @@ from typing import Final, Literal
 
 from kschedx.base.record import Record, replace
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import STAYS, waits_until
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, waiting_outlook
 from kschedx.diagnosis.explain.leads.actors import Actor, ActorState
 from kschedx.diagnosis.explain.leads.certainty import Certainty
 from kschedx.diagnosis.explain.leads.lead import Lead, LeadFacts, TracedDiagnosis
@@ -119,7 +119,7 @@ def missing_machine(evidence: Evidence) -> Iterator[Lead]:
             found = lead("node-unregistered", f"Node {name}", f"{name} has a Lease but no Node")
         elif not name:
             found = lead("node-unregistered", "an instance", "an instance has not registered")
-            outlook = waits_until("a new node has joined")
+            outlook = waiting_outlook("a new node has joined")
             found = replace(found, wanted=DUTIES[NeedKind.NODE].wanted, outlook=outlook)
         else:
             continue
@@ -147,7 +147,7 @@ def _lead(code: str, actor: Actor, evidence: Evidence, state: str, *rows: Row) -
         rows=rows,
         in_headline=True,
         wanted=need.wanted,
-        outlook=waits_until(f"{name} works"),
+        outlook=waiting_outlook(f"{name} works"),
         facts=LeadFacts(evidence, actor=actor),
         state=state if name == need.name else "",
     )
@@ -173,7 +173,7 @@ def _broken(actor: Actor, program: Program, evidence: Evidence, state: str, repo
     if actor.certainty is not Certainty.SEEN:
         return lead
     role = Row(Label.WHY, f"{name} should {need.task}", is_detail=True)
-    return replace(lead, rows=(report, role), outlook=waits_until(f"{name} works"))
+    return replace(lead, rows=(report, role), outlook=waiting_outlook(f"{name} works"))
 
 
 def actor_title(actor: Actor, program: Program) -> str:
@@ -206,7 +206,11 @@ def _broken_pod(
     found = _with_deeper(lead(report), deeper, in_headline=adds)
     calendar = evidence.cluster.calendar
     progress = pod.spec.node_name and StartProgress.of(pod, evidence.snapshot, calendar)
-    return _only_starts(found) if progress and progress.normal and progress.seconds else found
+    return (
+        _only_starts(found)
+        if progress and progress.is_starting_normally and progress.seconds
+        else found
+    )
 
 
 def _cause_row(symptom: str, cause: Lead) -> Row:
@@ -215,7 +219,7 @@ def _cause_row(symptom: str, cause: Lead) -> Row:
 
 def _only_starts(lead: Lead) -> Lead:
     """Return a lead without its blame, as the actor's pod is new."""
-    outlook = waits_until(f"the new pod of {lead.subject} has started")
+    outlook = waiting_outlook(f"the new pod of {lead.subject} has started")
     lead = replace(lead, code="actor-starting", certainty=Certainty.POSSIBLE, in_headline=False)
     return replace(lead, outlook=outlook)
 

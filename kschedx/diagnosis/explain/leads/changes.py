@@ -7,7 +7,7 @@ from typing import Final
 from kschedx.base.published import HIDDEN
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.model.api.pod_fields import RuleKind, Trait, fields_with, paths_of_rules
-from kschedx.model.cluster.revisions import FieldChange
+from kschedx.model.cluster.revisions import TemplateFieldChange
 from kschedx.model.cluster.template_differences import NODE_RULES
 from kschedx.model.ecosystem.kubelet import IMAGE_ERRORS, SANDBOX_EVENTS, VOLUME_EVENTS
 from kschedx.replay.engine.causes import claims, neighbours, placement, room
@@ -36,7 +36,9 @@ _FOR_THE_SCHEDULER: Final = "|".join(field.name for field in fields_with(Trait.O
 _NOT_FOR_THE_SCHEDULER: Final = f"^(?!{_FOR_THE_SCHEDULER})"
 
 
-def suspects(changes: Iterable[FieldChange], evidence: Evidence, text: str) -> list[FieldChange]:
+def suspects(
+    changes: Iterable[TemplateFieldChange], evidence: Evidence, text: str
+) -> list[TemplateFieldChange]:
     """Return the changes that can cause the symptom. Those that `text` names come first."""
     is_placed = evidence.pod.spec.node_name or evidence.subject is not None
     kept = (c for c in changes if can_cause(c, evidence) or (is_placed and is_named(c, text)))
@@ -50,14 +52,14 @@ def suspects(changes: Iterable[FieldChange], evidence: Evidence, text: str) -> l
     )
 
 
-def is_named(change: FieldChange, text: str) -> bool:
+def is_named(change: TemplateFieldChange, text: str) -> bool:
     """Return whether the text has the new value, or the resource whose request has changed."""
     value = change.path.rpartition("requests.")[2] if "requests." in change.path else change.after
     word = rf"(?<![\w.-]){re.escape(value)}(?![\w-])"
     return change.after not in ("", HIDDEN) and bool(re.search(word, text))
 
 
-def can_cause(change: FieldChange, evidence: Evidence) -> bool:
+def can_cause(change: TemplateFieldChange, evidence: Evidence) -> bool:
     """Return whether the changed field has a part in the step at which the pod fails."""
     return any(re.search(pattern, change.path) for pattern in _deciding_fields(evidence))
 

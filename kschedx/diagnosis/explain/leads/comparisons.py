@@ -9,8 +9,8 @@ from typing import Final, NamedTuple
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
-from kschedx.base.similar import meant_name, near_names
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.similar import likely_intended_name, near_names
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.diagnosis.explain.blame import gets_further, with_previous_revision, with_template
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.evidence import Evidence
@@ -34,11 +34,11 @@ from kschedx.model.cluster.names import object_key, object_name
 from kschedx.model.cluster.needs import RETRY_SECONDS, Need
 from kschedx.model.cluster.operators import operator_of, operator_of_pod, pause_of, whole_resource
 from kschedx.model.cluster.owners import owners_of
-from kschedx.model.cluster.ownership import Owner, ordinal, owner_of, pods_by_owner, pods_of
+from kschedx.model.cluster.ownership import Owner, ordinal_of, owner_of, pods_by_owner, pods_of
 from kschedx.model.cluster.programs import programs_of
 from kschedx.model.cluster.revisions import (
     HIDDEN,
-    FieldChange,
+    TemplateFieldChange,
     changes_since,
     is_first_of_revision,
     is_of_revision,
@@ -83,7 +83,7 @@ def similar_object(need: Need, evidence: Evidence) -> Lead | None:
     kind, name = need.object_kind, need.object_name
     users = _existing(kind, evidence)
     is_class = kind in (PriorityClass.kind_name, RuntimeClass.kind_name)
-    meant = "".join(near_names(name, users)[:1]) if is_class else meant_name(name, users)
+    meant = "".join(near_names(name, users)[:1]) if is_class else likely_intended_name(name, users)
     needed = requirements_of(evidence.pod, evidence.snapshot) or ()
     if not meant or any((each.kind, each.name, each.key) == (kind, meant, "") for each in needed):
         return None
@@ -130,7 +130,11 @@ def compared(evidence: Evidence, diagnosis: Diagnosis) -> Iterator[Lead]:
         yield from filter(None, [_last_change(evidence.subject.item, evidence, facts)])
         return
     pod, progress = evidence.pod, evidence.progress
-    is_stuck = not progress.normal if progress is not None else not pod.ready and not pod.terminal
+    is_stuck = (
+        not progress.is_starting_normally
+        if progress is not None
+        else not pod.ready and not pod.terminal
+    )
     if not (evidence.exists and is_stuck) or pod.terminating:
         return
     owner = evidence.template_owner
@@ -183,14 +187,17 @@ def _node_at_fault(progress: StartProgress, evidence: Evidence) -> Lead | None:
             Row(
                 Label.FOUND, f"{len(alike)} pods of {len(owners)} workloads fail there in this way"
             ),
-            Row(Label.FOUND, f"these workloads have Ready pods on {few_names(sorted(elsewhere))}"),
+            Row(
+                Label.FOUND,
+                f"these workloads have Ready pods on {join_few_names(sorted(elsewhere))}",
+            ),
         ),
         in_headline=True,
         facts=LeadFacts(evidence, node=node.name),
     )
 
 
-def _describe(changes: Sequence[FieldChange]) -> str:
+def _describe(changes: Sequence[TemplateFieldChange]) -> str:
     more = f", and {format_count(len(changes) - 1, 'more field')}" if changes[1:] else ""
     return changes[0].message + more
 
@@ -221,7 +228,7 @@ def _outdated(owner: Templated | None, evidence: Evidence) -> Lead | None:
             for revision in revisions_of(owner, snapshot)[1:]
             if is_of_revision(pod, revision)
         )
-        is_held = (ordinal(pod) or 0) < owner.partition
+        is_held = (ordinal_of(pod) or 0) < owner.partition
         changes = [
             c for revision in old for c in changes_since(revision, owner, snapshot) if not is_held
         ]
@@ -248,7 +255,7 @@ class _Rollout(Record):
     """A rollout without a Ready new pod, and a change of it that can cause that."""
 
     new_pods: Sequence[Pod]
-    change: FieldChange
+    change: TemplateFieldChange
     symptom: Reported | None
     is_named: bool
     """Whether the error or the diagnosis has the change's new value."""
@@ -322,7 +329,7 @@ def _last_change(owner: Object | None, evidence: Evidence, facts: str) -> Lead |
     revision = f"revision {n}" if (n := revision_number(newest)) else "the new revision"
     ready = f"no pod of {revision} is Ready"
     if old:
-        ready += f", and {old} of the previous one {agree(old, 'is', 'are')}"
+        ready += f", and {old} of the previous one {inflect(old, 'is', 'are')}"
     rows = (
         _change_row(revision, changes, rollout, blame),
         Row(Label.FOUND, ready, is_detail=bool(mistake) or not blame.in_headline),
@@ -341,7 +348,7 @@ def _last_change(owner: Object | None, evidence: Evidence, facts: str) -> Lead |
 
 
 def _change_row(
-    revision: str, changes: Sequence[FieldChange], rollout: _Rollout, blame: _Blame
+    revision: str, changes: Sequence[TemplateFieldChange], rollout: _Rollout, blame: _Blame
 ) -> Row:
     row = Row(Label.WHY, f"{revision} {_describe(changes)}")
     if blame.in_headline and len(changes) == 1:
@@ -395,8 +402,8 @@ def _rollout_waits(owner: Templated | None, evidence: Evidence) -> Iterator[Lead
 
 
 def earlier_values(
-    changes: Sequence[FieldChange], evidence: Evidence, error: str
-) -> Iterator[tuple[FieldChange, MeantValue]]:
+    changes: Sequence[TemplateFieldChange], evidence: Evidence, error: str
+) -> Iterator[tuple[TemplateFieldChange, MeantValue]]:
     """Yield the changes whose new value names nothing or is refused, each with its correction."""
     spec = as_document(evidence.pod.spec)
     for change in (each for each in changes if each.after not in ("", HIDDEN)):
@@ -423,7 +430,7 @@ def _as_pattern(step: str) -> str:
     return r"\d+" if is_item(step) else re.escape(escape_key(step))
 
 
-def _only_difference(change: FieldChange) -> tuple[str, str]:
+def _only_difference(change: TemplateFieldChange) -> tuple[str, str]:
     """Return the new and the old value. Of a list, these are the one item that has changed."""
     new, old = (re.findall(r"'([^']*)'", text) for text in (change.after, change.before))
     added, gone = set(new).difference(old), set(old).difference(new)
@@ -432,7 +439,7 @@ def _only_difference(change: FieldChange) -> tuple[str, str]:
     return change.after, change.before
 
 
-def _replaced_key(added: FieldChange, changes: Sequence[FieldChange]) -> str:
+def _replaced_key(added: TemplateFieldChange, changes: Sequence[TemplateFieldChange]) -> str:
     """Return the key that the same mapping has lost, with the value that the new key has."""
     gone = (each for each in changes if not each.after and each.before == added.after)
     return next((each.steps[-1] for each in gone if each.steps[:-1] == added.steps[:-1]), "")

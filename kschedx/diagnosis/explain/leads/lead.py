@@ -105,11 +105,11 @@ class TracedDiagnosis(Record, dict=True):
     leads: tuple[Lead, ...]
 
     @cached_property
-    def decisive(self) -> Lead | None:
+    def decisive_lead(self) -> Lead | None:
         """The lead that the headline is about."""
         return next((lead for lead in self.leads if lead.in_headline), None)
 
     @property
     def is_stuck(self) -> bool:
         """Whether a lead shows that waiting does not help, whatever the replay forecasts."""
-        return self.decisive is not None and bool(self.decisive.outlook)
+        return self.decisive_lead is not None and bool(self.decisive_lead.outlook)

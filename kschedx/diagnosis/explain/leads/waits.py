@@ -43,8 +43,12 @@ def general_needs(evidence: Evidence) -> Iterator[Need]:
     scheduler = pod.spec.scheduler_name or DEFAULT_NAME
     if situation is Situation.PREEMPTION_WILL_HELP:
         yield Need(NeedKind.EVICTION, scheduler, waited=_since_victims(evidence))
-    elif evidence.waited and not pod.condition("PodScheduled") and evidence.attempt.held is None:
-        yield Need(NeedKind.DECISION, scheduler, waited=evidence.waited, certain=False)
+    elif (
+        evidence.waited_seconds
+        and not pod.condition("PodScheduled")
+        and evidence.attempt.held is None
+    ):
+        yield Need(NeedKind.DECISION, scheduler, waited=evidence.waited_seconds, certain=False)
     if situation in LACKS_A_NODE:
         yield from () if evidence.ignores_autoscaler else _new_node(evidence)
         if not evidence.gets_new_node:
@@ -67,7 +71,7 @@ def _since_victims(evidence: Evidence) -> int | None:
 
 
 def _new_node(evidence: Evidence) -> Iterator[Need]:
-    scale_up, waited = evidence.scale_up, evidence.waited
+    scale_up, waited = evidence.scale_up, evidence.waited_seconds
     if scale_up is not None:
         if scale_up.overdue or scale_up.adds:
             yield Need(NeedKind.NODE, scale_up.autoscaler, waited=waited if scale_up.overdue else 0)
@@ -93,7 +97,7 @@ def _on_nodes(evidence: Evidence) -> Iterator[Need]:
     spec = evidence.pod.spec
     for (kind, name), alike in groups.items():
         nodes = tuple(traces.nodes_in(alike))
-        is_only_way = not set(nodes).isdisjoint(evidence.funnel.left_nodes)
+        is_only_way = not set(nodes).isdisjoint(evidence.funnel.remaining_nodes)
         chosen = len(evidence.cluster.nodes) == 1 or spec.node_selector.keys() - {name, _OS}
         certain = is_only_way and (bool(chosen) or kind is NeedKind.TAINT)
         yield Need(kind, name, nodes, certain=certain)

@@ -38,7 +38,12 @@ def node_not_ready(evidence: Evidence) -> Iterator[Lead]:
     """Yield a lead if the pod does not start, and its node is not Ready for a reason of its own."""
     progress = evidence.progress
     node = evidence.snapshot.get(Node, evidence.pod.spec.node_name)
-    if node is None or progress is None or progress.node_ready != "False" or progress.normal:
+    if (
+        node is None
+        or progress is None
+        or progress.node_ready != "False"
+        or progress.is_starting_normally
+    ):
         return
     has_symptom = progress.container is not None or progress.setback is not None
     if has_symptom and not node.lacks_network and (fault := fault_of(node, evidence.cluster)):

@@ -7,10 +7,10 @@ claim. The scheduler's own message does not mention the further causes.
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.base.deferred import ByClass, entry_for
+from kschedx.base.deferred import ByClass, entry_for_class
 from kschedx.base.published import NodeNames, published
 from kschedx.base.record import Record, replace
-from kschedx.base.words import agree, all_nodes, format_count, join_names
+from kschedx.base.words import format_all_nodes, format_count, inflect, join_names
 from kschedx.diagnosis.explain.rejections.blockers import (
     Blocker,
     Combination,
@@ -101,7 +101,7 @@ class AlsoBlocked(Record):
             yield Topic.THEN, cause.message
         yield Topic.THEN, self.message
         if self.unknown_claims:
-            volumes = agree(len(self.unknown_claims), "volume is", "volumes are")
+            volumes = inflect(len(self.unknown_claims), "volume is", "volumes are")
             yield Topic.NOT_KNOWN, f"which nodes the pod can use until its {volumes} bound"
         if self.device_claims:
             names = join_names(self.device_claims)
@@ -112,7 +112,7 @@ class AlsoBlocked(Record):
             yield f"the scheduler would fail with an internal error: {self.error}"
             return
         if self.feasible:
-            have = agree(len(self.feasible), "it has", "they have")
+            have = inflect(len(self.feasible), "it has", "they have")
             devices = f" if {have} the devices" if self.device_claims else ""
             yield f"{join_names(self.feasible)} would fit{devices}"
         if self.refusing_count:
@@ -125,7 +125,7 @@ class AlsoBlocked(Record):
     def _how_many(self, count: int) -> str:
         if count < self.node_count:
             return f"{count} of {format_count(self.node_count, 'node')}"
-        return all_nodes(count)
+        return format_all_nodes(count)
 
     def _causes(self) -> str:
         checked = [blocker for blocker in self.blockers if blocker.checked]
@@ -203,7 +203,8 @@ def _assumed_states(resolved: IgnoredRejection) -> Iterator[tuple[str, str]]:
     There is one pair for each claim or plugin that is ignored.
     """
     by_claim = {
-        str(cause.facts().get("claim")): entry_for(type(cause), _STATE_ONCE_FIXED) or "is bound"
+        str(cause.facts().get("claim")): entry_for_class(type(cause), _STATE_ONCE_FIXED)
+        or "is bound"
         for cause in resolved.rejection.causes
     }
     for claim in resolved.claims:

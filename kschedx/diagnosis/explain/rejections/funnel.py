@@ -32,7 +32,7 @@ from kschedx.replay.simulate.placing import has_room_for_all
 C = TypeVar("C", bound=Cause)
 
 
-class Stage(enum.IntEnum):
+class FunnelStage(enum.IntEnum):
     """The categories of causes for which a node rejects a pod, from permanent to temporary."""
 
     PINNED = enum.auto()
@@ -53,67 +53,67 @@ class Stage(enum.IntEnum):
     @property
     def permanent(self) -> bool:
         """Whether such causes, like wrong labels, rule a node out however long the pod waits."""
-        return self < Stage.STATE
+        return self < FunnelStage.STATE
 
 
-_STAGES: Final[ByClass[Stage]] = {
-    placement.NodesNotSatisfying: Stage.PINNED,
-    placement.OtherNodeNamed: Stage.PINNED,
-    claims.ClaimCause: Stage.VOLUMES,
-    claims.StorageExhausted: Stage.CAPACITY,
-    room.UncountableClaim: Stage.VOLUMES,
-    room.DriverNotInstalled: Stage.VOLUMES,
-    placement.NodeAffinityMismatch: Stage.LABELS,
-    placement.EnforcedAffinityMismatch: Stage.LABELS,
-    placement.FeatureNotDeclared: Stage.LABELS,
-    neighbours.AffinityLabelMissing: Stage.LABELS,
-    neighbours.SpreadLabelMissing: Stage.LABELS,
-    DEVICE_CLAIM_CAUSE: Stage.HARDWARE,
-    RESOURCE_NOT_OFFERED: Stage.HARDWARE,
-    placement.UntoleratedTaint: Stage.TAINTS,
-    placement.NodeCordoned: Stage.STATE,
-    neighbours.NoPodToBeNear: Stage.NEIGHBOURS,
-    neighbours.PodToBeApartFrom: Stage.NEIGHBOURS,
-    neighbours.RepelledByPod: Stage.NEIGHBOURS,
-    neighbours.SkewTooLarge: Stage.NEIGHBOURS,
-    room.HostPortTaken: Stage.NEIGHBOURS,
-    room.ClaimInUse: Stage.NEIGHBOURS,
-    room.DiskInUse: Stage.NEIGHBOURS,
-    legacy.LabelNotAsInPolicy: Stage.LABELS,
-    legacy.UnhealthyNode: Stage.STATE,
-    legacy.ServiceElsewhere: Stage.NEIGHBOURS,
-    FilterFailed: Stage.UNKNOWN,
-    Cause: Stage.CAPACITY,
+_STAGES: Final[ByClass[FunnelStage]] = {
+    placement.NodesNotSatisfying: FunnelStage.PINNED,
+    placement.OtherNodeNamed: FunnelStage.PINNED,
+    claims.ClaimCause: FunnelStage.VOLUMES,
+    claims.StorageExhausted: FunnelStage.CAPACITY,
+    room.UncountableClaim: FunnelStage.VOLUMES,
+    room.DriverNotInstalled: FunnelStage.VOLUMES,
+    placement.NodeAffinityMismatch: FunnelStage.LABELS,
+    placement.EnforcedAffinityMismatch: FunnelStage.LABELS,
+    placement.FeatureNotDeclared: FunnelStage.LABELS,
+    neighbours.AffinityLabelMissing: FunnelStage.LABELS,
+    neighbours.SpreadLabelMissing: FunnelStage.LABELS,
+    DEVICE_CLAIM_CAUSE: FunnelStage.HARDWARE,
+    RESOURCE_NOT_OFFERED: FunnelStage.HARDWARE,
+    placement.UntoleratedTaint: FunnelStage.TAINTS,
+    placement.NodeCordoned: FunnelStage.STATE,
+    neighbours.NoPodToBeNear: FunnelStage.NEIGHBOURS,
+    neighbours.PodToBeApartFrom: FunnelStage.NEIGHBOURS,
+    neighbours.RepelledByPod: FunnelStage.NEIGHBOURS,
+    neighbours.SkewTooLarge: FunnelStage.NEIGHBOURS,
+    room.HostPortTaken: FunnelStage.NEIGHBOURS,
+    room.ClaimInUse: FunnelStage.NEIGHBOURS,
+    room.DiskInUse: FunnelStage.NEIGHBOURS,
+    legacy.LabelNotAsInPolicy: FunnelStage.LABELS,
+    legacy.UnhealthyNode: FunnelStage.STATE,
+    legacy.ServiceElsewhere: FunnelStage.NEIGHBOURS,
+    FilterFailed: FunnelStage.UNKNOWN,
+    Cause: FunnelStage.CAPACITY,
 }
 """The category of each type of cause. A type that is not listed has that of its base class."""
 
 
-def stage_of(cause: Cause) -> Stage:
+def stage_of(cause: Cause) -> FunnelStage:
     """Return the category of a cause, such as LABELS, TAINTS or CAPACITY."""
     if cause.outcome is NOT_CHECKED:
-        return Stage.UNKNOWN
+        return FunnelStage.UNKNOWN
     if isinstance(cause, room.InsufficientResource):  # asked for each node, and `match` is slower
         if cause.allocatable == 0:
-            return Stage.HARDWARE
+            return FunnelStage.HARDWARE
     elif isinstance(cause, placement.UntoleratedTaint):
         if cause.key.startswith(TEMPORARY) or cause.key.endswith(STARTING):
-            return Stage.STATE
+            return FunnelStage.STATE
     elif isinstance(cause, TOO_FEW_DEVICES.if_loaded) and not all(
         request.matching_count for request in cause.lacking
     ):
-        return Stage.HARDWARE
+        return FunnelStage.HARDWARE
     return _stage_of_type(type(cause))
 
 
 @cache
-def _stage_of_type(kind: type[Cause]) -> Stage:
+def _stage_of_type(kind: type[Cause]) -> FunnelStage:
     return inherited_entry(kind, _STAGES)
 
 
-class NodeGroup(Record, dict=True):
+class RejectionGroup(Record, dict=True):
     """Nodes that reject the pod for the same main cause."""
 
-    stage: Stage
+    stage: FunnelStage
     causes: Mapping[str, Cause]
     """The main cause on each node, by node name, in the cluster's node order."""
 
@@ -130,7 +130,7 @@ class NodeGroup(Record, dict=True):
     def lacks_amount(self) -> bool:
         """Whether the nodes have a resource that the pod requests, but too little of it."""
         is_short = isinstance(self.cause, room.InsufficientResource)
-        return is_short and self.stage is not Stage.HARDWARE
+        return is_short and self.stage is not FunnelStage.HARDWARE
 
     @property
     def is_control_plane(self) -> bool:
@@ -139,24 +139,28 @@ class NodeGroup(Record, dict=True):
         return isinstance(cause, placement.UntoleratedTaint) and cause.key in CONTROL_PLANE
 
 
-def without_nodes(groups: Iterable[NodeGroup], nodes: Collection[str]) -> list[NodeGroup]:
+def without_nodes(groups: Iterable[RejectionGroup], nodes: Collection[str]) -> list[RejectionGroup]:
     """Return the groups without the named nodes. A group that becomes empty is left out."""
     if not nodes:
         return list(groups)
     rest = (
-        NodeGroup(group.stage, {n: cause for n, cause in group.causes.items() if n not in nodes})
+        RejectionGroup(
+            group.stage, {n: cause for n, cause in group.causes.items() if n not in nodes}
+        )
         for group in groups
     )
     return [group for group in rest if group.causes]
 
 
-def only_nodes(groups: Iterable[NodeGroup], nodes: Iterable[str]) -> list[NodeGroup]:
+def only_nodes(groups: Iterable[RejectionGroup], nodes: Iterable[str]) -> list[RejectionGroup]:
     """Return the groups with only the named nodes. A group that becomes empty is left out."""
     wanted = set(nodes)
     parts = (
         group
         if wanted.issuperset(group.causes)
-        else NodeGroup(group.stage, {n: cause for n, cause in group.causes.items() if n in wanted})
+        else RejectionGroup(
+            group.stage, {n: cause for n, cause in group.causes.items() if n in wanted}
+        )
         for group in groups
     )
     return [group for group in parts if group.causes]
@@ -169,14 +173,14 @@ class Funnel(Record, dict=True):
     come before temporary ones, such as a lack of capacity.
     """
 
-    groups: tuple[NodeGroup, ...] = ()
+    groups: tuple[RejectionGroup, ...] = ()
     unavailable: frozenset[str] = frozenset()
     """The cordoned or unhealthy nodes that are no cause: they are full too, or too few."""
     foreign: frozenset[str] = frozenset()
     """The nodes of the pools that the pod is not meant for, and may not use."""
 
     @cached_property
-    def left(self) -> tuple[NodeGroup, ...]:
+    def left(self) -> tuple[RejectionGroup, ...]:
         """The groups of nodes that the pod may use, because no permanent cause excludes them.
 
         If every node has a permanent cause, these are the nodes that pass the most checks. The
@@ -186,19 +190,21 @@ class Funnel(Record, dict=True):
             return tuple(without_nodes(changing, self.unavailable))
         last = [group for group in self.groups if group.stage is self.groups[-1].stage]
         in_target_pools = without_nodes(last, self.foreign)
-        return tuple(in_target_pools if in_target_pools and last[0].stage is Stage.TAINTS else last)
+        return tuple(
+            in_target_pools if in_target_pools and last[0].stage is FunnelStage.TAINTS else last
+        )
 
     @cached_property
-    def excluded(self) -> tuple[NodeGroup, ...]:
+    def excluded(self) -> tuple[RejectionGroup, ...]:
         """The groups of the other nodes, which a permanent cause such as a taint rules out."""
-        return tuple(without_nodes(self.groups, frozenset(self.left_nodes)))
+        return tuple(without_nodes(self.groups, frozenset(self.remaining_nodes)))
 
     @cached_property
-    def left_nodes(self) -> tuple[str, ...]:
+    def remaining_nodes(self) -> tuple[str, ...]:
         """Names of the nodes that no permanent cause, such as a label or taint, rules out."""
         return tuple(chain.from_iterable(group.nodes for group in self.left))
 
-    def causes(self, kind: type[C], groups: Iterable[NodeGroup] | None = None) -> dict[str, C]:
+    def causes(self, kind: type[C], groups: Iterable[RejectionGroup] | None = None) -> dict[str, C]:
         """Return each node's main cause if it has the type `kind`, by node name."""
         return {
             node: cause
@@ -208,7 +214,7 @@ class Funnel(Record, dict=True):
             if isinstance(cause, kind)
         }
 
-    def common_causes(self, kind: type[C], groups: Sequence[NodeGroup]) -> dict[str, C]:
+    def common_causes(self, kind: type[C], groups: Sequence[RejectionGroup]) -> dict[str, C]:
         """Return each node's main cause, if that of every group has this type; otherwise {}."""
         alike = all(isinstance(group.cause, kind) for group in groups)
         return self.causes(kind, groups) if alike else {}
@@ -237,37 +243,39 @@ def funnel_of(
     if attempt.held is not None or attempt.prefilter is not None or attempt.error:
         return Funnel()
     cluster, unavailable = target_pools.cluster, set[str]()
-    parts: dict[tuple[Stage, str, str], list[tuple[AlikeNodes, Mapping[str, Cause]]]] = {}
+    parts: dict[tuple[FunnelStage, str, str], list[tuple[AlikeNodes, Mapping[str, Cause]]]] = {}
     for nodes, stage, main in _main_causes(attempt, cluster, recoverable, resource):
         causes = nodes.cause_at(nodes.example.causes.index(main))
         parts.setdefault((stage, main.code, main.subject()), []).append((nodes, causes))
-        if stage > Stage.STATE and Stage.STATE in map(stage_of, nodes.example.causes):
+        if stage > FunnelStage.STATE and FunnelStage.STATE in map(stage_of, nodes.example.causes):
             unavailable.update(causes)
     groups = {key: attempt.grouped.merge(part) for key, part in parts.items()}
     if attempt.narrowed_to is not None:
         cause = placement.NodesNotSatisfying(attempt.narrowed_by)
         if others := {name: cause for name in cluster.nodes if name not in attempt.traces}:
-            groups[Stage.PINNED, cause.code, ""] = dict(others)
-    similar: dict[tuple[Stage, str, str], list[NodeGroup]] = {}
+            groups[FunnelStage.PINNED, cause.code, ""] = dict(others)
+    similar: dict[tuple[FunnelStage, str, str], list[RejectionGroup]] = {}
     for (stage, code, _), by_node in groups.items():
-        group = NodeGroup(stage, by_node)
+        group = RejectionGroup(stage, by_node)
         similar.setdefault((stage, code, group.cause.generic_subject()), []).append(group)
     merged = [group for alike in similar.values() for group in _merge_if_many(alike)]
     merged.sort(key=lambda group: (group.stage, -len(group.causes)))
     usable = sum(len(group.causes) for group in merged if not group.stage.permanent)
     # If the pod is too large for them all, these nodes are all that the answer can name.
     ignored = frozenset(unavailable if len(unavailable) < usable else ())
-    return Funnel(tuple(merged), ignored | _minor_nodes(merged, target_pools), target_pools.foreign)
+    return Funnel(
+        tuple(merged), ignored | _minor_nodes(merged, target_pools), target_pools.closed_nodes
+    )
 
 
-def _minor_nodes(groups: Sequence[NodeGroup], target_pools: TargetPools) -> frozenset[str]:
+def _minor_nodes(groups: Sequence[RejectionGroup], target_pools: TargetPools) -> frozenset[str]:
     """Return the few unavailable nodes of a full pool. They would help, but are not the cause.
 
     Cordoned nodes are the cause if they have room for all pods that wait.
     """
-    down = [group for group in groups if group.stage is Stage.STATE]
+    down = [group for group in groups if group.stage is FunnelStage.STATE]
     names = frozenset(chain.from_iterable(group.nodes for group in down))
-    full = sum(len(group.causes) for group in groups if group.stage is Stage.CAPACITY)
+    full = sum(len(group.causes) for group in groups if group.stage is FunnelStage.CAPACITY)
     if not names or full < MIN_FULL_PER_UNAVAILABLE * len(names):
         return frozenset()
     cordoned = tuple(n for group in down if is_cordon(group.cause) for n in group.nodes)
@@ -285,7 +293,7 @@ def changes_funnel(
 
 def _main_causes(
     attempt: Attempt, cluster: ClusterView, recoverable: Collection[str], resource: str
-) -> list[tuple[AlikeNodes, Stage, Cause]]:
+) -> list[tuple[AlikeNodes, FunnelStage, Cause]]:
     """Return each group of rejecting nodes, the category of its main cause, and that cause.
 
     A cordon on a control-plane node counts as permanent, unless no other node has the pod's volume
@@ -299,27 +307,31 @@ def _main_causes(
     causes = {group.example.node: group.example.causes for group in groups}
     main = {name: _deciding(node_causes, resource) for name, node_causes in causes.items()}
     usable = {name for name, (stage, _) in main.items() if not stage.permanent}
-    closed &= usable or {name for name, (stage, _) in main.items() if stage is Stage.TAINTS}
-    needs = (Stage.PINNED, Stage.VOLUMES, Stage.HARDWARE)
+    closed &= usable or {name for name, (stage, _) in main.items() if stage is FunnelStage.TAINTS}
+    needs = (FunnelStage.PINNED, FunnelStage.VOLUMES, FunnelStage.HARDWARE)
     if any(stage not in needs for name, (stage, _) in main.items() if name not in closed):
         usable -= closed
         for name in closed:
             cordons = (c for c in causes[name] if isinstance(c, placement.NodeCordoned))
-            main[name] = Stage.RESERVED, next(cordons, main[name][1])
+            main[name] = FunnelStage.RESERVED, next(cordons, main[name][1])
     if not attempt.winners and all(any(map(room.exceeds_node, causes[name])) for name in usable):
         for name in usable:
             main[name] = _deciding(list(filter(room.exceeds_node, causes[name])), resource)
     further = {
-        name: [cause for cause in causes[name] if Stage.STATE < stage_of(cause) < Stage.UNKNOWN]
+        name: [
+            cause
+            for cause in causes[name]
+            if FunnelStage.STATE < stage_of(cause) < FunnelStage.UNKNOWN
+        ]
         for name in usable
-        if main[name][0] is Stage.STATE and name not in recoverable
+        if main[name][0] is FunnelStage.STATE and name not in recoverable
     }
     if sum(map(bool, further.values())) < len(usable):  # otherwise two things must change
         main |= {name: _deciding(rest, resource) for name, rest in further.items() if rest}
     return [(group, *main[group.example.node]) for group in groups]
 
 
-def _deciding(causes: Sequence[Cause], resource: str) -> tuple[Stage, Cause]:
+def _deciding(causes: Sequence[Cause], resource: str) -> tuple[FunnelStage, Cause]:
     """Return the main cause among those on one node, together with its category.
 
     The most permanent category wins. Within a category, a health problem wins over a cordon, and a
@@ -348,8 +360,8 @@ def _is_device(cause: Cause) -> bool:
     return isinstance(cause, room.InsufficientResource) and is_extended(cause.resource)
 
 
-def _merge_if_many(groups: list[NodeGroup]) -> list[NodeGroup]:
+def _merge_if_many(groups: list[RejectionGroup]) -> list[RejectionGroup]:
     if len(groups) <= _MAX_VALUES:
         return groups
     causes = {node: cause for group in groups for node, cause in group.causes.items()}
-    return [NodeGroup(groups[0].stage, causes)]
+    return [RejectionGroup(groups[0].stage, causes)]

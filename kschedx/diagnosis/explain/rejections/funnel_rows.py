@@ -8,15 +8,20 @@ from typing import Any, Final, NamedTuple, Self
 from kschedx.base.deferred import ByClass, inherited_entry
 from kschedx.base.published import Hidden, NodeNames
 from kschedx.base.record import Record, replace
-from kschedx.base.words import agree, capitalized, few_names, format_count
+from kschedx.base.words import capitalized, format_count, inflect, join_few_names
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.rejections.blockers import Blocker, is_cordon, is_cordon_taint
-from kschedx.diagnosis.explain.rejections.funnel import NodeGroup, Stage, stage_of, without_nodes
+from kschedx.diagnosis.explain.rejections.funnel import (
+    FunnelStage,
+    RejectionGroup,
+    stage_of,
+    without_nodes,
+)
 from kschedx.diagnosis.explain.resources.requests import resource_request
 from kschedx.diagnosis.explain.resources.room import is_resized, reserving_pods
 from kschedx.model.api.node import Taint
 from kschedx.model.api.quantity import show, show_shortfall
-from kschedx.model.cluster.names import domain_word
+from kschedx.model.cluster.names import topology_word
 from kschedx.model.cluster.ownership import is_one_per_node
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.target_pools import MIN_NODES_FOR_POOLS, TargetPools
@@ -160,7 +165,7 @@ def funnel_rows(evidence: Evidence) -> tuple[FunnelRow, ...]:
     All pools that the pod is not meant for share the last row.
     """
     funnel = evidence.funnel
-    foreign = funnel.foreign.difference(funnel.left_nodes) if funnel.groups else frozenset()
+    foreign = funnel.foreign.difference(funnel.remaining_nodes) if funnel.groups else frozenset()
     rows = [
         FunnelRow(group.cause.code, words, group.stage.permanent, group.nodes)
         for group, words in phrased_groups(without_nodes(funnel.groups, foreign), evidence)
@@ -190,10 +195,10 @@ def _with_pools(row: FunnelRow, target_pools: TargetPools) -> FunnelRow:
         return replace(
             row, where=f"{len(pools)} other pools" if len(pools) < len(row.nodes) else "other nodes"
         )
-    if len(row.nodes) > len(pools) and (target_pools.speaks_of_pools or row.is_foreign):
+    if len(row.nodes) > len(pools) and (target_pools.prefers_pool_names or row.is_foreign):
         where = f"pool {pools[0].name}" if len(pools) == 1 else f"{len(pools)} pools"
-        return replace(row, where=target_pools.name(row.nodes) or where)
-    return replace(row, where=few_names(row.nodes))
+        return replace(row, where=target_pools.describe_nodes(row.nodes) or where)
+    return replace(row, where=join_few_names(row.nodes))
 
 
 _SINGULAR: Final = {"are": "is", "have": "has", "do": "does", "lack": "lacks"}
@@ -211,7 +216,7 @@ class Predicate(NamedTuple):
 
     def about(self, nodes: Sized) -> str:
         """Return the words in the form that agrees with the number of nodes."""
-        return f"{agree(len(nodes), _SINGULAR.get(self.verb, self.verb), self.verb)} {self.rest}"
+        return f"{inflect(len(nodes), _SINGULAR.get(self.verb, self.verb), self.verb)} {self.rest}"
 
 
 _are: Final = partial(Predicate, "are")
@@ -223,28 +228,30 @@ _cannot: Final = partial(Predicate, "cannot")
 _LACK_LABELS: Final = _do("not have the labels that it requires")
 
 
-def phrase(group: NodeGroup, evidence: Evidence) -> str:
+def describe_rejection(group: RejectionGroup, evidence: Evidence) -> str:
     """Return why the group's nodes reject the pod, such as "are cordoned" or "is cordoned"."""
     return predicate(group, evidence).about(group.nodes)
 
 
-def predicate(group: NodeGroup, evidence: Evidence) -> Predicate:
+def predicate(group: RejectionGroup, evidence: Evidence) -> Predicate:
     """Return why the group's nodes reject the pod, for any number of nodes."""
-    if group.stage is Stage.RESERVED:
+    if group.stage is FunnelStage.RESERVED:
         return _are("in the control plane and cordoned")
     describe = inherited_entry(type(group.cause), _PHRASES)
     return describe(group.cause, group, evidence)
 
 
-def phrased_groups(groups: Iterable[NodeGroup], evidence: Evidence) -> list[tuple[NodeGroup, str]]:
+def phrased_groups(
+    groups: Iterable[RejectionGroup], evidence: Evidence
+) -> list[tuple[RejectionGroup, str]]:
     """Return the nodes by what is wrong with them, each group with words such as "are cordoned".
 
     The Nodes rows and the table of all nodes both use this, so they count alike. Unavailable nodes
     that have another main cause get a group of their own, as `Funnel.left` does not count them.
     """
-    alike: dict[tuple[Stage, str, tuple[Predicate, ...]], dict[str, Cause]] = {}
+    alike: dict[tuple[FunnelStage, str, tuple[Predicate, ...]], dict[str, Cause]] = {}
     for group in groups:
-        unavailable = evidence.funnel.unavailable if group.stage > Stage.STATE else ()
+        unavailable = evidence.funnel.unavailable if group.stage > FunnelStage.STATE else ()
         main = predicate(group, evidence)
         if group.causes.keys().isdisjoint(unavailable):
             alike.setdefault((group.stage, group.cause.code, (main,)), {}).update(group.causes)
@@ -253,36 +260,41 @@ def phrased_groups(groups: Iterable[NodeGroup], evidence: Evidence) -> list[tupl
             facts = (_unavailability(node, evidence), main) if node in unavailable else (main,)
             alike.setdefault((group.stage, cause.code, facts), {})[node] = cause
     return [
-        (NodeGroup(stage, causes), ", and also ".join(each.about(causes) for each in facts))
+        (RejectionGroup(stage, causes), ", and also ".join(each.about(causes) for each in facts))
         for (stage, _, facts), causes in alike.items()
     ]
 
 
 def _unavailability(node: str, evidence: Evidence) -> Predicate:
-    causes = (each for each in evidence.causes.by_node[node] if stage_of(each) is Stage.STATE)
-    return predicate(NodeGroup(Stage.STATE, {node: min(causes, key=is_cordon)}), evidence)
+    causes = (each for each in evidence.causes.by_node[node] if stage_of(each) is FunnelStage.STATE)
+    return predicate(
+        RejectionGroup(FunnelStage.STATE, {node: min(causes, key=is_cordon)}), evidence
+    )
 
 
 _SEVERAL_CAUSES: Final = {
-    Stage.VOLUMES: "cannot reach its volumes",
-    Stage.TAINTS: "have taints that it does not tolerate",
-    Stage.STATE: "are unavailable",
-    Stage.CAPACITY: "are too full",
+    FunnelStage.VOLUMES: "cannot reach its volumes",
+    FunnelStage.TAINTS: "have taints that it does not tolerate",
+    FunnelStage.STATE: "are unavailable",
+    FunnelStage.CAPACITY: "are too full",
 }
 """What is wrong with nodes that have different causes of one category."""
 
 
-def obstacle(groups: Sequence[NodeGroup], evidence: Evidence) -> str:
+def describe_obstacle(groups: Sequence[RejectionGroup], evidence: Evidence) -> str:
     """Return in a few words why the nodes reject the pod, such as "is cordoned", for a headline."""
     if groups[1:] and len({group.stage for group in groups}) == 1:
         return _SEVERAL_CAUSES.get(groups[0].stage, "")
-    if len(groups) != 1 or groups[0].stage is Stage.UNKNOWN:
+    if len(groups) != 1 or groups[0].stage is FunnelStage.UNKNOWN:
         return ""
     group, cause = groups[0], groups[0].cause
-    has = agree(len(group.nodes), "has", "have")
-    if isinstance(cause, neighbours.PodToBeApartFrom) and domain_word(cause.topology_key) == "node":
+    has = inflect(len(group.nodes), "has", "have")
+    if (
+        isinstance(cause, neighbours.PodToBeApartFrom)
+        and topology_word(cause.topology_key) == "node"
+    ):
         return f"{has} a pod that its anti-affinity avoids"
-    if group.stage is Stage.TAINTS and getattr(cause, "key", "") not in CONTROL_PLANE:
+    if group.stage is FunnelStage.TAINTS and getattr(cause, "key", "") not in CONTROL_PLANE:
         return f"{has} a taint that it does not tolerate"
     if isinstance(cause, placement.NodeAffinityMismatch):
         return _LACK_LABELS.about(group.nodes)
@@ -309,15 +321,15 @@ _UNSUITABLE: Final = (placement.UntoleratedTaint, placement.NodeAffinityMismatch
 def cordon_clause(nodes: Iterable[str], evidence: Evidence) -> str:
     """Return words such as "n1 and n2 are cordoned"; empty if no such node would suit the pod."""
     names = cordoned_among(nodes, evidence)
-    return f"{few_names(names)} {agree(len(names), 'is', 'are')} cordoned" if names else ""
+    return f"{join_few_names(names)} {inflect(len(names), 'is', 'are')} cordoned" if names else ""
 
 
 def name_or_count(nodes: Sequence[str]) -> str:
     """Return the name of a single node, or else words such as "3 nodes"."""
-    return agree(len(nodes), nodes[0], f"{len(nodes)} nodes")
+    return inflect(len(nodes), nodes[0], f"{len(nodes)} nodes")
 
 
-def shortfall(group: NodeGroup, evidence: Evidence) -> str:
+def shortfall(group: RejectionGroup, evidence: Evidence) -> str:
     """Return words such as " (at most 500m of the 2000m needed)"; empty unless room is short."""
     if not group.lacks_amount:
         return ""
@@ -336,18 +348,20 @@ def shortfall(group: NodeGroup, evidence: Evidence) -> str:
     return f" ({when}{at_most}{unit.number(most)} of the {needed} needed)"
 
 
-def requirement_words(requirement: placement.FailedRequirement) -> str:
+def describe_requirement(requirement: placement.FailedRequirement) -> str:
     """Return a rule for a node label as people write it, such as "disk=ssd" or "cores > 8"."""
     is_in = requirement.operator == "In"
     if requirement.operator == "Exists" or (is_in and requirement.values == ("",)):
         return requirement.key
     if is_in and requirement.values:
         values = [value or '""' for value in requirement.values]
-        return f"{requirement.key}={few_names(values, 'or')}"
+        return f"{requirement.key}={join_few_names(values, 'or')}"
     return requirement.describe_requirement()
 
 
-def _taint(cause: placement.UntoleratedTaint, group: NodeGroup, evidence: Evidence) -> Predicate:
+def _taint(
+    cause: placement.UntoleratedTaint, group: RejectionGroup, evidence: Evidence
+) -> Predicate:
     if is_cordon_taint(cause):
         return _are("cordoned")
     if cause.key in TROUBLES:
@@ -366,7 +380,7 @@ def _taint(cause: placement.UntoleratedTaint, group: NodeGroup, evidence: Eviden
 
 
 def _labels(
-    cause: placement.NodeAffinityMismatch, group: NodeGroup, evidence: Evidence
+    cause: placement.NodeAffinityMismatch, group: RejectionGroup, evidence: Evidence
 ) -> Predicate:
     if not cause.failed:
         return _do("not match its node affinity")
@@ -374,29 +388,31 @@ def _labels(
     if first.operator == "DoesNotExist":
         return _have(f"the label {first.key}, which the pod avoids")
     if first.operator == "NotIn":
-        return _have(f"{first.key}={few_names(first.values, 'or')}, which the pod avoids")
+        return _have(f"{first.key}={join_few_names(first.values, 'or')}, which the pod avoids")
     if first.operator not in ("In", "Exists"):
-        return _do(f"not meet its rule {requirement_words(first)}")
+        return _do(f"not meet its rule {describe_requirement(first)}")
     found = {evidence.cluster.nodes[node].labels.get(first.key) for node in group.nodes}
     if len(found) == 1 and first.found and all(first.values):
-        needed = few_names(first.values, "or")
+        needed = join_few_names(first.values, "or")
         return _have(f"{first.key}={first.found} instead of {needed}")
-    return _lack(f"the label {requirement_words(first)}")
+    return _lack(f"the label {describe_requirement(first)}")
 
 
 def _in_domain(topology_key: str, pod: str) -> Predicate:
     """Say where nodes are relative to a pod, as in "are in a zone with web-1"."""
-    word = domain_word(topology_key)
+    word = topology_word(topology_key)
     return _have(pod) if word == "node" else _are(f"in a {word} with {pod}")
 
 
 def _domains(topology_key: str) -> str:
     """Return what people call the domains of a topology key, such as "zones"."""
-    word = domain_word(topology_key)
+    word = topology_word(topology_key)
     return word if word == topology_key else f"{word}s"
 
 
-def _avoided(cause: neighbours.PodToBeApartFrom, group: NodeGroup, evidence: Evidence) -> Predicate:
+def _avoided(
+    cause: neighbours.PodToBeApartFrom, group: RejectionGroup, evidence: Evidence
+) -> Predicate:
     keys = {each.pod for each in group.causes.values() if isinstance(each, type(cause))}
     views = filter(None, map(evidence.cluster.find, keys))
     owners = {evidence.workload_of(view.pod): view.pod.metadata.controller for view in views}
@@ -407,39 +423,43 @@ def _avoided(cause: neighbours.PodToBeApartFrom, group: NodeGroup, evidence: Evi
     return _in_domain(cause.topology_key, f"{pod} its anti-affinity avoids")
 
 
-def _resource(cause: room.InsufficientResource, group: NodeGroup, evidence: Evidence) -> Predicate:
+def _resource(
+    cause: room.InsufficientResource, group: RejectionGroup, evidence: Evidence
+) -> Predicate:
     unit = evidence.unit(cause.resource)
-    if group.stage is Stage.HARDWARE:
+    if group.stage is FunnelStage.HARDWARE:
         return _have(f"no {cause.resource}")
     causes = (each for each in group.causes.values() if isinstance(each, room.InsufficientResource))
     free = "" if all(each.requested > each.allocatable for each in causes) else " free"
     return _have(f"too {'few' if unit.is_gpu else 'little'}{free} {unit.noun}")
 
 
-def _other(cause: Cause, group: NodeGroup, evidence: Evidence) -> Predicate:
+def _other(cause: Cause, group: RejectionGroup, evidence: Evidence) -> Predicate:
     why = cause.describe_lack() if isinstance(cause, SnapshotLacks) else cause.subject()
-    if group.stage is Stage.UNKNOWN:
+    if group.stage is FunnelStage.UNKNOWN:
         return Predicate("could", f"not be checked: {why}", has_colon=True)
     return _cannot(f"take it: {why}", has_colon=True)
 
 
-def _reach(cause: claims.ClaimCause, group: NodeGroup, evidence: Evidence) -> Predicate:
+def _reach(cause: claims.ClaimCause, group: RejectionGroup, evidence: Evidence) -> Predicate:
     return _cannot(f"reach the volume of claim {evidence.name(cause.claim)}")
 
 
-def _storage(cause: claims.StorageExhausted, group: NodeGroup, evidence: Evidence) -> Predicate:
+def _storage(
+    cause: claims.StorageExhausted, group: RejectionGroup, evidence: Evidence
+) -> Predicate:
     published = any(getattr(each, "capacities", 0) for each in group.causes.values())
     amount = "too little free" if published else "no published"
     return _have(f"{amount} storage of class {cause.storage_class}")
 
 
-_PHRASES: Final[ByClass[Callable[[Any, NodeGroup, Evidence], Predicate]]] = {
+_PHRASES: Final[ByClass[Callable[[Any, RejectionGroup, Evidence], Predicate]]] = {
     # Labels, taints and the state of nodes
     placement.NodesNotSatisfying: lambda *_: _are("excluded, as it is tied to another node"),
     placement.NodeAffinityMismatch: _labels,
     placement.EnforcedAffinityMismatch: lambda *_: _do("not match the scheduler's addedAffinity"),
     placement.FeatureNotDeclared: lambda cause, *_: _lack(
-        f"the kubelet feature {few_names(cause.features)}"
+        f"the kubelet feature {join_few_names(cause.features)}"
     ),
     placement.UntoleratedTaint: _taint,
     placement.NodeCordoned: lambda *_: _are("cordoned"),
@@ -457,7 +477,7 @@ _PHRASES: Final[ByClass[Callable[[Any, NodeGroup, Evidence], Predicate]]] = {
     ),
     claims.StorageExhausted: _storage,
     room.VolumeLimitReached: lambda cause, *_: _are(f"at the volume limit of {cause.driver}"),
-    room.DriverNotInstalled: lambda cause, *_: _lack(f"the driver {few_names(cause.drivers)}"),
+    room.DriverNotInstalled: lambda cause, *_: _lack(f"the driver {join_few_names(cause.drivers)}"),
     room.ClaimInUse: lambda cause, _, evidence: _cannot(
         f"get claim {evidence.name(cause.claim)}, which another pod uses"
     ),
@@ -488,11 +508,12 @@ _PHRASES: Final[ByClass[Callable[[Any, NodeGroup, Evidence], Predicate]]] = {
         "lack" if cause.required else "have", f"the label {cause.label}, against the policy"
     ),
     legacy.ServiceElsewhere: lambda cause, *_: _lack(
-        f"{few_names(['='.join(label) for label in cause.labels])}, which its Service is tied to"
+        f"{join_few_names(['='.join(label) for label in cause.labels])}, "
+        "which its Service is tied to"
     ),
     # Devices
     TOO_FEW_DEVICES: lambda _, group, __: _have(
-        "no suitable devices" if group.stage is Stage.HARDWARE else "too few free devices"
+        "no suitable devices" if group.stage is FunnelStage.HARDWARE else "too few free devices"
     ),
     SEARCH_TOO_LONG: lambda *_: _have("devices that take too long to search"),
     DEVICES_ELSEWHERE: lambda cause, _, evidence: _cannot(

@@ -4,17 +4,21 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from itertools import islice
 from typing import Final
 
-from kschedx.base.words import agree, few_names
+from kschedx.base.words import inflect, join_few_names
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.rejections.funnel import (
     MIN_FULL_PER_UNAVAILABLE,
-    NodeGroup,
-    Stage,
+    FunnelStage,
+    RejectionGroup,
     only_nodes,
     stage_of,
     without_nodes,
 )
-from kschedx.diagnosis.explain.rejections.funnel_rows import phrase, phrased_groups, shortfall
+from kschedx.diagnosis.explain.rejections.funnel_rows import (
+    describe_rejection,
+    phrased_groups,
+    shortfall,
+)
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.selectors import IN
 from kschedx.model.cluster.placement import HOSTNAME
@@ -38,8 +42,8 @@ def node_rows(evidence: Evidence, covered: Collection[str] = ()) -> Iterator[Row
     if not left or left[0].stage.permanent:
         return
     if not covered and _have_one_cause(left):
-        covered = funnel.left_nodes
-    nodes = {*funnel.left_nodes, *_unavailable_nodes(evidence)}.difference(covered)
+        covered = funnel.remaining_nodes
+    nodes = {*funnel.remaining_nodes, *_unavailable_nodes(evidence)}.difference(covered)
     rows = (*rejection_rows(nodes, evidence), *_closed_with_room(covered, evidence))
     yield from islice(rows, _MAX_ROWS)
 
@@ -62,7 +66,7 @@ def rows_beside_obstacle(nodes: Collection[str], evidence: Evidence) -> Iterator
     """Yield the `rejection_rows` for a verdict with their `obstacle`: a detail if that says all."""
     group, *_ = only_nodes(evidence.funnel.groups, nodes)
     first, *others = rejection_rows(nodes, evidence)
-    is_plain = group.stage is Stage.STATE or isinstance(group.cause, TooManyPods)
+    is_plain = group.stage is FunnelStage.STATE or isinstance(group.cause, TooManyPods)
     yield first.as_detail() if is_plain and not others else first
     yield from others
 
@@ -70,16 +74,16 @@ def rows_beside_obstacle(nodes: Collection[str], evidence: Evidence) -> Iterator
 def excluded_rows(evidence: Evidence) -> Iterator[Row]:
     """Yield why the pod may not use the other nodes, but for those of foreign pools."""
     funnel = evidence.funnel
-    groups = (group for group in funnel.excluded if group.stage is not Stage.PINNED)
+    groups = (group for group in funnel.excluded if group.stage is not FunnelStage.PINNED)
     nodes = (node for group in groups for node in group.nodes if node not in funnel.foreign)
     return rejection_rows(nodes, evidence)
 
 
 def named_or_counted(nodes: Sequence[str], evidence: Evidence) -> str:
     """Return "n1", "n1 and n2", "5 nodes", or "5 nodes of pool data" in a large cluster."""
-    if pools := evidence.target_pools.name(nodes):
+    if pools := evidence.target_pools.describe_nodes(nodes):
         return f"{len(nodes)} nodes of {pools}"
-    return few_names(nodes) if len(nodes) <= _MAX_NAMES else f"{len(nodes)} nodes"
+    return join_few_names(nodes) if len(nodes) <= _MAX_NAMES else f"{len(nodes)} nodes"
 
 
 def _row(text: str) -> Row:
@@ -92,13 +96,15 @@ def _unavailable_nodes(evidence: Evidence) -> Collection[str]:
     If the verdict is about unavailable nodes, all count, so that it does not seem to name all.
     """
     funnel = evidence.funnel
-    are_few = len(funnel.left_nodes) >= MIN_FULL_PER_UNAVAILABLE * len(funnel.unavailable)
-    if funnel.left[0].stage is Stage.STATE or not are_few:
+    are_few = len(funnel.remaining_nodes) >= MIN_FULL_PER_UNAVAILABLE * len(funnel.unavailable)
+    if funnel.left[0].stage is FunnelStage.STATE or not are_few:
         return funnel.unavailable
-    return [node for group in funnel.groups if group.stage is Stage.STATE for node in group.nodes]
+    return [
+        node for group in funnel.groups if group.stage is FunnelStage.STATE for node in group.nodes
+    ]
 
 
-def _have_one_cause(groups: Sequence[NodeGroup]) -> bool:
+def _have_one_cause(groups: Sequence[RejectionGroup]) -> bool:
     """Return whether one clause covers the groups. A lack of several resources counts as one."""
     return len({group.cause.code for group in groups}) == 1
 
@@ -106,7 +112,7 @@ def _have_one_cause(groups: Sequence[NodeGroup]) -> bool:
 def _closed_with_room(covered: Collection[str], evidence: Evidence) -> Iterator[Row]:
     """Yield one row on nodes that have room but are closed to the pod, except in foreign pools."""
     funnel = evidence.funnel
-    if funnel.left[-1].stage is Stage.STATE or _is_tied_to_hosts(evidence):
+    if funnel.left[-1].stage is FunnelStage.STATE or _is_tied_to_hosts(evidence):
         return  # nobody wonders about the room on other nodes then
     with_room = (
         node
@@ -120,14 +126,14 @@ def _closed_with_room(covered: Collection[str], evidence: Evidence) -> Iterator[
         group = min(groups, key=lambda each: (each.is_control_plane, -len(each.nodes)))
         nodes, have = (
             named_or_counted(group.nodes, evidence),
-            agree(len(group.nodes), "has", "have"),
+            inflect(len(group.nodes), "has", "have"),
         )
-        yield _row(f"{nodes} {have} room, but {phrase(group, evidence)}")
+        yield _row(f"{nodes} {have} room, but {describe_rejection(group, evidence)}")
 
 
 def _only_closes(cause: Cause) -> bool:
     """Return whether the cause is a label, a taint, or devices that the pod has on another node."""
-    return stage_of(cause) in (Stage.LABELS, Stage.TAINTS) or isinstance(
+    return stage_of(cause) in (FunnelStage.LABELS, FunnelStage.TAINTS) or isinstance(
         cause, DEVICES_ELSEWHERE.if_loaded
     )
 

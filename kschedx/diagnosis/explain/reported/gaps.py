@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from typing import Final, Self
 
 from kschedx.base.record import Record
-from kschedx.base.words import few_names, format_count
+from kschedx.base.words import format_count, join_few_names
 from kschedx.diagnosis.explain.reported.agreement import gives_same_reasons, parse_fit_error
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
@@ -68,24 +68,24 @@ def _input_lacks(lacks: tuple[str, ...], recorded: str) -> str:
     others = [lack for lack in lacks if has_one or lack != AFFINITY]
     if not others:
         return "the input does not show whether the pod has an affinity"
-    return f"the input lacks {few_names(others)}"
+    return f"the input lacks {join_few_names(others)}"
 
 
 def lacking(pod: Pod, snapshot: Snapshot) -> tuple[str, ...]:
     """Return, in words, the most decisive fields that are unknown for this pod's replay."""
-    of_pod, of_nodes = snapshot.unknown_of(pod), snapshot.unknown_in(Node)
+    of_pod, of_nodes = snapshot.unknown_fields_of(pod), snapshot.unknown_fields_in(Node)
     words = [text for path, text in _WORDS[Pod].items() if path in of_pod]
     if unknown.CONTAINERS in of_pod and unknown.VOLUMES in of_pod:
         words = ["the pod's spec"]
     elif unknown.AFFINITY in of_pod and (pod.spec.init_containers or pod.spec.runtime_class_name):
         words.append("its sidecars" if pod.spec.init_containers else "its overhead")
     words += [text for path, text in _WORDS[Node].items() if path in of_nodes]
-    return (OTHER_RULES,) if not words and snapshot.unknown_in(Pod) else tuple(words)
+    return (OTHER_RULES,) if not words and snapshot.unknown_fields_in(Pod) else tuple(words)
 
 
 def has_whole_nodes(snapshot: Snapshot) -> bool:
     """Return whether the input has all fields of its nodes that decide a replay."""
-    return snapshot.unknown_in(Node).isdisjoint(_WORDS[Node])
+    return snapshot.unknown_fields_in(Node).isdisjoint(_WORDS[Node])
 
 
 def gap_in(attempt: Attempt, snapshot: Snapshot) -> Gap | None:
@@ -99,7 +99,9 @@ def gap_in(attempt: Attempt, snapshot: Snapshot) -> Gap | None:
         return None
     condition = pod.condition("PodScheduled")
     recorded = condition.message if condition is not None else ""
-    if {unknown.CONTAINERS, unknown.INIT_CONTAINERS, unknown.GROUP} & snapshot.unknown_of(pod):
+    if {unknown.CONTAINERS, unknown.INIT_CONTAINERS, unknown.GROUP} & snapshot.unknown_fields_of(
+        pod
+    ):
         return Gap.of(lacks)
     parsed, count = parse_fit_error(recorded), len(snapshot.all(Node))
     if attempt.held or (parsed is None and _has_chosen_node(event_subjects([pod], snapshot))):
@@ -109,7 +111,9 @@ def gap_in(attempt: Attempt, snapshot: Snapshot) -> Gap | None:
             return None
         return Gap.of(lacks)
     if gives_same_reasons(recorded, attempt.message):
-        if any(text in recorded for path, text in _DECIDES if path in snapshot.unknown_in(Node)):
+        if any(
+            text in recorded for path, text in _DECIDES if path in snapshot.unknown_fields_in(Node)
+        ):
             return Gap.of(lacks)
         is_same = _preempts_alike(attempt, parsed.tail if parsed else "")
         return None if is_same else Gap.of(("the priorities and rules of other pods",))

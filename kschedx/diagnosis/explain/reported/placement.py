@@ -46,7 +46,9 @@ class Placement(Record):
     @published
     def stuck(self) -> bool:
         """Whether the pod is still Pending, and is not simply starting."""
-        return self.progress is not None and (bool(self.volumes) or not self.progress.normal)
+        return self.progress is not None and (
+            bool(self.volumes) or not self.progress.is_starting_normally
+        )
 
     def paragraphs(self, *, ended: bool) -> Iterator[TopicParagraph]:
         """Yield paragraphs on why the pod is not ready and on whether it still fits its node."""

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from kschedx.base.record import Record
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.event import Event
@@ -51,11 +51,11 @@ class Preemptions(Record):
         return [pod for pod in pods if pod.metadata.uid in names or pod.key in names]
 
     @property
-    def by(self) -> str:
+    def preemptor_workloads(self) -> str:
         """The preemptors' workloads; empty if they are gone."""
         keys = sorted(name for name in self._names if "/" in name)
         workloads = dict.fromkeys(map(self.evidence.workload_of, self.preemptors))
-        return few_names(list(workloads) or keys)
+        return join_few_names(list(workloads) or keys)
 
     @property
     def time(self) -> str:
@@ -65,21 +65,23 @@ class Preemptions(Record):
     def with_classes(self) -> str:
         """Words such as ", with PriorityClass high"; empty if the preemptors have none."""
         classes = sorted({pod.spec.priority_class_name for pod in self.preemptors} - {""})
-        return f", with PriorityClass {few_names(classes)}" if classes else ""
+        return f", with PriorityClass {join_few_names(classes)}" if classes else ""
 
     @property
     def victims(self) -> str:
-        return agree(len(self.events), "its predecessor", f"{len(self.events)} of its pods")
+        return inflect(len(self.events), "its predecessor", f"{len(self.events)} of its pods")
 
     @property
     def row(self) -> Row:
-        by = f" by {self.by}{self.with_classes}" if self.by else ""
+        by = (
+            f" by {self.preemptor_workloads}{self.with_classes}" if self.preemptor_workloads else ""
+        )
         age = self.evidence.seconds_since(self.time)
         when = f" {format_roughly(age)} ago" if age else ""
         is_owned = self.evidence.subject or self.evidence.pod.metadata.controller
         noun = "workload" if is_owned else "name"
         pods = f"{format_count(len(self.events), 'pod')} of this {noun}"
-        text = f"{pods} {agree(len(self.events), 'was', 'were')} preempted{when}{by}"
+        text = f"{pods} {inflect(len(self.events), 'was', 'were')} preempted{when}{by}"
         return Row(Label.REPORTED, text, source=self.events[0].source)
 
     @property
@@ -98,7 +100,7 @@ def _heirs(evidence: Evidence) -> Iterable[Pod]:
         return () if any(pod.pending for pod in evidence.subject.pods) else evidence.subject.pods
     pod, snapshot = evidence.pod, evidence.snapshot
     if pod.metadata.controller is None:
-        return [pod] if OWNERS in snapshot.unknown_of(pod) else ()
+        return [pod] if OWNERS in snapshot.unknown_fields_of(pod) else ()
     events = snapshot.in_namespace(Event, pod.namespace).values()
     if not any(event.reason == PREEMPTED for event in events):
         return ()

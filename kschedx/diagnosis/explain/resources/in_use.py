@@ -7,7 +7,7 @@ oversized requests on its nodes. If there are none, it is the use of the closest
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from kschedx.base.words import agree, format_count, join_all
+from kschedx.base.words import format_count, inflect, join_all
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.resources.oversized import OversizedRequest, idle_requests
 from kschedx.diagnosis.explain.resources.shortage import Shortage
@@ -76,7 +76,7 @@ def _own_row(
     if not uses:
         return None
     unit = evidence.unit(resource)
-    who = agree(len(pods), "its running pod uses", "its running pods use up to")
+    who = inflect(len(pods), "its running pod uses", "its running pods use up to")
     text = f"{who} {unit.part(max(uses))} {unit.noun}"
     if len(uses) < len(pods):
         text += f" (measured in {len(uses)} of {len(pods)})"
@@ -84,7 +84,7 @@ def _own_row(
     # A sample of a container that is killed at its limit says too little about its need.
     killed = (was_oom_killed(pod, each.name) for pod in pods for each in pod.spec.containers)
     if resource == MEMORY and any(killed):
-        text += f". {agree(len(pods), 'The', 'A')} running pod was OOMKilled"
+        text += f". {inflect(len(pods), 'The', 'A')} running pod was OOMKilled"
     return Row(Label.IN_USE, text)
 
 

@@ -11,7 +11,7 @@ from kschedx.base.record import Record, replace
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.higher_priority import MAX_USER_PRIORITY
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import CPU, MEMORY, amount
+from kschedx.model.api.quantity import CPU, MEMORY, scheduler_amount
 from kschedx.model.cluster.ownership import rollable_owner
 from kschedx.model.cluster.round_amounts import round_up
 from kschedx.model.cluster.use import ContainerUse, use_of
@@ -44,8 +44,8 @@ class OversizedRequest(Record):
             use = ContainerUse.of(pod, container.name, resource, cluster)
             if use is None:
                 continue
-            requested = amount(resource, container.resources.requests.get(resource, 0))
-            limit = amount(resource, container.resources.limits.get(resource, 0))
+            requested = scheduler_amount(resource, container.resources.requests.get(resource, 0))
+            limit = scheduler_amount(resource, container.resources.limits.get(resource, 0))
             least = round_up(resource, max(use.least_request, _SMALLEST[resource]))
             needs_peak = (resource == MEMORY or limit == requested) and not use.bounded_by
             if least < requested:

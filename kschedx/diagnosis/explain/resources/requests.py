@@ -9,12 +9,12 @@ from kschedx.base.published import published
 from kschedx.base.record import Record, replace
 from kschedx.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from kschedx.model.api.policy import LimitRange
-from kschedx.model.api.quantity import CPU, amount, exact, show
+from kschedx.model.api.quantity import CPU, format_exact, scheduler_amount, show
 from kschedx.model.api.vertical_autoscaler import VpaUpdates
 from kschedx.model.cluster.accounting import supported_at_pod_level
 from kschedx.model.cluster.mutations.addition import additions_of, without_additions
 from kschedx.model.cluster.mutations.mutation import containers_of
-from kschedx.model.cluster.ownership import controllers, rollable_owner
+from kschedx.model.cluster.ownership import controller_chain, rollable_owner
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.revisions import previous_revision, revisions_of
 from kschedx.model.cluster.views import ClusterView
@@ -117,10 +117,10 @@ def resource_request(pod: PodView, resource: str) -> ResourceRequest:
             parts, containers, init_container = during_init, needed, during_init[0].name
     pod_level = spec.resources.requests if spec.resources is not None else {}
     if pod.accounting.pod_level and resource in pod_level and supported_at_pod_level(resource):
-        whole = amount(resource, pod_level[resource])
+        whole = scheduler_amount(resource, pod_level[resource])
         parts, init_container = [RequestPart(PartKind.POD_LEVEL, "", whole)], ""
     if resource in spec.overhead:
-        more = amount(resource, spec.overhead[resource])
+        more = scheduler_amount(resource, spec.overhead[resource])
         parts = [*parts, RequestPart(PartKind.OVERHEAD, spec.runtime_class_name or "", more)]
     return ResourceRequest(
         resource,
@@ -304,7 +304,7 @@ def earlier_request(view: PodView, resource: str, cluster: ClusterView) -> int |
     def restored(container: Container) -> Container:
         if container.name not in changed:
             return container
-        request = exact(resource, changed[container.name])
+        request = format_exact(resource, changed[container.name])
         return replace(container, resources=ResourceRequirements(requests={resource: request}))
 
     earlier = pod.with_spec(
@@ -322,7 +322,7 @@ def _template_containers(pod: Pod, snapshot: Snapshot) -> tuple[dict[str, Contai
     """
     if additions := additions_of(pod):
         return {c.name: c for c in _containers(without_additions(pod, additions).spec)}, True
-    owner = next(iter(controllers(pod, snapshot)), None)
+    owner = next(iter(controller_chain(pod, snapshot)), None)
     if owner is None:
         return {}, False
     containers = {container.name: container for container in _containers(owner.template.spec)}
@@ -339,12 +339,14 @@ def _containers(spec: PodSpec) -> tuple[Container, ...]:
 
 
 def _request(container: Container, resource: str) -> int:
-    return amount(resource, container.resources.requests.get(resource, 0))
+    return scheduler_amount(resource, container.resources.requests.get(resource, 0))
 
 
 def _written_request(container: Container, resource: str) -> int:
     resources = container.resources
-    return amount(resource, resources.requests.get(resource, resources.limits.get(resource, 0)))
+    return scheduler_amount(
+        resource, resources.requests.get(resource, resources.limits.get(resource, 0))
+    )
 
 
 def _limit_ranges(pod: Pod, resource: str, snapshot: Snapshot) -> list[LimitRange]:
@@ -363,12 +365,12 @@ def _is_defaulted(
     """Return whether a LimitRange gave the container its request.
 
     LimitRanger's annotation on the pod shows this, but saved snapshots lack it. So if the pod was
-    made from the current template (`exact`), a request that equals the default counts too.
+    made from the current template (`format_exact`), a request that equals the default counts too.
     """
     if has_limit_range_default(pod, container.name, resource):
         return True
     return exact and any(
-        amount(resource, {**each.default, **each.default_request}.get(resource, 0))
+        scheduler_amount(resource, {**each.default, **each.default_request}.get(resource, 0))
         == _request(container, resource)
         for item in _limit_ranges(pod, resource, snapshot)
         for each in item.spec.limits

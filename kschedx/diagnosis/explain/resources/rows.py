@@ -4,10 +4,10 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from kschedx.base.words import agree, few_names, format_count, join_all
+from kschedx.base.words import format_count, inflect, join_all, join_few_names
 from kschedx.diagnosis.explain.autoscaling.refusal import refusal_clause
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.rejections.funnel import Stage
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
 from kschedx.diagnosis.explain.resources.requests import (
     PartKind,
     RequestOrigin,
@@ -48,7 +48,7 @@ def room_rows(evidence: Evidence, where: str = "") -> Iterator[Row]:
             yield from needs_rows(shortage.resources, evidence)
             yield from _closest_rows(shortage, evidence)
         else:
-            yield from needs_rows(shortage.common or shortage.resources, evidence)
+            yield from needs_rows(shortage.short_everywhere or shortage.resources, evidence)
             yield from free_rows(shortage, evidence, where)
         has_users = shortage.resource != PODS and not shortage.too_small
         yield from use_rows(evidence, used_by_rows(shortage, evidence) if has_users else ())
@@ -183,7 +183,7 @@ def _closest_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
     if shortage.is_scattered:
         text = f"the {len(shortage.nodes)} nodes have enough in total, but no single one has"
         # If every node lacks the same resource, the total would distract from that.
-        yield Row(Label.FREE, text, is_detail=bool(shortage.common), is_replayed=True)
+        yield Row(Label.FREE, text, is_detail=bool(shortage.short_everywhere), is_replayed=True)
 
 
 def _basis(resources: Iterable[str]) -> str:
@@ -194,20 +194,24 @@ def _basis(resources: Iterable[str]) -> str:
 def free_rows(shortage: Shortage, evidence: Evidence, where: str = "") -> Iterator[Row]:
     """Yield the most room on one node, or the size of the largest one if none is large enough."""
     in_use, too_large = [], []
-    for resource in shortage.common or shortage.resources:
+    for resource in shortage.short_everywhere or shortage.resources:
         nodes = list(shortage.short[resource])
-        place = _place(nodes, evidence, where if shortage.common else "")
+        place = _place(nodes, evidence, where if shortage.short_everywhere else "")
         if resource == PODS:
             yield _slots_row(shortage, place)
         elif shortage.exceeds_all(resource):
             too_large.append(resource)
-        elif shortage.common:
+        elif shortage.short_everywhere:
             in_use.append(resource)
         else:
             yield _free_row(shortage, [resource], evidence, place)
     yield from _size_rows(shortage, too_large, evidence)
     devices = [evidence.unit(name).noun for name in in_use if is_extended(name)]
-    if devices and in_use[1:] and any(g.stage is Stage.HARDWARE for g in evidence.funnel.groups):
+    if (
+        devices
+        and in_use[1:]
+        and any(g.stage is FunnelStage.HARDWARE for g in evidence.funnel.groups)
+    ):
         # A node that has lost its devices may have more of the other resources.
         where = where or f"on any of {len(shortage.nodes)} nodes with {devices[0]}"
     if in_use:
@@ -221,13 +225,13 @@ def _place(nodes: Sequence[str], evidence: Evidence, where: str) -> str:
     if where:
         return where
     funnel = evidence.funnel
-    if {*funnel.left_nodes, *funnel.unavailable} == set(nodes):
-        return f"on any node{evidence.scope}"
-    if pools := evidence.target_pools.name(nodes):
+    if {*funnel.remaining_nodes, *funnel.unavailable} == set(nodes):
+        return f"on any node{evidence.node_scope_text}"
+    if pools := evidence.target_pools.describe_nodes(nodes):
         return f"on any of {len(nodes)} nodes of {pools}"
     if len(nodes) > _FEW_NODES:
         return f"on any of {len(nodes)} nodes"
-    return f"on {few_names(nodes, 'or')}"
+    return f"on {join_few_names(nodes, 'or')}"
 
 
 def _free_row(shortage: Shortage, resources: Sequence[str], evidence: Evidence, place: str) -> Row:
@@ -249,13 +253,13 @@ def _slots_row(shortage: Shortage, place: str) -> Row:
     limit = format_count(max(sizes), "pod")
     if len(sizes) > 1:
         limit = f"{min(sizes)} to {limit}"
-    each = agree(len(shortage.short[PODS]), "", " each")
+    each = inflect(len(shortage.short[PODS]), "", " each")
     return Row(Label.FREE, f"no pod slot {place} (maximum {limit}{each})", is_replayed=True)
 
 
 def _size_rows(shortage: Shortage, resources: Sequence[str], evidence: Evidence) -> Iterator[Row]:
     """Yield what the largest node has, and the part of its DaemonSets if that decides."""
-    where = f"on the largest node{evidence.scope}"
+    where = f"on the largest node{evidence.node_scope_text}"
     if len(shortage.nodes) == 1:
         where = f"on {shortage.closest}"
     elif shortage.others:
@@ -274,7 +278,7 @@ def _daemons_row(pods: Sequence[PodView], resource: str, taken: int, evidence: E
     """Return what a node's own pods take of it, and name the one that takes most of that."""
     unit, largest = evidence.unit(resource), max(pods, key=lambda pod: pod.requests[resource])
     name, most = evidence.workload_of(largest.pod), largest.requests[resource]
-    who = agree(len(pods), name, "DaemonSets and static pods")
+    who = inflect(len(pods), name, "DaemonSets and static pods")
     text = f"{who} ({unit.amount(taken, needed=True)} on that node)"
     if pods[1:] and 2 * most > taken:
         text += f", mostly {name} ({unit.number(most)})"

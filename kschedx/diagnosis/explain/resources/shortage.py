@@ -5,7 +5,7 @@ from itertools import chain, filterfalse, islice, starmap
 from typing import Final, Self
 
 from kschedx.base.record import Record, cached_property
-from kschedx.diagnosis.explain.rejections.funnel import Funnel, NodeGroup, Stage
+from kschedx.diagnosis.explain.rejections.funnel import Funnel, FunnelStage, RejectionGroup
 from kschedx.diagnosis.explain.resources.room import daemon_requests
 from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.accounting import is_extended
@@ -24,7 +24,7 @@ class Shortage(Record, dict=True):
     nodes: tuple[str, ...]
     """Names of the nodes that lack room."""
     traces: Traces
-    others: tuple[NodeGroup, ...]
+    others: tuple[RejectionGroup, ...]
     """The groups of nodes that the pod may use, but that reject it for another reason."""
     cluster: ClusterView
 
@@ -33,7 +33,7 @@ class Shortage(Record, dict=True):
         """Return the shortage; None if the pod fits, or if no node that it may use lacks room."""
         left = () if attempt.winners else funnel.left
         if left and all(group.is_control_plane for group in left):
-            left = tuple(group for group in funnel.groups if group.stage is Stage.HARDWARE)
+            left = tuple(group for group in funnel.groups if group.stage is FunnelStage.HARDWARE)
         short = [group for group in left if isinstance(group.cause, _SHORT)]
         if not short:
             return None
@@ -75,7 +75,7 @@ class Shortage(Record, dict=True):
         return tuple(self.short)
 
     @cached_property
-    def common(self) -> tuple[str, ...]:
+    def short_everywhere(self) -> tuple[str, ...]:
         """The resources that are short on every node, the scarcest first."""
         names = [name for name, by_node in self.short.items() if len(by_node) == len(self.nodes)]
         return tuple(sorted(names, key=self._scarcity, reverse=True) if names[1:] else names)
@@ -83,18 +83,18 @@ class Shortage(Record, dict=True):
     @cached_property
     def resource(self) -> str:
         """The scarcest resource, on which the explanation focuses."""
-        if self.common:
-            return self.common[0]
+        if self.short_everywhere:
+            return self.short_everywhere[0]
         return max(self.lacks(min(self.nodes, key=self._shares)).values(), key=_share).resource
 
     @cached_property
     def is_mixed(self) -> bool:
         """Whether the nodes lack different things, so that the largest free amounts mislead."""
-        if not self.common:
+        if not self.short_everywhere:
             return True
         if self.resource == PODS or is_extended(self.resource):
             return False  # these decide, whatever else is short
-        return len(self.lacks(self._with_most_free)) > len(self.common)
+        return len(self.lacks(self._with_most_free)) > len(self.short_everywhere)
 
     @cached_property
     def closest(self) -> str:
@@ -121,7 +121,7 @@ class Shortage(Record, dict=True):
     def is_scattered(self) -> bool:
         """Whether the nodes together have all that the pod needs."""
         return not self.too_small and all(
-            self.total_free(name) >= self.need(name) for name in self.common
+            self.total_free(name) >= self.need(name) for name in self.short_everywhere
         )
 
     @cached_property
@@ -203,7 +203,7 @@ class Shortage(Record, dict=True):
         )
 
 
-def _nodes_of(groups: Iterable[NodeGroup]) -> tuple[str, ...]:
+def _nodes_of(groups: Iterable[RejectionGroup]) -> tuple[str, ...]:
     return tuple(chain.from_iterable(group.nodes for group in groups))
 
 

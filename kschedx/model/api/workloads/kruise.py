@@ -13,7 +13,7 @@ from typing import Final
 from kschedx.base.record import replace
 from kschedx.model.api.meta import Struct
 from kschedx.model.api.pod import PodSpec, PodTemplate
-from kschedx.model.api.validation import InvalidField, Remedy
+from kschedx.model.api.validation import InvalidField, RefusalAdvice
 
 RECREATE: Final = "ReCreate"
 IN_PLACE_IF_POSSIBLE: Final = "InPlaceIfPossible"
@@ -43,7 +43,7 @@ def validate_in_place_only(
 ) -> Iterator[InvalidField]:
     """Yield an error if the policy InPlaceOnly forbids a template with these `changed` fields."""
     if not (fits_in_place(old, new) and IN_PLACE_FIELDS.issuperset(changed)):
-        remedy = Remedy("Use InPlaceIfPossible", harm="OpenKruise then recreates the pods")
+        remedy = RefusalAdvice("Use InPlaceIfPossible", harm="OpenKruise then recreates the pods")
         yield InvalidField("spec.template.spec", "may change only in images (InPlaceOnly)", remedy)
 
 

@@ -9,7 +9,7 @@ from kschedx.model.api.numbers import Int32, Int64, scaled_value
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.release import Release
 from kschedx.model.api.storage import PersistentVolumeClaimTemplate
-from kschedx.model.api.validation import InvalidField, Remedy
+from kschedx.model.api.validation import InvalidField, RefusalAdvice
 from kschedx.model.api.workloads.strategy import ON_DELETE, RECREATE, ROLLING_UPDATE, validate_type
 from kschedx.model.api.workloads.workload import (
     REVISION_LABEL,
@@ -171,7 +171,7 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
             yield InvalidField(
                 "spec.updateStrategy.type",
                 "must be RollingUpdate or OnDelete",
-                Remedy(
+                RefusalAdvice(
                     "Use one of those types",
                     f"Recreate needs the feature gate {RECREATE_GATE}, which is on from 1.38",
                 ),

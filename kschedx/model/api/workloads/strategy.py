@@ -11,7 +11,7 @@ from kschedx.base.record import Record
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.meta import IntOrString
 from kschedx.model.api.numbers import parse_integer
-from kschedx.model.api.validation import InvalidField, Remedy
+from kschedx.model.api.validation import InvalidField, RefusalAdvice
 
 ROLLING_UPDATE: Final = "RollingUpdate"
 ON_DELETE: Final = "OnDelete"
@@ -59,7 +59,7 @@ def validate_type(
         yield InvalidField(f"{field}.type", f"must be {', '.join(types[:-1])} or {types[-1]}")
     elif stated in others and has_rolling:
         why = f"is not allowed beside type {stated}"
-        remedy = Remedy("Remove rollingUpdate", values=(("rollingUpdate", None),))
+        remedy = RefusalAdvice("Remove rollingUpdate", values=(("rollingUpdate", None),))
         yield InvalidField(f"{field}.rollingUpdate", why, remedy)
 
 
@@ -70,7 +70,7 @@ def validate_limits(
     field = f"{field}.rollingUpdate.maxUnavailable"
     if not int_or_percent(unavailable) and not int_or_percent(surge):
         limit = "maxUnavailable" if surge is None else "maxSurge"
-        remedy = Remedy(f"Set {limit} to 1", values=((limit, 1),))
+        remedy = RefusalAdvice(f"Set {limit} to 1", values=((limit, 1),))
         yield InvalidField(field, "cannot be 0 if maxSurge is 0", remedy)
     elif isinstance(unavailable, str) and int_or_percent(unavailable) > _MAX_PERCENT:
         yield InvalidField(field, "cannot be more than 100%")

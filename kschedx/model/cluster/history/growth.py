@@ -22,7 +22,7 @@ from kschedx.model.cluster.ownership import is_part_of_workload, pods_of
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.revisions import revisions_of
 from kschedx.model.cluster.scalers import scaler_of
-from kschedx.model.cluster.workload_progress import living
+from kschedx.model.cluster.workload_progress import active_pods
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.managed_fields import writes_in
@@ -36,7 +36,7 @@ _BURST_SECONDS: Final = 300
 """Within this time, an autoscaler takes its steps, and a StatefulSet starts its pods in order."""
 
 
-class Growth(Struct, frozen=True):
+class ReplicaGrowth(Struct, frozen=True):
     """The last rise in the replicas of one workload."""
 
     before: int
@@ -54,7 +54,7 @@ class ScalingHistory(Record, dict=True):
     workload: Workload
     snapshot: Snapshot
 
-    def growth(self, since: str = "") -> Growth | None:
+    def growth(self, since: str = "") -> ReplicaGrowth | None:
         """Return the workload's last growth after a time; None unless its objects show one."""
         if not self._may_have_grown:
             return None
@@ -83,21 +83,21 @@ class ScalingHistory(Record, dict=True):
     @cached_property
     def _creation_times(self) -> list[str]:
         """The times at which its pods were created, in order."""
-        pods = living(pods_of(self.snapshot, self.workload))
+        pods = active_pods(pods_of(self.snapshot, self.workload))
         return sorted(pod.metadata.creation_timestamp or "" for pod in pods)
 
-    def _from_events(self, since: str) -> Growth | None:
+    def _from_events(self, since: str) -> ReplicaGrowth | None:
         """Return the rise from the lowest number since a time. What was taken back is no part."""
         steps = [s for s in self._series if s.at > since and s.before < self.workload.replicas]
-        return Growth(min(step.before for step in steps), steps[0].at) if steps else None
+        return ReplicaGrowth(min(step.before for step in steps), steps[0].at) if steps else None
 
     @cached_property
-    def without_events(self) -> Growth | None:
+    def without_events(self) -> ReplicaGrowth | None:
         """The growth that the ages of the pods show, together with any other trace."""
         if not self._may_have_grown:
             return None
         if not self.snapshot.has_all_fields(self.workload):
-            return decode_annotation(self.workload, GROWTH, Growth)
+            return decode_annotation(self.workload, GROWTH, ReplicaGrowth)
         recorded, created = self._recorded_replicas, self._creation_times
         if not all(created):
             return None
@@ -105,13 +105,13 @@ class ScalingHistory(Record, dict=True):
         written = None if self._series else self._scaled_at  # else the events explain that write
         if written and (counts := self._counts_before(written)):
             if recorded is not None and (burst or recorded in counts):
-                return Growth(recorded, written)
-            return Growth(counts[-1], written, is_count_certain=len(counts) == 1)
+                return ReplicaGrowth(recorded, written)
+            return ReplicaGrowth(counts[-1], written, is_count_certain=len(counts) == 1)
         if recorded is None or burst is None:
             return None
         if scaler_of(ObjectIdentity.of(self.workload), self.snapshot):
             return None  # an autoscaler may have left the recorded number long ago
-        return Growth(recorded, min(burst, written or burst), is_time_certain=False)
+        return ReplicaGrowth(recorded, min(burst, written or burst), is_time_certain=False)
 
     def _counts_before(self, written: str) -> range:
         """Return how many replicas it may have had before a write; none if no pod came of it."""

@@ -8,11 +8,11 @@ from kschedx.base.record import replace
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object, Struct
 from kschedx.model.api.policy import LimitRange, ResourceQuota
-from kschedx.model.api.quantity import Quantity, is_quantity, nano
+from kschedx.model.api.quantity import Quantity, is_quantity, to_nano
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
 from kschedx.model.snapshot.admission.pod_security import ENFORCE
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.managed_fields import Write, writes_in
+from kschedx.model.snapshot.managed_fields import ManagerWrite, writes_in
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
 
 LAST_CHANGE: Final = "kschedx.io/last-change"
@@ -28,7 +28,7 @@ LIMITING_KINDS: Final = tuple(_FIELDS)
 class LastChange(Struct, frozen=True):
     """The last change of what an object limits."""
 
-    write: Write | None = None
+    write: ManagerWrite | None = None
     """The write of those fields; None without managedFields, or if it has created the object."""
     is_time_certain: bool = False
     """Whether its manager has set no other field, and so wrote these at that time."""
@@ -74,5 +74,5 @@ def _earlier_amounts(quota: ResourceQuota) -> dict[str, Quantity]:
         name: amount
         for name, amount in (applied.items() if isinstance(applied, dict) else ())
         if name in quota.spec.hard and type(amount) in (str, int, float) and is_quantity(amount)
-        if nano(amount) != nano(quota.spec.hard[name])
+        if to_nano(amount) != to_nano(quota.spec.hard[name])
     }

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.model.api.meta import Struct
 from kschedx.model.api.pod import Container, Pod, ResourceRequirements
 from kschedx.model.api.quantity import CPU, MEMORY
@@ -135,7 +135,7 @@ def _clause(additions: Sequence[Addition], pod: Pod) -> str:
     steps = {container.name for container in pod.spec.init_containers if not container.restartable}
     # An injected init container rarely decides anything beside a sidecar.
     shown = [each for each in additions if each.container not in steps] or additions
-    what = few_names([_in_words(addition, containers) for addition in shown])
+    what = join_few_names([_in_words(addition, containers) for addition in shown])
     evidence = {
         AdditionSource.POD: f"as pod {name} has",
         AdditionSource.DRY_RUN: "as a dry run shows",

@@ -10,7 +10,7 @@ from typing import Final, Self
 from kschedx.base.record import Record, replace
 from kschedx.base.words import noun_and_names
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import nano
+from kschedx.model.api.quantity import to_nano
 from kschedx.model.api.webhooks import Webhook
 from kschedx.model.cluster.mutations.example import Example
 from kschedx.model.cluster.mutations.mutation import ChangedAmount, Mutation
@@ -87,7 +87,7 @@ def with_lowest_requests(example: Example, pod: Pod) -> Example:
 
 def _is_lowered(change: ChangedAmount) -> bool:
     written, actual = change.written, change.actual
-    return change.side == REQUESTS and nano(actual or 0) < nano(written or 0)
+    return change.side == REQUESTS and to_nano(actual or 0) < to_nano(written or 0)
 
 
 def outline(mutation: Mutation) -> object:

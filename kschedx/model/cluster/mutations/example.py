@@ -82,7 +82,7 @@ class Example(Record):
     def of(cls, workload: Owner, pods: Sequence[Pod], snapshot: Snapshot) -> Self | None:
         """Choose among a workload's pods, the newest first. Return None without any template."""
         admission = Admission(snapshot, Release())
-        known = [pod for pod in pods if not snapshot.unknown_of(pod)]
+        known = [pod for pod in pods if not snapshot.unknown_fields_of(pod)]
         # A resize or a deletion raises the generation.
         for pod in sorted(known, key=lambda pod: pod.metadata.generation > 1):
             if (template := template_made_from(pod, snapshot)) is not None:
@@ -107,10 +107,10 @@ def stored_workload(owner: Owner | None, snapshot: Snapshot) -> Workload | None:
     if owner is None or owner.kind not in WORKLOADS_BY_NAME:
         return None
     item = snapshot.get(WORKLOADS_BY_NAME[owner.kind], f"{owner.namespace}/{owner.name}")
-    return None if item is None or snapshot.unknown_of(item) else item
+    return None if item is None or snapshot.unknown_fields_of(item) else item
 
 
-def workload_of(pod: Pod, snapshot: Snapshot) -> Owner | None:
+def example_workload_of(pod: Pod, snapshot: Snapshot) -> Owner | None:
     """Return the workload whose pods are alike: the pod's own, or the CronJob of its Job."""
     if (named := labelled_owner(pod, snapshot)) is not None:
         return Owner.of(named)
@@ -127,7 +127,7 @@ def workload_of(pod: Pod, snapshot: Snapshot) -> Owner | None:
 
 def template_made_from(pod: Pod, snapshot: Snapshot) -> PodTemplate | None:
     """Return the template that an existing pod was made from; None if the snapshot lacks it."""
-    templates = () if snapshot.unknown_of(pod) else _templates(pod, snapshot)
+    templates = () if snapshot.unknown_fields_of(pod) else _templates(pod, snapshot)
     return next((template for template in templates if template.spec.containers), None)
 
 
@@ -147,7 +147,9 @@ def _templates(pod: Pod, snapshot: Snapshot) -> Iterator[PodTemplate]:
             revision = snapshot.get(ControllerRevision, f"{owner.namespace}/{name}")
             if revision is not None and owner_of(revision.metadata) in (owner, None):
                 yield revision.template
-    item = stored_workload(owner, snapshot) or stored_workload(workload_of(pod, snapshot), snapshot)
+    item = stored_workload(owner, snapshot) or stored_workload(
+        example_workload_of(pod, snapshot), snapshot
+    )
     is_replaced = item is not None and snapshot.has_what_if_changes and not item.metadata.uid
     if item is not None and not is_replaced and _has_template_of(item, pod):
         yield item.for_pod(pod).template

@@ -21,7 +21,7 @@ from kschedx.model.api.webhooks import (
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.elsewhere import WebhookEffect, outline, with_lowest_requests
-from kschedx.model.cluster.mutations.example import Example, stored_workload, workload_of
+from kschedx.model.cluster.mutations.example import Example, example_workload_of, stored_workload
 from kschedx.model.cluster.mutations.mutation import POD_RULES, Mutation, containers_of
 from kschedx.model.cluster.ownership import Owner, owner_of, pods_in_namespace
 from kschedx.model.cluster.webhooks import namespace_named
@@ -54,7 +54,7 @@ class Examples:
         """Return the pods of each workload in a namespace, the newest first."""
         found = defaultdict[Owner, list[Pod]](list)
         for pod in sorted(pods_in_namespace(self.snapshot, namespace), key=_age, reverse=True):
-            if (workload := workload_of(pod, self.snapshot)) is not None:
+            if (workload := example_workload_of(pod, self.snapshot)) is not None:
                 found[workload].append(pod)
         return dict(found)
 
@@ -203,7 +203,7 @@ class Examples:
 
     def _find_model(self, injector: Injector) -> Example | None:
         for pod in sorted(self._with_sidecars.get(injector.product, ()), key=_age, reverse=True):
-            workload = workload_of(pod, self.snapshot)
+            workload = example_workload_of(pod, self.snapshot)
             example = self.of_workload(workload) if workload is not None else None
             if example and example.injected_by(injector) and not self._overrides(injector, example):
                 return example

@@ -7,7 +7,7 @@ from kschedx.base.record import Record, replace
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Container, Pod, PodSpec, PodTemplate, ResourceRequirements
-from kschedx.model.api.quantity import is_quantity, nano
+from kschedx.model.api.quantity import is_quantity, to_nano
 from kschedx.model.cluster.mutations.addition import AdditionSource, additions_of
 from kschedx.model.cluster.mutations.example import Example
 from kschedx.model.cluster.mutations.examples import Examples, examples_in
@@ -176,7 +176,8 @@ def _overridden(container: Container, injector: Injector, settings: _Settings) -
 def _in_pairs(amounts: Mapping[tuple[str, str], str]) -> Iterator[tuple[tuple[str, str], str]]:
     """Yield the request and the limit of each stated resource, with 0 as an empty text."""
     stated = {
-        place: text if is_quantity(text) and nano(text) else "" for place, text in amounts.items()
+        place: text if is_quantity(text) and to_nano(text) else ""
+        for place, text in amounts.items()
     }
     for name in dict.fromkeys(name for _, name in stated):
         request, limit = stated.get((REQUESTS, name)), stated.get((LIMITS, name))

@@ -16,7 +16,7 @@ from kschedx.model.api.pod import (
     PodSpec,
 )
 from kschedx.model.api.pod_fields import Trait, fields_with
-from kschedx.model.api.quantity import Quantity, nano
+from kschedx.model.api.quantity import Quantity, to_nano
 from kschedx.model.api.selectors import NodeSelector, NodeSelectorTerm
 from kschedx.model.ecosystem.injectors import INJECTOR_OF, LIMITS, REQUESTS
 from kschedx.model.ecosystem.schedulers import DEFAULT_NAME
@@ -63,7 +63,7 @@ class ChangedAmount(NamedTuple):
             return True
         if self.written is None or self.actual is None:
             return False
-        return max(nano(self.written), nano(stated or 0)) < nano(self.actual)
+        return max(to_nano(self.written), to_nano(stated or 0)) < to_nano(self.actual)
 
 
 class ChangedField(NamedTuple):
@@ -197,7 +197,9 @@ def with_amount(
 
 def is_same_amount(one: Quantity | None, other: Quantity | None) -> bool:
     """Return whether two quantities have the same value, or are both missing."""
-    return one == other or (one is not None and other is not None and nano(one) == nano(other))
+    return one == other or (
+        one is not None and other is not None and to_nano(one) == to_nano(other)
+    )
 
 
 def _injected(

@@ -11,13 +11,13 @@ from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
-from kschedx.base.words import few_names, join_names
+from kschedx.base.words import join_few_names, join_names
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object, OwnerReference
 from kschedx.model.api.node import TAINT_PREFIX
 from kschedx.model.api.pod import Container, Pod, PodTemplate
 from kschedx.model.api.pod_fields import RuleKind
-from kschedx.model.api.quantity import CPU, MEMORY, amount, exact, is_quantity
+from kschedx.model.api.quantity import CPU, MEMORY, format_exact, is_quantity, scheduler_amount
 from kschedx.model.api.release import Release
 from kschedx.model.api.vertical_autoscaler import VerticalPodAutoscaler
 from kschedx.model.api.workloads.workload import Workload
@@ -29,7 +29,7 @@ from kschedx.model.cluster.mutations.addition import (
     AdditionSource,
     additions_of,
 )
-from kschedx.model.cluster.mutations.example import Example, template_made_from, workload_of
+from kschedx.model.cluster.mutations.example import Example, example_workload_of, template_made_from
 from kschedx.model.cluster.mutations.examples import Examples, examples_in, mutators_of
 from kschedx.model.cluster.mutations.injection import SourcedMutation, changed_injections
 from kschedx.model.cluster.mutations.mutation import (
@@ -58,7 +58,7 @@ _REQUESTED: Final = lazy_compile(r"exceeded quota: [^ ]+ requested: ([^ ]+), use
 
 def admit_pod(pod: Pod, admission: Admission, uid: str) -> Pod:
     """Return the pod as the API server stores it. Its owner reference names its workload."""
-    workload = workload_of(pod, admission.snapshot)
+    workload = example_workload_of(pod, admission.snapshot)
     stored, additions = _admitted(pod, workload, admission, examples_in(admission.snapshot))
     if autoscaler := autoscaler_of(workload, admission.snapshot):
         stored, changes = with_recommendation(stored, autoscaler, admission, additions)
@@ -205,7 +205,7 @@ def _doubts(
 ) -> Iterator[str]:
     """Yield what is assumed if the template changes something to which admission reacts."""
     if example.workload == workload and (keys := examples.changed_switches(example, pod)):
-        yield f"the change of {few_names(keys)} does not change what is injected"
+        yield f"the change of {join_few_names(keys)} does not change what is injected"
     although = f"although admission has changed that of pod {example.pod.name}"
     containers = {container.name: container for container in containers_of(pod.spec)}
     amounts = (change for change in example.mutation.amounts if change.container in containers)
@@ -251,7 +251,7 @@ def _reported_amounts(item: Workload, since: str, snapshot: Snapshot) -> SideAmo
         for key, _, value in (pair.partition("=") for pair in match[1].split(",")):
             side, _, name = key.rpartition(".")
             if name in (CPU, MEMORY) and side in ("", REQUESTS, LIMITS) and is_quantity(value):
-                found[side or REQUESTS, name] = amount(name, value)
+                found[side or REQUESTS, name] = scheduler_amount(name, value)
     return found
 
 
@@ -270,6 +270,6 @@ def _with_more(container: Container, more: SideAmounts) -> Container:
     stated = container.resources
     grown = {(LIMITS, name): excess for (_, name), excess in more.items() if name in stated.limits}
     for (side, name), excess in {**grown, **more}.items():
-        before = amount(name, getattr(stated, side).get(name, 0))
-        container = with_amount(container, side, name, exact(name, before + excess))
+        before = scheduler_amount(name, getattr(stated, side).get(name, 0))
+        container = with_amount(container, side, name, format_exact(name, before + excess))
     return container

@@ -13,7 +13,7 @@ from typing import Final
 from kschedx.base.caching import cached_for_last
 from kschedx.model.api.pod import Container, Pod
 from kschedx.model.api.policy import LimitRangeItem
-from kschedx.model.api.quantity import CPU, MEMORY, amount, exact
+from kschedx.model.api.quantity import CPU, MEMORY, format_exact, scheduler_amount
 from kschedx.model.api.vertical_autoscaler import (
     STARTUP_BOOST,
     VPA_UPDATES,
@@ -23,7 +23,7 @@ from kschedx.model.api.vertical_autoscaler import (
 )
 from kschedx.model.api.webhooks import MutatingWebhookConfiguration
 from kschedx.model.cluster.mutations.addition import Addition, AdditionSource
-from kschedx.model.cluster.mutations.example import workload_of
+from kschedx.model.cluster.mutations.example import example_workload_of
 from kschedx.model.cluster.mutations.examples import examples_in
 from kschedx.model.cluster.mutations.mutation import with_amount
 from kschedx.model.cluster.ownership import Owner
@@ -93,7 +93,7 @@ def _as_read(autoscaler: VerticalPodAutoscaler, snapshot: Snapshot) -> VerticalP
 
 def _has_ignored(autoscaler: VerticalPodAutoscaler, pod: Pod, snapshot: Snapshot) -> bool:
     """Return whether the autoscaler was on when the newest pod like this one was created."""
-    workload, old = workload_of(pod, snapshot), _as_read(autoscaler, snapshot)
+    workload, old = example_workload_of(pod, snapshot), _as_read(autoscaler, snapshot)
     example = workload and examples_in(snapshot).of_workload(workload)
     created = example.pod.metadata.creation_timestamp if example else None
     return not old.is_off and "" < (old.metadata.creation_timestamp or "") < (created or "")
@@ -155,13 +155,15 @@ def _targets(
         found = autoscaler.recommendation_for(container.name)
         old, new = as_read.policy_for(container.name), autoscaler.policy_for(container.name)
         stated = found.target or (container.resources.requests if container.name in carried else {})
-        targets[container.name] = wanted = {name: amount(name, stated[name]) for name in stated}
+        targets[container.name] = wanted = {
+            name: scheduler_amount(name, stated[name]) for name in stated
+        }
         for name in filter(new.controls, found.target):
             target, (least, most) = wanted[name], old.bounds(name)
             may_fall = 0 < target == least and new.capped(name, 0) < target
             may_rise = 0 < target == most and new.capped(name, target + 1) > target
             if (may_fall or may_rise) and name in found.uncapped_target:
-                wanted[name] = new.capped(name, amount(name, found.uncapped_target[name]))
+                wanted[name] = new.capped(name, scheduler_amount(name, found.uncapped_target[name]))
             elif may_fall or may_rise:
                 doubts.append(
                     f"VerticalPodAutoscaler {autoscaler.name} still recommends {stated[name]} "
@@ -181,7 +183,7 @@ def _within_pod_limit_range(
         request, limit = _request_and_limit(container, name)
         wanted[container.name] = target = targets[container.name].get(name, request)
         limits += limit and limit * target // (request or limit)
-    least, most = (amount(name, each.get(name, 0)) for each in (item.min, item.max))
+    least, most = (scheduler_amount(name, each.get(name, 0)) for each in (item.min, item.max))
     total = sum(wanted.values())
     if limits and 0 < total < least:
         scaled = {key: -(-each * least // total) for key, each in wanted.items() if each}
@@ -194,7 +196,9 @@ def _within_pod_limit_range(
 
 def _request_and_limit(container: Container, name: str) -> tuple[int, int]:
     stated = container.resources
-    return amount(name, stated.requests.get(name, 0)), amount(name, stated.limits.get(name, 0))
+    return scheduler_amount(name, stated.requests.get(name, 0)), scheduler_amount(
+        name, stated.limits.get(name, 0)
+    )
 
 
 def _requests(
@@ -223,9 +227,11 @@ def _within_limit_range(
     """Return the nearest request that a LimitRange allows, with a limit in the same proportion."""
     request, limit = _request_and_limit(container, name)
     for item in bounds:
-        wanted = max(wanted, amount(name, item.min.get(name, 0)))
+        wanted = max(wanted, scheduler_amount(name, item.min.get(name, 0)))
         if limit and name in item.max:
-            wanted = min(wanted, amount(name, item.max[name]) * (request or limit) // limit)
+            wanted = min(
+                wanted, scheduler_amount(name, item.max[name]) * (request or limit) // limit
+            )
     return wanted
 
 
@@ -233,8 +239,8 @@ def _boosted_cpu(container: Container, autoscaler: VerticalPodAutoscaler) -> int
     boost = autoscaler.policy_for(container.name).startup_boost or autoscaler.spec.startup_boost
     if boost is None or boost.cpu is None:
         return None
-    request = amount(CPU, container.resources.requests.get(CPU, 0))
-    return request * (boost.cpu.factor or 1) + amount(CPU, boost.cpu.quantity or 0)
+    request = scheduler_amount(CPU, container.resources.requests.get(CPU, 0))
+    return request * (boost.cpu.factor or 1) + scheduler_amount(CPU, boost.cpu.quantity or 0)
 
 
 def _with_requests(
@@ -246,10 +252,10 @@ def _with_requests(
         request, limit = _request_and_limit(container, name)
         if wanted == request:
             continue
-        container = with_amount(container, REQUESTS, name, exact(name, wanted))
+        container = with_amount(container, REQUESTS, name, format_exact(name, wanted))
         if limit and scales_limits:
             scaled = limit * wanted // request if request else wanted
-            container = with_amount(container, LIMITS, name, exact(name, scaled))
+            container = with_amount(container, LIMITS, name, format_exact(name, scaled))
         elif 0 < limit < wanted:  # a boost stays within a limit that may not change
-            container = with_amount(container, REQUESTS, name, exact(name, limit))
+            container = with_amount(container, REQUESTS, name, format_exact(name, limit))
     return container

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from kschedx.model.cluster.operated.places import Place
+from kschedx.model.cluster.operated.places import ResourcePart
 from kschedx.model.cluster.operated.pod_requests import raised_limits
 from kschedx.model.cluster.placement import HOSTNAME, ZONE
 from kschedx.model.ecosystem.compared_operators import NO_DEFAULT_SPREAD, Additions, Helper
@@ -32,7 +32,7 @@ def patched(value: Any, patch: Any, name: str = "") -> Any:
     return patch
 
 
-def with_additions(spec: Plain, place: Place, labels: Mapping[str, str]) -> Plain:
+def with_additions(spec: Plain, place: ResourcePart, labels: Mapping[str, str]) -> Plain:
     """Return the spec with the operator's containers and defaults.
 
     What is stated overrides them.
@@ -75,7 +75,7 @@ def _with_defaults(container: Plain, row: Additions) -> Plain:
     return {**container, RESOURCES: resources}
 
 
-def _with_helper(stated: list[Plain], helper: Helper, place: Place) -> list[Plain]:
+def _with_helper(stated: list[Plain], helper: Helper, place: ResourcePart) -> list[Plain]:
     default = {key: dict(helper.requests) for key in ("requests", "limits")}
     container = {"name": helper.name, RESOURCES: place.value(helper.replaced_by, default)}
     others = [other for other in stated if other.get("name") != helper.name]
@@ -85,14 +85,14 @@ def _with_helper(stated: list[Plain], helper: Helper, place: Place) -> list[Plai
     return others
 
 
-def unknown_additions(place: Place, spec: Plain) -> Iterator[str]:
+def unknown_additions(place: ResourcePart, spec: Plain) -> Iterator[str]:
     """Yield the fields with which the operator adds something to the pods that is not derived."""
     yield from (path for path in place.additions.unknown if place.value(path) is not None)
     if spec.get(HOST_NETWORK) and place.is_compared:
         yield HOST_NETWORK  # it turns the operator's ports into host ports
 
 
-def overriding_fields(place: Place) -> Iterator[str]:
+def overriding_fields(place: ResourcePart) -> Iterator[str]:
     """Yield the fields and annotations that may override any other field of the resource."""
     row, stated = place.additions, place.resource.metadata.annotations
     for path in (*place.rules.not_modelled, *row.overriding):

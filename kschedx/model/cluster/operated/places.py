@@ -9,7 +9,12 @@ from kschedx.base.record import Record
 from kschedx.model.ecosystem.compared_operators import COMPARED, Additions
 from kschedx.model.ecosystem.operator_pods import POD_RULES, PodRules
 from kschedx.model.ecosystem.operators import Scalar
-from kschedx.model.snapshot.custom_resources import CustomResource, key_of_items, steps_of, value_at
+from kschedx.model.snapshot.custom_resources import (
+    CustomResource,
+    key_of_items,
+    split_path,
+    value_at,
+)
 from kschedx.model.snapshot.files.field_path import FieldPath, Where
 
 _HERE: Final = "@"
@@ -50,7 +55,7 @@ class ResourceField(Record):
         return value
 
 
-class Place(Record):
+class ResourcePart(Record):
     """The part of a custom resource that describes one set of pods, such as a node set."""
 
     resource: CustomResource
@@ -91,7 +96,7 @@ class Place(Record):
         """Return the value at a path that starts at this place, or None."""
         return self.value(f"{_HERE}.{path}")
 
-    def places_below(self, part: str) -> Iterator[Place]:
+    def places_below(self, part: str) -> Iterator[ResourcePart]:
         """Yield the places that a part such as "steps[]" stands for, starting at this place."""
         return places_in(self.resource, self._concrete(f"{_HERE}.{part}"))
 
@@ -119,7 +124,7 @@ class Place(Record):
         if path:
             steps: list[str | Where] = []
             value = self.resource.spec
-            for step in steps_of(self._concrete(path)):
+            for step in split_path(self._concrete(path)):
                 value = value_at(value, step)
                 keys = (key for key in (self.key, "name") if value_at(value, key) is not None)
                 key = next(keys, "") if step.isdecimal() else ""
@@ -127,30 +132,30 @@ class Place(Record):
             yield ResourceField(self.resource, (*steps, *rest))
 
 
-def places_of(resource: CustomResource) -> Iterator[Place]:
+def places_of(resource: CustomResource) -> Iterator[ResourcePart]:
     """Yield the place of each set of pods in a resource."""
-    rules = Place(resource).rules
+    rules = ResourcePart(resource).rules
     for part in resource.known.parts or ("",):
         if not part:
-            yield Place(resource)
+            yield ResourcePart(resource)
         elif part != rules.shared_part and (
             part not in rules.optional or resource.value(part) is not None
         ):
             yield from places_in(resource, part)
 
 
-def places_in(resource: CustomResource, part: str) -> Iterator[Place]:
+def places_in(resource: CustomResource, part: str) -> Iterator[ResourcePart]:
     """Yield the places that a part such as "nodeSets[name]" stands for: one for each item."""
     paths = resource.known.other_paths.get(part)
 
-    def expand(path: str) -> Iterator[Place]:
+    def expand(path: str) -> Iterator[ResourcePart]:
         field, bracket, rest = path.partition("[")
         if not bracket:
-            yield Place(resource, path, paths=paths)
+            yield ResourcePart(resource, path, paths=paths)
             return
         rest = rest.partition("]")[2]
         for n in range(len(resource.value(field, ()))):
-            last = Place(resource, field, n, key_of_items(part), paths)
+            last = ResourcePart(resource, field, n, key_of_items(part), paths)
             yield from expand(f"{field}.{n}{rest}") if rest else (last,)
 
     return expand(part)

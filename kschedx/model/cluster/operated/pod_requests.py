@@ -10,9 +10,16 @@ from math import prod
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.model.api.quantity import CPU, HUGEPAGES, MEMORY, amount, is_quantity, nano
-from kschedx.model.api.validation import InvalidField, Remedy
-from kschedx.model.cluster.operated.places import Place, ResourceField
+from kschedx.model.api.quantity import (
+    CPU,
+    HUGEPAGES,
+    MEMORY,
+    is_quantity,
+    scheduler_amount,
+    to_nano,
+)
+from kschedx.model.api.validation import InvalidField, RefusalAdvice
+from kschedx.model.cluster.operated.places import ResourceField, ResourcePart
 from kschedx.model.ecosystem.operators import (
     DEVICE_CLASS_RESOURCES,
     REPLICAS,
@@ -31,7 +38,7 @@ _MILLI_PER_VIRTUAL_CPU: Final = 100
 """The request for each CPU of a machine with KubeVirt's default cpuAllocationRatio of 10."""
 
 
-def stated_resources(place: Place, defaults: Sequence[Place]) -> Resources:
+def stated_resources(place: ResourcePart, defaults: Sequence[ResourcePart]) -> Resources:
     """Return the resources of a set of pods. Those of `defaults` apply if it has none."""
     if place.resource.kind == "VirtualMachine":
         return _machine(place)
@@ -48,7 +55,7 @@ def stated_resources(place: Place, defaults: Sequence[Place]) -> Resources:
     return stated[0] if stated else _java_amounts(place)
 
 
-def invalid_fields(place: Place) -> Iterator[ResourceField]:
+def invalid_fields(place: ResourcePart) -> Iterator[ResourceField]:
     """Yield the counts and amounts that have the right type, but no meaning."""
     rules = place.rules
     counts = (place.path_of(REPLICAS), *rules.at_least, rules.at_most, rules.times)
@@ -61,7 +68,7 @@ def invalid_fields(place: Place) -> Iterator[ResourceField]:
         elif kind == MEMORY and rules.memory_overhead:
             valid = bool(_JVM_SIZE.fullmatch(text.lower()))
         else:
-            valid = is_quantity(text) and nano(text) >= 0
+            valid = is_quantity(text) and to_nano(text) >= 0
         if text and not valid:
             yield from place.fields(path)
     for path, allowed in rules.choices.items():
@@ -74,11 +81,13 @@ def invalid_fields(place: Place) -> Iterator[ResourceField]:
 def raised_limits(requests: Mapping[str, Any], limits: Mapping[str, Any]) -> dict[str, Any]:
     """Return the limits that are below their requests, each raised to its request."""
     return {
-        name: requests[name] for name in limits if nano(requests.get(name, 0)) > nano(limits[name])
+        name: requests[name]
+        for name in limits
+        if to_nano(requests.get(name, 0)) > to_nano(limits[name])
     }
 
 
-def refused_request(place: Place) -> InvalidField | None:
+def refused_request(place: ResourcePart) -> InvalidField | None:
     """Return the request that the operator's webhook refuses; None if no refusal is known."""
     if any((*place.resource.unreadable_paths(), *invalid_fields(place))):
         return None
@@ -87,15 +96,15 @@ def refused_request(place: Place) -> InvalidField | None:
     for name in raised_limits(requests, limits) if place.rules.checks_limits else ():
         why = f"is above its limit of {limits[name]}"
         return InvalidField(
-            f"{path}.{name}", why, Remedy("Raise the limit too, or lower the request")
+            f"{path}.{name}", why, RefusalAdvice("Raise the limit too, or lower the request")
         )
     if why := memory_refusal(place):
-        remedy = Remedy("Raise the request, or lower that value")
+        remedy = RefusalAdvice("Raise the request, or lower that value")
         return InvalidField(f"{path}.{MEMORY}", f"is too low: {why}", remedy)
     return None
 
 
-def memory_refusal(place: Place, cuts: Mapping[str, int] | None = None) -> str:
+def memory_refusal(place: ResourcePart, cuts: Mapping[str, int] | None = None) -> str:
     """Return why the webhook refuses the memory request, once `cuts` replace the stated amounts."""
     path, stated = place.rules.memory_floor, place.setting(RESOURCES, {})
     size = _POSTGRES_SIZE.fullmatch(str(place.value(path, "")))
@@ -107,7 +116,9 @@ def memory_refusal(place: Place, cuts: Mapping[str, int] | None = None) -> str:
     )
     requests = stated.get("requests", {})
     pages = {k: v for k, v in stated.get("limits", {}).items() if k.startswith(HUGEPAGES)}
-    sizes = {k: amount(MEMORY, v) for k, v in (requests | pages).items()} | dict(cuts or {})
+    sizes = {k: scheduler_amount(MEMORY, v) for k, v in (requests | pages).items()} | dict(
+        cuts or {}
+    )
     usable = (
         byte_count for name, byte_count in sizes.items() if name.startswith((MEMORY, HUGEPAGES))
     )
@@ -115,7 +126,7 @@ def memory_refusal(place: Place, cuts: Mapping[str, int] | None = None) -> str:
     return f"its operator refuses a memory request below spec.{path}, {size[0]}" if refuses else ""
 
 
-def _machine(place: Place) -> Resources:
+def _machine(place: ResourcePart) -> Resources:
     requests, limits = (dict(place.setting(RESOURCES, {}).get(side, {})) for side in _SIDES)
     if place.value(f"{VM_DOMAIN}.cpu.dedicatedCpuPlacement") and (cpus := _virtual_cpus(place)):
         requests[CPU] = limits[CPU] = str(cpus)
@@ -125,28 +136,28 @@ def _machine(place: Place) -> Resources:
         requests, limits = (
             {k: v for k, v in amounts.items() if k != MEMORY} for amounts in (requests, limits)
         )
-        limits[f"hugepages-{page}"] = min(filter(None, sizes), key=nano, default=page)
+        limits[f"hugepages-{page}"] = min(filter(None, sizes), key=to_nano, default=page)
     return {"requests": requests, "limits": limits} if requests or limits else {}
 
 
-def default_machine_requests(place: Place) -> dict[str, str]:
+def default_machine_requests(place: ResourcePart) -> dict[str, str]:
     """Return the requests for a machine's CPUs and guest memory under KubeVirt's defaults."""
     milli = _virtual_cpus(place) * _MILLI_PER_VIRTUAL_CPU
     requests = {CPU: f"{milli}m" if milli else "", MEMORY: _size(place, "guest")}
     return {name: amount for name, amount in requests.items() if amount}
 
 
-def _virtual_cpus(place: Place) -> int:
+def _virtual_cpus(place: ResourcePart) -> int:
     counts = [count for path in VM_CPU_COUNTS if (count := place.value(path, 0)) > 0]
     return min(prod(counts), 2**31) if counts else 0
 
 
-def _size(place: Place, path: str) -> str:
+def _size(place: ResourcePart, path: str) -> str:
     text = str(place.value(f"{VM_DOMAIN}.memory.{path}", ""))
-    return text if text and is_quantity(text) and nano(text) > 0 else ""
+    return text if text and is_quantity(text) and to_nano(text) > 0 else ""
 
 
-def _java_amounts(place: Place) -> Resources:
+def _java_amounts(place: ResourcePart) -> Resources:
     """Return the requests of a resource with a field for each, with memory in Java's units."""
     requests = {}
     for path, name in place.rules.amounts.items():
@@ -165,7 +176,7 @@ def _kibibytes(text: str) -> int:
     return int(size[1]) << 10 * "kmgtp".index(size[2] or "m") if size else 0
 
 
-def device_of(place: Place) -> dict[str, str]:
+def device_of(place: ResourcePart) -> dict[str, str]:
     """Return the extended resource that a set of pods states by name and quantity."""
     device = place.value(place.rules.device, {})
     name, quantity = device.get("name"), device.get("quantity")

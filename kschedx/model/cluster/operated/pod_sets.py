@@ -13,7 +13,7 @@ from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import PodSpec, PodTemplate
 from kschedx.model.api.quantity import CPU, MEMORY
 from kschedx.model.cluster.operated.additions import PREFERRED, patched, with_additions
-from kschedx.model.cluster.operated.places import Place, ResourceField, places_in, places_of
+from kschedx.model.cluster.operated.places import ResourceField, ResourcePart, places_in, places_of
 from kschedx.model.cluster.operated.pod_requests import device_of, stated_resources
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.ecosystem.operator_pods import PodRules
@@ -44,10 +44,10 @@ _CONTAINER_LISTS: Final = ("containers", "initContainers")
 class PodSet(Record):
     """The equal pods that one part of a custom resource asks for."""
 
-    place: Place
-    inherited: tuple[Place, ...]
+    place: ResourcePart
+    inherited: tuple[ResourcePart, ...]
     """The places whose placement applies too, such as the Kafka of a node pool."""
-    top: Place
+    top: ResourcePart
     """The place with the image, the version and the default resources."""
     prefix: str
     """The pods' names without their number."""
@@ -57,7 +57,7 @@ class PodSet(Record):
     """The pod spec as plain values, without the operator's additions."""
     image: str
     version: str
-    containers: tuple[tuple[str, Place], ...] = ()
+    containers: tuple[tuple[str, ResourcePart], ...] = ()
     """The places that give single containers their resources, by name; the deciding one first."""
 
     @property
@@ -135,7 +135,7 @@ class PodSet(Record):
         generated = self.place.rules.anti_affinity
         inherited = self.inherited
         if setting == RESOURCES:  # a shared part shares only its placement
-            shared = Place(self.place.resource, self.place.rules.shared_part)
+            shared = ResourcePart(self.place.resource, self.place.rules.shared_part)
             inherited = (self.top, *(layer for layer in inherited if layer != shared))
         sources = (self.place, *inherited)
         if setting == ANTI_AFFINITY and generated is not None:
@@ -186,7 +186,7 @@ class PodSet(Record):
         yield from embedded
 
 
-def _amount_fields(place: Place, rest: FieldPath) -> Iterator[ResourceField]:
+def _amount_fields(place: ResourcePart, rest: FieldPath) -> Iterator[ResourceField]:
     """Yield the fields that determine the amount at `rest`, such as ("requests", "cpu")."""
     for path, name in reversed(list(place.rules.amounts.items())):
         if any(str(segment).startswith(name) for segment in rest):
@@ -196,7 +196,10 @@ def _amount_fields(place: Place, rest: FieldPath) -> Iterator[ResourceField]:
 
 
 def pod_set(
-    place: Place, whole_name: str, whole: CustomResource | None, patches: Sequence[Place] = ()
+    place: ResourcePart,
+    whole_name: str,
+    whole: CustomResource | None,
+    patches: Sequence[ResourcePart] = (),
 ) -> PodSet:
     """Derive one set of pods. `whole` is the resource that this one is a part of, or itself.
 
@@ -205,10 +208,10 @@ def pod_set(
     resource, rules = place.resource, place.rules
     names = {"name": resource.name, "part": place.name, "whole": whole_name}
     labels = {key: value.format(**names) for key, value in rules.labels.items()}
-    above = [Place(whole)] if whole is not None and whole.kind != resource.kind else []
+    above = [ResourcePart(whole)] if whole is not None and whole.kind != resource.kind else []
     inherited = above if place.value(rules.own_template) is None else []
     if rules.shared_part and not place.value(rules.unshared_by):
-        inherited = [Place(resource, rules.shared_part)]
+        inherited = [ResourcePart(resource, rules.shared_part)]
     defaults = [layer for part in rules.inherits for layer in places_in(resource, part)]
     inherited = [*inherited, *defaults, *patches]
     copied = ((name, layer.setting(name)) for layer in (*inherited, place) for name in COPIED)
@@ -241,7 +244,7 @@ def pod_set(
     )
 
 
-def placement_in(places: Sequence[Place], spec: dict[str, Any]) -> dict[str, Any]:
+def placement_in(places: Sequence[ResourcePart], spec: dict[str, Any]) -> dict[str, Any]:
     """Return a pod spec with the places' rules. Tolerations add up; else a later rule overrides."""
     for source in places:
         for setting in PLACEMENT:
@@ -251,7 +254,7 @@ def placement_in(places: Sequence[Place], spec: dict[str, Any]) -> dict[str, Any
     return spec
 
 
-def zone_requirement(top: Place, rules: PodRules) -> Iterator[tuple[ResourceField, Any]]:
+def zone_requirement(top: ResourcePart, rules: PodRules) -> Iterator[tuple[ResourceField, Any]]:
     """Yield the requirement that the operator adds to each term of a node affinity, with its field.
 
     A set without the field still needs the label if another set has it.
@@ -268,7 +271,7 @@ def zone_requirement(top: Place, rules: PodRules) -> Iterator[tuple[ResourceFiel
 
 
 def _with_zones(
-    spec: dict[str, Any], top: Place, rules: PodRules, labels: Mapping[str, str]
+    spec: dict[str, Any], top: ResourcePart, rules: PodRules, labels: Mapping[str, str]
 ) -> dict[str, Any]:
     for _, added in zone_requirement(top, rules):
         spec = with_node_test(spec, added)
@@ -302,7 +305,7 @@ def _with_test(term: dict[str, Any], added: dict[str, Any]) -> dict[str, Any]:
     return term if implied else term | {_TESTS: [*tests, added]}
 
 
-def _replicas(place: Place) -> int:
+def _replicas(place: ResourcePart) -> int:
     rules = place.rules
     if any(place.value(path) == value for path, value in (*rules.idle, *rules.suspended)):
         return 0
@@ -316,7 +319,7 @@ def _replicas(place: Place) -> int:
     return int(max(count * times, 0))
 
 
-def _number(place: Place, path: str | int) -> int:
+def _number(place: ResourcePart, path: str | int) -> int:
     """Return the number in a field, which may be an annotation; 0 if there is none."""
     text = str(place.value(path) if isinstance(path, str) else path)
     return int(text) if re.fullmatch(r"[0-9]{1,10}", text) else 0
@@ -334,7 +337,7 @@ def without_implied_requests(resources: dict[str, Any]) -> dict[str, Any]:
     return {**resources, "limits": limits}
 
 
-def _with_steps(spec: dict[str, Any], steps: Sequence[tuple[str, Place]]) -> dict[str, Any]:
+def _with_steps(spec: dict[str, Any], steps: Sequence[tuple[str, ResourcePart]]) -> dict[str, Any]:
     """Return the spec with one container for each step. A later amount of a step overrides."""
     merged: dict[str, dict[str, Any]] = {}
     for name, place in steps:
@@ -382,7 +385,7 @@ def _with_resources(spec: dict[str, Any], rules: PodRules, stated: Any) -> dict[
 
 
 def _with_anti_affinity(
-    spec: dict[str, Any], place: Place, labels: dict[str, str]
+    spec: dict[str, Any], place: ResourcePart, labels: dict[str, str]
 ) -> dict[str, Any]:
     fields = place.rules.anti_affinity
     if fields is None or not place.value(fields.enabled, default=True):

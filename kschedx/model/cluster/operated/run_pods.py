@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from kschedx.base.record import Record, replace
-from kschedx.model.cluster.operated.places import Place, places_in, places_of
+from kschedx.model.cluster.operated.places import ResourcePart, places_in, places_of
 from kschedx.model.cluster.operated.pod_requests import default_machine_requests, stated_resources
 from kschedx.model.cluster.operated.pod_sets import (
     REQUIRED,
@@ -37,7 +37,7 @@ _TRAINER_JOB: Final = "node"
 """The job of a runtime that trains, as Trainer's own runtimes call it."""
 
 
-class Stage(Record):
+class RunStage(Record):
     """Pods of a run that must fit at the same time. Each stage is checked alone."""
 
     pods: PodSet
@@ -52,7 +52,7 @@ class Stage(Record):
     """
 
 
-Stages = Iterator[Stage | str]
+Stages = Iterator[RunStage | str]
 """The stages of a run, and for each part that is left out a clause that says why."""
 
 
@@ -69,7 +69,7 @@ def _workflow_stages(resource: CustomResource) -> Stages:
         yield from _reached_stages(workflow)
 
 
-def _reached_stages(workflow: Place) -> Stages:
+def _reached_stages(workflow: ResourcePart) -> Stages:
     templates = {place.name: place for place in places_of(workflow.resource)}
     # Each call is (template, caller, whether it has a condition). Certain ones are taken first.
     starts = filter(None, map(workflow.below, ("entrypoint", "onExit")))
@@ -101,13 +101,13 @@ def _reached_stages(workflow: Place) -> Stages:
                 add((step.below("template") or "", name, maybe))
 
 
-def _first_of(place: Place, fields: tuple[str, ...]) -> str:
+def _first_of(place: ResourcePart, fields: tuple[str, ...]) -> str:
     return next((name for name in fields if place.below(name)), "")
 
 
 def _template_stage(
-    place: Place, caller: Place | None, workflow: Place, *, conditional: bool
-) -> Stage | str:
+    place: ResourcePart, caller: ResourcePart | None, workflow: ResourcePart, *, conditional: bool
+) -> RunStage | str:
     """Derive a template's pod. A rule comes whole from it, else its caller, else the Workflow."""
     name, pods = f"template {place.name}", pod_set(place, place.resource.name, None)
     layers = (place, *filter(None, (caller,)), workflow)
@@ -136,17 +136,17 @@ def _template_stage(
     doubt = "it runs only if a condition holds" if conditional else ""
     if value_at(spec, f"affinity.podAffinity.{REQUIRED}"):
         doubt = "its pod affinity may select the pod of another step"
-    return Stage(replace(pods, spec=spec), name, doubt)
+    return RunStage(replace(pods, spec=spec), name, doubt)
 
 
-def _container(name: str, place: Place) -> dict[str, Any]:
+def _container(name: str, place: ResourcePart) -> dict[str, Any]:
     policy = {"restartPolicy": "Always"} if place.below("restartPolicy") == "Always" else {}
     return {"name": name, RESOURCES: place.setting(RESOURCES, {}), **policy}
 
 
 def _train_job_stages(resource: CustomResource) -> Stages:
     """Yield the pods that train, with the placement that the TrainJob patches into its runtime."""
-    place = Place(resource)
+    place = ResourcePart(resource)
     if not place.setting(RESOURCES):
         yield "its resources are in its runtime, which kschedx does not read"
         return
@@ -167,14 +167,14 @@ def _train_job_stages(resource: CustomResource) -> Stages:
         CONTAINERS: [{**main, RESOURCES: without_implied_requests(main[RESOURCES])}],
     }
     doubt = "its runtime, which kschedx does not read, may set tolerations, requests or a priority"
-    yield Stage(pods, doubt=doubt, best_case=replace(pods, spec=best))
+    yield RunStage(pods, doubt=doubt, best_case=replace(pods, spec=best))
 
 
-def _jobs_of(patch: Place) -> tuple[Place, ...]:
+def _jobs_of(patch: ResourcePart) -> tuple[ResourcePart, ...]:
     return (patch,) if patch.key else tuple(patch.places_below("targetJobs[]"))
 
 
-def overcommitted_machine(sets: Sequence[PodSet]) -> Stage | None:
+def overcommitted_machine(sets: Sequence[PodSet]) -> RunStage | None:
     """Return a stage for a VirtualMachine whose only requests depend on KubeVirt's settings."""
     for pods in sets:
         place = pods.place
@@ -185,7 +185,7 @@ def overcommitted_machine(sets: Sequence[PodSet]) -> Stage | None:
         ):
             main = {"name": place.rules.container, RESOURCES: {"requests": requests}}
             doubt = "KubeVirt's cpuAllocationRatio and memoryOvercommit may not be the defaults"
-            return Stage(replace(pods, spec={**pods.spec, CONTAINERS: [main]}), "", doubt, pods)
+            return RunStage(replace(pods, spec={**pods.spec, CONTAINERS: [main]}), "", doubt, pods)
     return None
 
 

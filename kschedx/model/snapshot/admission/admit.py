@@ -26,7 +26,7 @@ from kschedx.model.api.pod import (
     Toleration,
 )
 from kschedx.model.api.policy import LimitRange
-from kschedx.model.api.quantity import Quantity, nano
+from kschedx.model.api.quantity import Quantity, to_nano
 from kschedx.model.api.release import Release
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
 from kschedx.model.api.selectors import IN, NOT_IN
@@ -212,7 +212,7 @@ class Admission(Record, dict=True):
 
 
 def _amounts(resources: Mapping[str, Quantity]) -> dict[str, int]:
-    return {name: nano(quantity) for name, quantity in resources.items()}
+    return {name: to_nano(quantity) for name, quantity in resources.items()}
 
 
 def has_limit_range_default(pod: Pod, container: str, resource: str, side: str = "request") -> bool:

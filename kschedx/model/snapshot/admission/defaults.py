@@ -30,7 +30,7 @@ from kschedx.model.api.pod import (
     Volume,
 )
 from kschedx.model.api.policy import LimitRange, LimitRangeItem
-from kschedx.model.api.quantity import CPU, HUGEPAGES, MEMORY, Quantity, nano
+from kschedx.model.api.quantity import CPU, HUGEPAGES, MEMORY, Quantity, to_nano
 from kschedx.model.api.release import Release
 from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.api.storage import (
@@ -213,7 +213,7 @@ def _aggregate(pod: Pod, field: str) -> dict[str, Quantity]:
 
 
 def _amounts(container: Container, field: str) -> dict[str, int]:
-    return {name: nano(value) for name, value in getattr(container.resources, field).items()}
+    return {name: to_nano(value) for name, value in getattr(container.resources, field).items()}
 
 
 def _as_quantity(amount: int) -> str:

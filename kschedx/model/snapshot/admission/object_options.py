@@ -2,7 +2,7 @@
 
 from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import Object
-from kschedx.model.ecosystem.tool_options import LIVE, MANIFEST, Option
+from kschedx.model.ecosystem.tool_options import LIVE, MANIFEST, ToolOption
 from kschedx.model.snapshot.admission.field_owners import saved_owners
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -16,7 +16,7 @@ class ObjectOptions(Record):
     last: Object | None = None
     """The manifest that was applied last. It stands in for what the input does not show."""
 
-    def has(self, *options: Option | None) -> bool:
+    def has(self, *options: ToolOption | None) -> bool:
         """Return whether one of the options is in a place where its tool looks for it."""
         return any(
             (MANIFEST in each.places and _states(self.manifest, each))
@@ -24,7 +24,7 @@ class ObjectOptions(Record):
             for each in filter(None, options)
         )
 
-    def overrides(self, option: Option) -> bool:
+    def overrides(self, option: ToolOption) -> bool:
         """Return whether the object gives a sync option another value, such as `Prune=true`."""
         start = option.word.partition("=")[0] + "="
         for item in filter(None, (self.stored, self.last)):
@@ -34,7 +34,7 @@ class ObjectOptions(Record):
                     return True
         return False
 
-    def is_live(self, option: Option) -> bool:
+    def is_live(self, option: ToolOption) -> bool:
         """Return whether the object in the cluster has an option."""
         stored, last = self.stored, self.last
         if stored is None:
@@ -57,9 +57,9 @@ class ObjectOptions(Record):
         return saved.kept and is_keep and option not in saved.deploy_tool.ignore
 
 
-def _states(item: Object | None, option: Option) -> bool:
+def _states(item: Object | None, option: ToolOption) -> bool:
     return item is not None and option.is_in(item.metadata)
 
 
-def _owns(item: Object | None, option: Option) -> bool:
+def _owns(item: Object | None, option: ToolOption) -> bool:
     return item is not None and _states(item, option) and not option.is_inherited(item.metadata)

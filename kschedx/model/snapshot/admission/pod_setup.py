@@ -11,7 +11,7 @@ from kschedx.model.api.meta import Object, Struct
 from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.snapshot.admission.requirements import (
-    Requirement,
+    RequiredObject,
     items_at,
     mounts_in,
     variables_in,
@@ -52,7 +52,7 @@ class PodSetup(Struct, frozen=True):
     mounts: tuple[Mount, ...] = ()
     media: tuple[tuple[str, str], ...] = ()
     """The name and the medium of each mounted emptyDir that states one."""
-    variables: tuple[Requirement, ...] = ()
+    variables: tuple[RequiredObject, ...] = ()
     """The keys of ConfigMaps that become variables."""
     host_name_lengths: tuple[int, ...] = ()
     """The shortest and the longest HOST.SUBDOMAIN, if the host name is fully qualified."""

@@ -29,7 +29,7 @@ _OF_DRIVERS: Final = (
 _ENVIRONMENT: Final = {"env": "valueFrom.{}KeyRef", "envFrom": "{}Ref"}
 
 
-class Requirement(Struct, frozen=True):
+class RequiredObject(Struct, frozen=True):
     """A ConfigMap or Secret that a pod names, and does not mark as optional."""
 
     kind: str
@@ -45,9 +45,9 @@ class Requirement(Struct, frozen=True):
         return self.is_for_images or self.may_be_replaced
 
     @property
-    def whole(self) -> "Requirement":
+    def whole(self) -> "RequiredObject":
         """The object without a key."""
-        return Requirement(self.kind, self.name)
+        return RequiredObject(self.kind, self.name)
 
     def __str__(self) -> str:
         name = f"{self.kind} {self.name}"
@@ -67,7 +67,7 @@ def binary_keys_in(document: Any) -> frozenset[str]:
 
 def requirements_in(
     item: Object, whole: Any, mounted: Collection[str] = (), *, with_optional: bool = False
-) -> tuple[Requirement, ...] | None:
+) -> tuple[RequiredObject, ...] | None:
     """Return the requirements of a pod or workload with all its fields; None without a template.
 
     `mounted` are volumes that count although `whole`, which is then only a part, has no mount.
@@ -75,7 +75,7 @@ def requirements_in(
     spec = whole if isinstance(item, ServiceAccount) else value_at(template_in(item, whole), "spec")
     if not isinstance(spec, dict):
         return None
-    found: list[Requirement] = []
+    found: list[RequiredObject] = []
     used = {*mounted, *(str(mount.get("name")) for _, _, mount in mounts_in(spec))}
     volumes = [each for each in items_at(spec, "volumes") if str(each.get("name")) in used]
     for kind in CONFIG_KINDS:
@@ -83,17 +83,17 @@ def requirements_in(
             name = value_at(reference, "name") or value_at(reference, "secretName")
             if name and (with_optional or not reference.get("optional")):
                 entries = items_at(reference, "items") or [reference]
-                found += (Requirement(kind, str(name), str(e.get("key", ""))) for e in entries)
+                found += (RequiredObject(kind, str(name), str(e.get("key", ""))) for e in entries)
     for secret in items_at(spec, "imagePullSecrets"):
-        found.append(Requirement("Secret", str(secret.get("name")), is_for_images=True))
+        found.append(RequiredObject("Secret", str(secret.get("name")), is_for_images=True))
     return tuple(dict.fromkeys(found))
 
 
-def variables_in(spec: Any) -> tuple[Requirement, ...]:
+def variables_in(spec: Any) -> tuple[RequiredObject, ...]:
     """Return the keys of ConfigMaps that the variables of a pod spec refer to."""
     references = _references(spec, [], "configMap")
     keyed = (each for each in references if value_at(each, "key") and not each.get("optional"))
-    return tuple(Requirement("ConfigMap", str(e.get("name")), str(e["key"])) for e in keyed)
+    return tuple(RequiredObject("ConfigMap", str(e.get("name")), str(e["key"])) for e in keyed)
 
 
 def mounts_in(spec: Any) -> Iterator[tuple[Value, str, Value]]:
@@ -124,8 +124,8 @@ def items_at(value: Any, path: str) -> list[Value]:
     return [each for each in items if isinstance(each, dict)] if isinstance(items, list) else []
 
 
-def requirements_of(item: Object, snapshot: Snapshot) -> tuple[Requirement, ...] | None:
+def requirements_of(item: Object, snapshot: Snapshot) -> tuple[RequiredObject, ...] | None:
     """Return what the pods of an object require; None if that is not known."""
     if REQUIRES in item.metadata.annotations:
-        return decode_annotation(item, REQUIRES, tuple[Requirement, ...])
+        return decode_annotation(item, REQUIRES, tuple[RequiredObject, ...])
     return requirements_in(item, snapshot.original(item))

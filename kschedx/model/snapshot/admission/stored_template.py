@@ -8,7 +8,7 @@ uses their defaults only to compare templates.
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
-from kschedx.model.api.quantity import is_quantity, nano
+from kschedx.model.api.quantity import is_quantity, to_nano
 
 _PROBE: Final = {
     "timeoutSeconds": 1,
@@ -79,7 +79,7 @@ _PARTS: Final = frozenset({"metadata", "spec", _POD, "containers", "initContaine
 
 
 def changed_fields(
-    old: Mapping[str, Any], new: Mapping[str, Any], quantity: Callable[[Any], Any] = nano
+    old: Mapping[str, Any], new: Mapping[str, Any], quantity: Callable[[Any], Any] = to_nano
 ) -> list[str]:
     """Return the fields, such as "env", in which two pod templates differ.
 
@@ -100,7 +100,7 @@ def changed_fields(
 
 def normalize_pod_spec(spec: Mapping[str, Any]) -> dict[str, Any]:
     """Return a pod spec with its defaults, and with amounts in place of quantities."""
-    found: dict[str, Any] = _normalize(spec, _POD, nano)
+    found: dict[str, Any] = _normalize(spec, _POD, to_nano)
     return found
 
 
@@ -121,7 +121,7 @@ def _changed_names(field: str, old: Any, new: Any) -> Iterator[str]:
 
 
 def normalize_spec(
-    spec: Mapping[str, Any], quantity: Callable[[Any], Any] = nano
+    spec: Mapping[str, Any], quantity: Callable[[Any], Any] = to_nano
 ) -> dict[str, Any]:
     """Normalize a workload's spec for comparison, leaving out its pod template."""
     beside = {name: part for name, part in spec.items() if name != "template"}

@@ -5,12 +5,12 @@ from functools import cache
 from typing import Any, Final, TypeVar
 
 from kschedx.base.record import replace
-from kschedx.base.words import few_names, printable
+from kschedx.base.words import join_few_names, printable
 from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.release import Release
-from kschedx.model.api.schema import rows_of
+from kschedx.model.api.schema import read_generated_table
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.snapshot.admission.pod_security import (
@@ -24,7 +24,7 @@ from kschedx.model.snapshot.admission.pod_security import (
 )
 from kschedx.model.snapshot.admission.requirements import (
     REQUIRES,
-    Requirement,
+    RequiredObject,
     items_at,
     requirements_in,
     requirements_of,
@@ -139,7 +139,7 @@ def with_edited_references(item: T, before: Any, after: Any) -> T:
     known = volumes_in(item, before)
     was, stated = (requirements_in(item, each, known) or () for each in (before, after))
     if stated != was:
-        saved = decode_annotation(item, REQUIRES, tuple[Requirement, ...]) or ()
+        saved = decode_annotation(item, REQUIRES, tuple[RequiredObject, ...]) or ()
         others = (replace(each, may_be_replaced=True) for each in saved if each not in stated)
         item = with_annotation(item, REQUIRES, (*stated, *others))
     earlier, settings = (start_settings_in(item, each, known) for each in (before, after))
@@ -188,7 +188,7 @@ def account_of(item: Object, snapshot: Snapshot) -> str | None:
 
 @cache
 def _fields_of_crds() -> dict[str, dict[str, str]]:
-    rows = rows_of(__name__, "crd_fields.tsv")
+    rows = read_generated_table(__name__, "crd_fields.tsv")
     return {name: dict(each.partition(":")[::2] for each in text.split()) for name, text in rows}
 
 
@@ -207,7 +207,7 @@ def with_unknown_fields(item: T, whole: Any) -> T:
     found = sorted(_unknown_fields(item.kind_name, "", whole), key=repr)
     if not found:
         return item
-    paths = few_names(sorted({path for path, _ in found}))
+    paths = join_few_names(sorted({path for path, _ in found}))
     item = with_annotation(item, _UNKNOWN_VALUES, str(hash(repr(found))))
     return with_annotation(item, _UNKNOWN, paths)
 

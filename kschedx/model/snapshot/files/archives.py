@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.base.errors import KschedxError
 from kschedx.model.api.quantity import show_bytes
-from kschedx.model.snapshot.files.limits import MAX_FILES, SKIPPED_FACTOR, Limit
+from kschedx.model.snapshot.files.limits import MAX_FILES, SKIPPED_FACTOR, ByteBudget
 
 if TYPE_CHECKING:
     import tarfile
@@ -55,7 +55,7 @@ def _tar_stream(content: bytes) -> gzip.GzipFile | io.BytesIO:
     return gzip.GzipFile(fileobj=stream) if content.startswith(GZIP_MAGIC) else stream
 
 
-def files_in_archive(content: bytes, name: str, limit: Limit) -> dict[str, bytes]:
+def files_in_archive(content: bytes, name: str, limit: ByteBudget) -> dict[str, bytes]:
     """Return the JSON and YAML files of an archive by path. Gzipped files stay compressed.
 
     Raises KschedxError if the archive is broken, too large or unsafe.
@@ -89,7 +89,7 @@ def files_in_archive(content: bytes, name: str, limit: Limit) -> dict[str, bytes
         ) from error
 
 
-def _read_tar(archive: tarfile.TarFile, name: str, limit: Limit) -> dict[str, bytes]:
+def _read_tar(archive: tarfile.TarFile, name: str, limit: ByteBudget) -> dict[str, bytes]:
     files: dict[str, bytes] = {}
     archive_bytes = read_bytes = 0
     for number, member in enumerate(archive):
@@ -110,7 +110,7 @@ def _read_tar(archive: tarfile.TarFile, name: str, limit: Limit) -> dict[str, by
     return files
 
 
-def _read_zip(content: bytes, name: str, limit: Limit) -> dict[str, bytes]:
+def _read_zip(content: bytes, name: str, limit: ByteBudget) -> dict[str, bytes]:
     """Return the JSON and YAML files of a zip archive, without unpacking any other files."""
     import zipfile
 

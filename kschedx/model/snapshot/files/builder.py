@@ -23,7 +23,7 @@ from kschedx.model.snapshot.custom_resources import CustomResource, value_at
 from kschedx.model.snapshot.events import with_relevant_events
 from kschedx.model.snapshot.files import tables
 from kschedx.model.snapshot.files.convert import WrongTypeError, convert, with_texts
-from kschedx.model.snapshot.files.limits import Limit
+from kschedx.model.snapshot.files.limits import ByteBudget
 from kschedx.model.snapshot.files.old_versions import to_current_version
 from kschedx.model.snapshot.kept_originals import KeptOriginals
 from kschedx.model.snapshot.kinds import Kind
@@ -97,7 +97,7 @@ class SnapshotBuilder:
         """
         self.keeps_unread = False
         """Whether to keep the objects of kinds that have no type, which only a write needs."""
-        self.table_limit: Limit | None = None
+        self.table_limit: ByteBudget | None = None
         """Size limit for expanding a PodTable or NodeTable into objects.
 
         These tables are the compact format of large snapshots. If the limit is None, they are

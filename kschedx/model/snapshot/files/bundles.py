@@ -196,7 +196,7 @@ def _stated_kind(start: bytes) -> Kind | None:
     return kinds.kind_of(version, name.removesuffix("List")) if version and is_list else None
 
 
-class Tree:
+class BundleTree:
     """The file paths of a folder or archive, and the bundle layout that they follow, if any."""
 
     def __init__(

@@ -4,7 +4,7 @@ from collections.abc import Collection
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.base.words import agree, format_count, join_names
+from kschedx.base.words import format_count, inflect, join_names
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.node import Node
@@ -33,7 +33,7 @@ def missing_nodes(snapshot: Snapshot) -> str:
     missing = sorted({pod.spec.node_name for pod in lost if not pod.terminal})
     if not missing:
         return ""
-    counted = f"{format_count(len(missing), 'node')} that {agree(len(missing), 'was', 'were')}"
+    counted = f"{format_count(len(missing), 'node')} that {inflect(len(missing), 'was', 'were')}"
     return f"pods run on {counted} not read ({join_names(missing)})"
 
 

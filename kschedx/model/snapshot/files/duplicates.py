@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator
 from posixpath import dirname
 from typing import NamedTuple
 
-from kschedx.base.words import agree, few_names, printable
+from kschedx.base.words import inflect, join_few_names, printable
 from kschedx.model.snapshot.files.manifest import Manifest
 from kschedx.model.snapshot.snapshot import Source
 
@@ -28,6 +28,6 @@ def describe_replaced(duplicates: Iterable[Duplicate]) -> Iterator[tuple[Source,
     for (file, later_file), replaced in by_files.items():
         names = [f"{manifest.kind} {manifest.item.name}" for manifest in replaced]
         place = "a later document" if later_file == file else later_file
-        them = agree(len(names), "it", "them")
-        why = f"{place} defines {few_names(names)} too, and replaces {them}"
+        them = inflect(len(names), "it", "them")
+        why = f"{place} defines {join_few_names(names)} too, and replaces {them}"
         yield replaced[0].source, printable(why)

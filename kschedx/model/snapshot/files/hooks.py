@@ -18,7 +18,7 @@ from kschedx.model.ecosystem.deploy_tools import (
     UNKNOWN,
     DeployTool,
 )
-from kschedx.model.ecosystem.tool_options import ARGO_CD_WAVE, HELM_HOOK, Option
+from kschedx.model.ecosystem.tool_options import ARGO_CD_WAVE, HELM_HOOK, ToolOption
 
 SYNC_WAVE: Final = ARGO_CD_WAVE.key
 _BEFORE: Final = frozenset({"pre-install", "pre-upgrade", "PreSync"})
@@ -75,7 +75,7 @@ class HookRules(Record):
         option = self._annotation(item)
         return tuple(option.words(item.metadata)) if option else ()
 
-    def _annotation(self, item: Object) -> Option | None:
+    def _annotation(self, item: Object) -> ToolOption | None:
         options = (each.events for each in self.deploy_tool.hooks)
         return next((each for each in options if each.key in item.metadata.annotations), None)
 

@@ -25,7 +25,7 @@ memory. Real objects use more bytes per value, so they reach the byte limit firs
 """
 
 
-class Limit:
+class ByteBudget:
     """The budget of bytes that may be read from one file, folder or archive."""
 
     def __init__(self, max_bytes: int = DEFAULT_MAX_BYTES) -> None:

@@ -11,7 +11,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
 from kschedx.model.snapshot.admission.admit import with_admission
 from kschedx.model.snapshot.admission.defaults import with_defaults
-from kschedx.model.snapshot.files.limits import DEFAULT_MAX_BYTES, Limit
+from kschedx.model.snapshot.files.limits import DEFAULT_MAX_BYTES, ByteBudget
 from kschedx.model.snapshot.files.sources import Document, OnRead, documents
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -50,7 +50,7 @@ def read_files(  # noqa: PLR0913 - each is an option
     builder.reads_dumps, builder.keeps_unread = added_to is None, keeps_unread
     reader = Reader(builder, added_to or namespace or DEFAULT_NAMESPACE, max_bytes)
     for source in sources:
-        builder.table_limit = Limit(max_bytes)
+        builder.table_limit = ByteBudget(max_bytes)
         if isinstance(source, Document):
             reader.read(source)
         elif not read_long_file(source, max_bytes, builder):

@@ -12,7 +12,7 @@ from kschedx.model.api.quantity import show_bytes
 from kschedx.model.snapshot.files.builder import SnapshotBuilder
 from kschedx.model.snapshot.files.decode import read_document
 from kschedx.model.snapshot.files.fences import DATA, inside_only_fence
-from kschedx.model.snapshot.files.limits import Limit
+from kschedx.model.snapshot.files.limits import ByteBudget
 from kschedx.model.snapshot.files.sources import Document
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -75,7 +75,7 @@ class Reader:
             most = (
                 show_bytes(limit // _BYTES_SHARE) if is_long else f"{limit // _LINES_SHARE:,} lines"
             )
-            raise Limit(limit).too_large(document.name, needed, f"for pasted text is {most}")
+            raise ByteBudget(limit).too_large(document.name, needed, f"for pasted text is {most}")
         self._texts = self._texts or Collection(self._builder, self._namespace)
         return self._texts.read(document, partial(read_document, builder=self._builder))
 

@@ -37,7 +37,7 @@ from kschedx.model.snapshot.snapshot import (
     VERSION,
     Snapshot,
 )
-from kschedx.model.snapshot.texts import Text
+from kschedx.model.snapshot.texts import TextCategory
 
 LARGE_PODS: Final = 10_000
 """Number of pods above which a snapshot is saved in the compact table format."""
@@ -133,7 +133,7 @@ def with_short_digests(snapshot: Snapshot) -> Snapshot:
         used.add(image)
         return image
 
-    note_images = Rewriter({Text.IMAGE: note})
+    note_images = Rewriter({TextCategory.IMAGE: note})
     for kind, items in snapshot.objects.items():
         for item in items.values() if kind is not Node else ():
             note_images(item)
@@ -145,7 +145,7 @@ def with_short_digests(snapshot: Snapshot) -> Snapshot:
     def shorten(name: str) -> str:
         return name if name in used or meanings[short[name]] > 1 else short[name]
 
-    return snapshot.with_objects(map(Rewriter({Text.IMAGE: shorten}), nodes))
+    return snapshot.with_objects(map(Rewriter({TextCategory.IMAGE: shorten}), nodes))
 
 
 def write(parts: Iterable[bytes], path: Path) -> int:

@@ -17,7 +17,7 @@ from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
 from kschedx.model.snapshot.files import archives, bundles
-from kschedx.model.snapshot.files.limits import DEFAULT_MAX_BYTES, Limit
+from kschedx.model.snapshot.files.limits import DEFAULT_MAX_BYTES, ByteBudget
 
 STDIN: Final = "-"
 STDIN_NAME: Final = "standard input"
@@ -78,7 +78,7 @@ def documents(
     `max_bytes` limits its unpacked size. With `manifests`, all files are read even if the folders
     look like a support bundle. Raises KschedxError if something cannot be read.
     """
-    limit = Limit(max_bytes)
+    limit = ByteBudget(max_bytes)
     if not source:  # an unset shell variable: Path("") would be the current folder
         raise UsageError(
             "empty-file-name", "a file name is empty", hint="use . for the current folder"
@@ -95,7 +95,7 @@ def documents(
 
 
 def _documents_in(
-    content: bytes, name: str, limit: Limit, *, manifests: bool
+    content: bytes, name: str, limit: ByteBudget, *, manifests: bool
 ) -> Iterator[Document]:
     """Yield the content as one document. For an archive, yield one document per file."""
     if manifests and is_encrypted(content):
@@ -105,7 +105,7 @@ def _documents_in(
         yield Document(name, _text(content, name, limit))
         return
     files = archives.files_in_archive(content, name, limit)
-    tree = bundles.Tree(
+    tree = bundles.BundleTree(
         files, lambda path: files[path][: bundles.START_BYTES], bundle=not manifests
     )
     relevant = tree.relevant()
@@ -120,7 +120,7 @@ def _documents_in(
         yield _in_tree(tree, path, f"{name}/{path}", text)
 
 
-def _in_tree(tree: bundles.Tree, path: str, name: str, text: bytes) -> Document:
+def _in_tree(tree: bundles.BundleTree, path: str, name: str, text: bytes) -> Document:
     content, listed = tree.content(path, text), tree.listed(path, text)
     return Document(name, content, discovered=True, place=tree.place(path), listed=listed)
 
@@ -135,7 +135,7 @@ def _start_of(path: Path) -> bytes:
 
 
 def _documents_below(
-    folder: Path, limit: Limit, is_excluded: IsExcluded, *, manifests: bool
+    folder: Path, limit: ByteBudget, is_excluded: IsExcluded, *, manifests: bool
 ) -> Iterator[Document]:
     """Yield the JSON and YAML files below a folder, skipping hidden folders."""
     files: dict[str, Path] = {}
@@ -151,7 +151,7 @@ def _documents_below(
         raise KschedxError(
             "empty-folder", f"{folder}: {'it is excluded' if is_excluded(folder) else problem}"
         )
-    tree = bundles.Tree(files, lambda path: _start_of(files[path]), bundle=not manifests)
+    tree = bundles.BundleTree(files, lambda path: _start_of(files[path]), bundle=not manifests)
     root = repository_around(folder.resolve()) if manifests else None
     for relative in tree.relevant():
         path = files[relative]
@@ -225,7 +225,7 @@ def _unreadable(error: OSError, name: str) -> KschedxError:
     return KschedxError("unreadable-file", f"{name}: cannot be read: {reason}")
 
 
-def _read(path: Path, limit: Limit, *, discovered: bool = False) -> bytes:
+def _read(path: Path, limit: ByteBudget, *, discovered: bool = False) -> bytes:
     """Read a file.
 
     A pipe may never end, so it is read only if the user named it explicitly.
@@ -250,14 +250,14 @@ def _is_terminal(path: Path) -> bool:
         return stream.isatty()
 
 
-def _read_stdin(limit: Limit) -> bytes:
+def _read_stdin(limit: ByteBudget) -> bytes:
     try:
         return limit.read(sys.stdin.buffer, STDIN_NAME)
     except OSError as error:
         raise _unreadable(error, STDIN_NAME) from error
 
 
-def _text(content: bytes, name: str, limit: Limit) -> bytes:
+def _text(content: bytes, name: str, limit: ByteBudget) -> bytes:
     """Decompress the content and convert it to UTF-8. Raises KschedxError if it is broken."""
     if content.startswith(archives.GZIP_MAGIC):
         content = _gunzip(content, name, limit)
@@ -298,7 +298,7 @@ def _utf_16(start: bytes) -> str | None:
     return None
 
 
-def _gunzip(content: bytes, name: str, limit: Limit) -> bytes:
+def _gunzip(content: bytes, name: str, limit: ByteBudget) -> bytes:
     try:
         with gzip.GzipFile(fileobj=io.BytesIO(content)) as stream:
             return limit.read(stream, name)

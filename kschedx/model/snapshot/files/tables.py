@@ -19,7 +19,7 @@ from kschedx.base.words import printable
 from kschedx.model.api.meta import Object, Struct
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
-from kschedx.model.snapshot.files.limits import BYTES_PER_VALUE, Limit
+from kschedx.model.snapshot.files.limits import BYTES_PER_VALUE, ByteBudget
 from kschedx.model.snapshot.kinds import BY_TYPE, Kind
 
 GROUP: Final = "kschedx.io/"
@@ -112,7 +112,7 @@ def _is_object(cls: Any) -> bool:
 
 
 def decode_table(
-    kind: Kind, table: msgspec.Raw | dict[str, Any], limit: Limit, file: str
+    kind: Kind, table: msgspec.Raw | dict[str, Any], limit: ByteBudget, file: str
 ) -> list[Object]:
     """Decode a table into objects. Raises KschedxError if it is invalid or exceeds the limit."""
     try:
@@ -138,7 +138,7 @@ class _Reader:
     objects.
     """
 
-    def __init__(self, limit: Limit, file: str, max_rows: int) -> None:
+    def __init__(self, limit: ByteBudget, file: str, max_rows: int) -> None:
         self._max_rows = max_rows
         self._limit = limit
         self._file = file

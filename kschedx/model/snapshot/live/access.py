@@ -11,13 +11,13 @@ from typing import Final
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.model.api.meta import DEFAULT_NAMESPACE
-from kschedx.model.snapshot.live.client import Cluster
+from kschedx.model.snapshot.live.client import ClusterConnection
 from kschedx.model.snapshot.live.credentials import Login
 from kschedx.model.snapshot.live.kubeconfig import (
+    ClusterEntry,
     Kubeconfig,
     Overrides,
     ResolvedContext,
-    Server,
     User,
     find_kubeconfig,
 )
@@ -35,7 +35,7 @@ class ClusterOptions(Record):
     overrides: Overrides = Overrides()
 
 
-class Access:
+class ClusterAccess:
     """The chosen cluster and its credentials, reused for all connections of one command."""
 
     def __init__(self, options: ClusterOptions) -> None:
@@ -47,12 +47,12 @@ class Access:
         """The cluster that kubectl would use. Raises KschedxError if there is none."""
         return _target(self._options)
 
-    def connect(self) -> Cluster:
+    def connect(self) -> ClusterConnection:
         """Connect to the cluster. Raises KschedxError without a cluster or usable credentials."""
         if self._login is not None:
             self._follow_kubeconfig()
         self._login = self._login or Login(self.target)
-        return Cluster(self.target, self._login, self._options.request_seconds)
+        return ClusterConnection(self.target, self._login, self._options.request_seconds)
 
     def _follow_kubeconfig(self) -> None:
         """Reload the context's credentials from the kubeconfig.
@@ -129,7 +129,7 @@ def _own_cluster() -> ResolvedContext:
     return ResolvedContext(
         "",
         _own_namespace(),
-        Server(server=_own_server(), certificate_authority=str(_SERVICE_ACCOUNT / "ca.crt")),
+        ClusterEntry(server=_own_server(), certificate_authority=str(_SERVICE_ACCOUNT / "ca.crt")),
         User(token_file=str(_SERVICE_ACCOUNT / "token")),
         shown="this pod's cluster",
     )

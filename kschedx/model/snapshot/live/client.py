@@ -1,7 +1,7 @@
 """The connection to a live cluster: TLS, proxies, and error messages that contain no secrets.
 
 The official client makes the connections; it loads slowly, so it is imported when one is needed.
-Every request but GET goes through `Cluster.dry_run`, and so changes nothing.
+Every request but GET goes through `ClusterConnection.dry_run`, and so changes nothing.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
 from kschedx.model.snapshot.files.parts import PART_BYTES
 from kschedx.model.snapshot.live.credentials import Login
-from kschedx.model.snapshot.live.kubeconfig import ResolvedContext, Server
+from kschedx.model.snapshot.live.kubeconfig import ClusterEntry, ResolvedContext
 from kschedx.model.snapshot.live.proxies import PORTS, proxy_for
 
 if TYPE_CHECKING:
@@ -75,7 +75,7 @@ class NoAnswerError(Exception):
         self.timed_out = timed_out
 
 
-class Cluster:
+class ClusterConnection:
     """A connection to an API server. It holds credentials: never print its fields."""
 
     def __init__(
@@ -408,7 +408,7 @@ def _load_client_certificate(context: ssl.SSLContext, file: Path) -> None:
         context.load_cert_chain(file, password=str)
 
 
-def _context_with_cas(server: Server) -> ssl.SSLContext:
+def _context_with_cas(server: ClusterEntry) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # as in Go, the CA need not be a root
     if server.insecure_skip_tls_verify:

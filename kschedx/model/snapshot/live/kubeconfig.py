@@ -95,7 +95,7 @@ class Extension(Struct, frozen=True):
     extension: Any = None
 
 
-class Server(Struct, frozen=True, rename="kebab"):
+class ClusterEntry(Struct, frozen=True, rename="kebab"):
     """The `cluster` entry of a kubeconfig, with the API server's address and TLS settings."""
 
     server: str = ""
@@ -129,7 +129,7 @@ class _Context(Struct, frozen=True):
 
 class _NamedServer(Struct, frozen=True):
     name: str = ""
-    cluster: Server = Server()
+    cluster: ClusterEntry = ClusterEntry()
 
 
 class _NamedUser(Struct, frozen=True):
@@ -154,7 +154,7 @@ class ResolvedContext(Record):
 
     context: str
     namespace: str
-    server: Server
+    server: ClusterEntry
     user: User
     shown: str
     """Name of the cluster in messages, such as "context prod"."""
@@ -169,7 +169,7 @@ class Overrides(Record):
 
     cluster: str = ""
     user_name: str = ""
-    server: Server = Server()
+    server: ClusterEntry = ClusterEntry()
     user: User = User()
     kuberc: str = ""
 
@@ -249,7 +249,7 @@ class Kubeconfig:
             ResolvedContext(
                 name,
                 found.namespace or default_namespace,
-                self._servers.get(cluster, Server()),
+                self._servers.get(cluster, ClusterEntry()),
                 self._users.get(user, User()) if user else User(),
                 "the cluster of --server" if overrides.server.server else shown,
                 () if overrides.server.server else entries[: 2 if overrides.cluster else 3],

@@ -51,7 +51,12 @@ from kschedx.model.snapshot.files.sources import Document
 from kschedx.model.snapshot.kept_originals import KeptOriginals
 from kschedx.model.snapshot.kinds import Kind
 from kschedx.model.snapshot.live import discovery
-from kschedx.model.snapshot.live.client import CONNECTIONS, Cluster, HttpResponse, NoAnswerError
+from kschedx.model.snapshot.live.client import (
+    CONNECTIONS,
+    ClusterConnection,
+    HttpResponse,
+    NoAnswerError,
+)
 from kschedx.model.snapshot.managed_fields import SUMMARIES
 from kschedx.model.snapshot.other_objects import reduced
 from kschedx.model.snapshot.snapshot import key_of
@@ -178,7 +183,12 @@ class _ExpiredError(Exception):
 
 
 def read_names(
-    cluster: Cluster, kind: Kind, seconds: float, *, pending: bool = False, namespace: str = ""
+    cluster: ClusterConnection,
+    kind: Kind,
+    seconds: float,
+    *,
+    pending: bool = False,
+    namespace: str = "",
 ) -> Names:
     """List the namespaces and names of all objects of a kind, fetching only their metadata.
 

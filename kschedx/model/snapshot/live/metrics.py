@@ -20,7 +20,7 @@ from kschedx.base.errors import KschedxError
 from kschedx.model.api.meta import Struct
 from kschedx.model.api.metrics import PodMetrics
 from kschedx.model.snapshot.kinds import BY_TYPE
-from kschedx.model.snapshot.live.client import Cluster, NoAnswerError
+from kschedx.model.snapshot.live.client import ClusterConnection, NoAnswerError
 from kschedx.model.snapshot.live.threads import in_parallel
 
 MAX_SECONDS: Final = 2.0
@@ -58,7 +58,7 @@ class _NoMetricsError(Exception):
 
 
 def read_metrics(
-    connect: Callable[[], Cluster], queries: Sequence[MetricsQuery]
+    connect: Callable[[], ClusterConnection], queries: Sequence[MetricsQuery]
 ) -> list[PodMetrics] | None:
     """Return the metrics of all queries; None if any of them fails or is late.
 
@@ -84,7 +84,9 @@ def read_metrics(
     return list(chain.from_iterable(lists)) if lists else None
 
 
-def _read_list(cluster: Cluster, deadline: float, query: MetricsQuery) -> list[PodMetrics]:
+def _read_list(
+    cluster: ClusterConnection, deadline: float, query: MetricsQuery
+) -> list[PodMetrics]:
     if (seconds := deadline - time.monotonic()) <= 0:
         raise _NoMetricsError
     answer = cluster.get(query.path, seconds=seconds)

@@ -27,7 +27,7 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.model.api.meta import Struct
 from kschedx.model.snapshot.files.yaml_values import documents
-from kschedx.model.snapshot.live.kubeconfig import ExecConfig, Server
+from kschedx.model.snapshot.live.kubeconfig import ClusterEntry, ExecConfig
 
 PLUGIN_SECONDS: Final = 60.0
 LOGIN_SECONDS: Final = 300.0
@@ -64,7 +64,7 @@ class _ExecCredential(Struct, frozen=True):
     status: ExecCredentialStatus = ExecCredentialStatus()
 
 
-def run_plugin(plugin: ExecConfig, server: Server) -> ExecCredentialStatus:
+def run_plugin(plugin: ExecConfig, server: ClusterEntry) -> ExecCredentialStatus:
     """Run a credentials plugin and return its token or certificate. Raises PluginError."""
     try:
         answer = _decode_output(_output(plugin, _request(plugin, server)))
@@ -90,7 +90,7 @@ def _decode_output(output: bytes) -> _ExecCredential:
     return _ExecCredential()
 
 
-def _request(plugin: ExecConfig, server: Server) -> str:
+def _request(plugin: ExecConfig, server: ClusterEntry) -> str:
     """Return the value of $KUBERNETES_EXEC_INFO for the plugin."""
     spec: dict[str, object] = {"interactive": _interactive(plugin)}
     if plugin.provide_cluster_info:

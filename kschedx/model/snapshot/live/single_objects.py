@@ -14,7 +14,7 @@ from kschedx.model.api.reply import Reply
 from kschedx.model.api.served_kinds import served_kinds
 from kschedx.model.snapshot.admission.requirements import keys_in
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.live.client import Cluster, HttpResponse, NoAnswerError
+from kschedx.model.snapshot.live.client import ClusterConnection, HttpResponse, NoAnswerError
 
 AT_A_TIME: Final = 10
 """The number of these requests that are sent in parallel."""
@@ -43,7 +43,7 @@ def core_kind(kind: str) -> ServedKind:
     return ServedKind("/api/v1", f"{kind.lower()}s", is_namespaced=True)
 
 
-def kinds_in(cluster: Cluster, api_version: str) -> dict[str, ServedKind] | None:
+def kinds_in(cluster: ClusterConnection, api_version: str) -> dict[str, ServedKind] | None:
     """Return the kinds of an API version; None if that is unknown, or another server has them.
 
     An aggregated API server may ignore dryRun. Subresources are left out.
@@ -66,7 +66,7 @@ def kinds_in(cluster: Cluster, api_version: str) -> dict[str, ServedKind] | None
     }
 
 
-def _is_local(cluster: Cluster, name: str, resources: list[dict[str, Any]]) -> bool:
+def _is_local(cluster: ClusterConnection, name: str, resources: list[dict[str, Any]]) -> bool:
     """Without the right to read APIServices, only a definition's storage hash shows it."""
     service = get(cluster, f"/apis/apiregistration.k8s.io/v1/apiservices/{name}")
     if service.succeeds:
@@ -74,13 +74,13 @@ def _is_local(cluster: Cluster, name: str, resources: list[dict[str, Any]]) -> b
     return all(each.get("storageVersionHash") for each in resources)
 
 
-def get(cluster: Cluster, path: str) -> Reply:
+def get(cluster: ClusterConnection, path: str) -> Reply:
     """Read one object. Raises KschedxError if the server is not trusted, or refuses the login."""
     return _reply(lambda: cluster.get(path))
 
 
 def send(
-    cluster: Cluster,
+    cluster: ClusterConnection,
     method: Literal["POST", "PUT", "PATCH"],
     path: str,
     body: tuple[str, Any],
@@ -91,7 +91,9 @@ def send(
     return _reply(lambda: cluster.dry_run(method, path, content, query))
 
 
-def read_keys(cluster: Cluster, kind: str, namespace: str, name: str) -> frozenset[str] | bool:
+def read_keys(
+    cluster: ClusterConnection, kind: str, namespace: str, name: str
+) -> frozenset[str] | bool:
     """Return the keys of a Secret or a ConfigMap; False if it is absent, True if it may exist."""
     path = core_kind(kind).path(namespace, name)
     reply = get(cluster, path) if path else Reply(0)

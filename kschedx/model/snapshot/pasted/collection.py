@@ -15,7 +15,7 @@ from typing import Final
 from kschedx.base.credentials import without_credentials
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
-from kschedx.base.words import few_names, format_count, join_names, printable, quoted
+from kschedx.base.words import format_count, join_few_names, join_names, printable, quoted
 from kschedx.model.api.event import Event, EventSource
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.metrics import PodMetrics
@@ -36,7 +36,7 @@ from kschedx.model.snapshot.pasted.layouts import GENERIC, LAYOUTS
 from kschedx.model.snapshot.pasted.lines import CUT
 from kschedx.model.snapshot.pasted.node_pods import NodeTables, Unknown, most_allocatable
 from kschedx.model.snapshot.pasted.scraps import Scrap
-from kschedx.model.snapshot.pasted.sections import before, put
+from kschedx.model.snapshot.pasted.sections import before, set_field
 from kschedx.model.snapshot.pasted.subjects import shows_pending
 from kschedx.model.snapshot.pasted.top import UseRow, metrics_of
 from kschedx.model.snapshot.snapshot import Snapshot, Source, key_of
@@ -161,7 +161,10 @@ class Collection:
                     lost[f"the event {row.reason}{name}"] = row
         for first, row in list(lost.items())[:1]:
             yield f"{first} says {quoted(without_credentials(row.message), 300)}"
-            yield f"to explain {few_names(list(lost))}, add kubectl describe of its object and pods"
+            yield (
+                f"to explain {join_few_names(list(lost))}, "
+                "add kubectl describe of its object and pods"
+            )
 
     def _now(self, drafts: Mapping[Key, Draft], events: inference.Events) -> datetime:
         """Return the one present of all ages: the latest time that any input proves."""
@@ -183,7 +186,7 @@ class Collection:
             if isinstance(metadata.get(name), int):
                 metadata[name] = before(now, metadata[name])
         if draft.kind == "Node" and unknown.ALLOCATABLE in draft.unknown:
-            put(value, unknown.ALLOCATABLE, most_allocatable(draft))
+            set_field(value, unknown.ALLOCATABLE, most_allocatable(draft))
         kind = kinds.find_kind(draft.kind)
         item: Object | None = None
         if kind is not None:
@@ -269,7 +272,7 @@ class Collection:
 
 def _damage(problem: str, objects: list[tuple[str, list[str]]]) -> str:
     """Say in one sentence which objects have this damage, and what is lost."""
-    labels = few_names(
+    labels = join_few_names(
         list(dict.fromkeys(label for _, its_labels in objects for label in its_labels))
     )
     lost = "more than the pods' states and events" if problem == FLAT else labels or "most of it"

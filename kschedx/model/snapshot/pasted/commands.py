@@ -20,7 +20,7 @@ _NAME: Final = re.compile(r"[a-z0-9](?:[a-z0-9.-]*[a-z0-9])?")
 _MAX_LENGTH: Final = 400
 
 
-class Command(NamedTuple):
+class PastedCommand(NamedTuple):
     """What a command asks for. A part that it does not name is empty."""
 
     namespace: str = ""
@@ -30,7 +30,7 @@ class Command(NamedTuple):
     """Whether it has nothing but a kind, and so asks for all objects of it."""
 
 
-def read_command(line: str) -> Command | None:
+def read_command(line: str) -> PastedCommand | None:
     """Read a line with `kubectl get`, `describe` or `events`; None if it has none of them."""
     if (match := _COMMAND.search(line[:_MAX_LENGTH])) is None:
         return None
@@ -40,7 +40,7 @@ def read_command(line: str) -> Command | None:
     kind, name = find_kind(word), names[0] if names[1:] == [""] else ""
     # In a sentence, any word may follow the kind.
     is_prose = match[0][0] == " " and line[: match.start()][-1:].isalpha() and name.isalpha()
-    return Command(
+    return PastedCommand(
         next(filter(_NAME.fullmatch, places), ""),
         kind.name if kind else "",
         name if kind and _NAME.fullmatch(name) and not is_prose else "",

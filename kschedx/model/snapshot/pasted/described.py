@@ -21,7 +21,7 @@ from kschedx.model.snapshot.pasted.layouts import (
     Layout,
 )
 from kschedx.model.snapshot.pasted.lines import CUT
-from kschedx.model.snapshot.pasted.sections import Raw, Row, Section, outline, put
+from kschedx.model.snapshot.pasted.sections import Raw, Section, SectionField, outline, set_field
 
 LOOSE: Final = " " * 99
 """The indentation of a line that had none and has no label, such as the rest of a broken line."""
@@ -112,7 +112,7 @@ class Draft(Record):
         for path in (*sorted(self.unknown - {""}), *(f"metadata.{time}" for time in times)):
             is_better = is_certain and path in self.unknown - other.unknown
             if is_better or self.get(path) is None:
-                put(self.value, path, other.get(path))
+                set_field(self.value, path, other.get(path))
         if is_certain:
             self.unknown.intersection_update(other.unknown)
 
@@ -233,9 +233,11 @@ def _fill(
             _read_row(draft, row, section, at, is_marked=cut_after.get(row.label))
 
 
-def _lost_rows(layout: Layout, found: list[Section], cut_after: dict[str, bool]) -> dict[Row, bool]:
+def _lost_rows(
+    layout: Layout, found: list[Section], cut_after: dict[str, bool]
+) -> dict[SectionField, bool]:
     """Return the rows that kubectl prints between a cut and the next section that is there."""
-    lost: dict[Row, bool] = {}
+    lost: dict[SectionField, bool] = {}
     places = {row.label: at for at, row in enumerate(layout.rows)}
     start, marks = 0, list[bool]()
     for label in (*(section.label for section in found), None) if cut_after else ():
@@ -247,7 +249,9 @@ def _lost_rows(layout: Layout, found: list[Section], cut_after: dict[str, bool])
     return lost
 
 
-def _read_row(draft: Draft, row: Row, section: Section, at: str, *, is_marked: bool | None) -> None:
+def _read_row(
+    draft: Draft, row: SectionField, section: Section, at: str, *, is_marked: bool | None
+) -> None:
     """Set the row's field. One that may be cut stays unknown, and has what stands before the cut.
 
     `is_marked` is None if the section is whole.

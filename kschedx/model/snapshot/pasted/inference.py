@@ -20,7 +20,7 @@ from kschedx.model.snapshot.files.builder import SnapshotBuilder
 from kschedx.model.snapshot.pasted.described import NO_EVENTS, RECENT, Draft, Key
 from kschedx.model.snapshot.pasted.events import FAILED_SCHEDULING, EventRow
 from kschedx.model.snapshot.pasted.layouts import CLAIM, USERS
-from kschedx.model.snapshot.pasted.sections import Raw, before, put
+from kschedx.model.snapshot.pasted.sections import Raw, before, set_field
 from kschedx.model.snapshot.pasted.subjects import (
     node_of,
     oldest_first,
@@ -188,7 +188,7 @@ def _complete_claim(draft: Draft, drafts: Drafts) -> None:
             for candidate in volumes
         ):
             owner = {"kind": "Pod", "name": pod.name, "uid": pod.uid, "controller": True}
-            put(draft.value, unknown.OWNERS, [owner])
+            set_field(draft.value, unknown.OWNERS, [owner])
 
 
 def _allow_for_old_kubectl(pods: Iterable[Draft]) -> None:
@@ -225,7 +225,7 @@ def _complete_templates(pods: Iterable[Draft], drafts: Drafts) -> None:
         start = ("spec.jobTemplate." if key.kind == "CronJob" else "") + "spec.template.spec."
         for name, value in spec.items():
             if start + name in drafts[key].unknown and name != "containers":
-                put(drafts[key].value, start + name, value)
+                set_field(drafts[key].value, start + name, value)
 
 
 def with_manifest(item: Object, lacks: Set[str], builder: SnapshotBuilder) -> Object:
@@ -306,4 +306,4 @@ def _pin_daemon_pods(pods: Iterable[Draft], nodes: Sequence[Draft]) -> None:
         free = [name for name in selected if (owner.namespace, owner.name, name) not in served]
         if len(free) == 1:
             term = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": free}]}
-            put(pod.value, f"{unknown.AFFINITY}.{_REQUIRED_NODES}", [term])
+            set_field(pod.value, f"{unknown.AFFINITY}.{_REQUIRED_NODES}", [term])

@@ -14,8 +14,8 @@ from kschedx.model.snapshot.pasted import pods, sections
 from kschedx.model.snapshot.pasted.lines import indentation
 from kschedx.model.snapshot.pasted.sections import (
     Raw,
-    Row,
     Section,
+    SectionField,
     fields,
     flag,
     line,
@@ -36,7 +36,7 @@ class Layout(NamedTuple):
     kind: str
     signs: tuple[str, ...]
     """Labels of which any one tells this kind from those later in `LAYOUTS`."""
-    rows: Sequence[Row]
+    rows: Sequence[SectionField]
     hidden: tuple[str, ...] = ()
     """The fields that kschedx reads and that are never printed, or only in part."""
 
@@ -137,83 +137,88 @@ def _limits(section: Section) -> list[Raw]:
     return list(found.values())
 
 
-def _replicas(pattern: str) -> Row:
-    return Row("Replicas", f"+{unknown.REPLICAS}", line(pattern), always=True)
+def _replicas(pattern: str) -> SectionField:
+    return SectionField("Replicas", f"+{unknown.REPLICAS}", line(pattern), always=True)
 
 
 _NODE_CONDITION: Final = sections.template(
     "{type:word} +{status:word} +{lastHeartbeatTime:date} +{lastTransitionTime:date}"
     "(?: *{reason:word})? *{message:text}"
 )
-_NAMESPACE: Final = Row("Namespace", "metadata.namespace")
-_CREATED: Final = Row("CreationTimestamp", "metadata.creationTimestamp", sections.time)
-_LABELS: Final = Row("Labels", unknown.LABELS, sections.labels, always=True)
-_ANNOTATIONS: Final = Row("Annotations", "metadata.annotations", _short_annotations)
+_NAMESPACE: Final = SectionField("Namespace", "metadata.namespace")
+_CREATED: Final = SectionField("CreationTimestamp", "metadata.creationTimestamp", sections.time)
+_LABELS: Final = SectionField("Labels", unknown.LABELS, sections.labels, always=True)
+_ANNOTATIONS: Final = SectionField("Annotations", "metadata.annotations", _short_annotations)
 _NAMED: Final = (_LABELS, _ANNOTATIONS)
 _ACCESS: Final = (
-    Row("Access Modes", "spec.accessModes", sections.modes),
-    Row("VolumeMode", "spec.volumeMode"),
+    SectionField("Access Modes", "spec.accessModes", sections.modes),
+    SectionField("VolumeMode", "spec.volumeMode"),
 )
-_FINALIZERS: Final = Row("Finalizers", "metadata.finalizers", sections.listed)
-_OWNER: Final = Row("Controlled By", unknown.OWNERS, pods.owners)
-_PHASE: Final = Row("Status", f"+{unknown.PHASE}", pods.phase, always=True)
-_SELECTOR: Final = Row("Selector", "spec.selector", sections.selector)
-_CONDITIONS: Final = Row("Conditions", "status.conditions", pods.conditions)
-_TEMPLATE: Final = Row("Pod Template", "spec.template", lambda _: None, always=True)
+_FINALIZERS: Final = SectionField("Finalizers", "metadata.finalizers", sections.listed)
+_OWNER: Final = SectionField("Controlled By", unknown.OWNERS, pods.owners)
+_PHASE: Final = SectionField("Status", f"+{unknown.PHASE}", pods.phase, always=True)
+_SELECTOR: Final = SectionField("Selector", "spec.selector", sections.selector)
+_CONDITIONS: Final = SectionField("Conditions", "status.conditions", pods.conditions)
+_TEMPLATE: Final = SectionField("Pod Template", "spec.template", lambda _: None, always=True)
 _WORKLOAD: Final = (_NAMESPACE, _CREATED, _SELECTOR, _LABELS, _ANNOTATIONS, _OWNER)
 _SPEC: Final = (
-    Row("Init Containers", unknown.INIT_CONTAINERS, pods.containers),
-    Row("Containers", unknown.CONTAINERS, pods.containers, always=True),
-    Row("Volumes", unknown.VOLUMES, pods.volumes, always=True),
-    Row("Node-Selectors", unknown.NODE_SELECTOR, sections.labels, always=True),
-    Row("Tolerations", unknown.TOLERATIONS, pods.tolerations, always=True),
-    Row("Topology Spread Constraints", unknown.SPREAD, pods.spread_constraints),
+    SectionField("Init Containers", unknown.INIT_CONTAINERS, pods.containers),
+    SectionField("Containers", unknown.CONTAINERS, pods.containers, always=True),
+    SectionField("Volumes", unknown.VOLUMES, pods.volumes, always=True),
+    SectionField("Node-Selectors", unknown.NODE_SELECTOR, sections.labels, always=True),
+    SectionField("Tolerations", unknown.TOLERATIONS, pods.tolerations, always=True),
+    SectionField("Topology Spread Constraints", unknown.SPREAD, pods.spread_constraints),
 )
-_CLASS: Final = Row("Priority Class Name", "spec.priorityClassName")
+_CLASS: Final = SectionField("Priority Class Name", "spec.priorityClassName")
 TEMPLATE: Final = Layout("", (), (*_NAMED, *_SPEC, _CLASS), unknown.NOT_IN_TEMPLATE)
 """The layout of the lines below "Pod Template"."""
 
 _OWNERS: Final = sections.series(
-    Row("API Version", "apiVersion"),
-    Row("Controller", "controller", flag),
-    Row("Kind", "kind"),
-    Row("Name", "name"),
+    SectionField("API Version", "apiVersion"),
+    SectionField("Controller", "controller", flag),
+    SectionField("Kind", "kind"),
+    SectionField("Name", "name"),
 )
 _METADATA: Final = fields(
-    Row("Creation Timestamp", "creationTimestamp"),
-    Row("Deletion Timestamp", "deletionTimestamp"),
-    Row("Finalizers", "finalizers", lambda section: section.items),
-    Row("Generation", "generation", number),
-    Row("Owner References", "ownerReferences", _OWNERS),
+    SectionField("Creation Timestamp", "creationTimestamp"),
+    SectionField("Deletion Timestamp", "deletionTimestamp"),
+    SectionField("Finalizers", "finalizers", lambda section: section.items),
+    SectionField("Generation", "generation", number),
+    SectionField("Owner References", "ownerReferences", _OWNERS),
 )
 _CUSTOM_CONDITIONS: Final = sections.series(
-    Row("Last Transition Time", "lastTransitionTime", text),
-    *(Row(label, label.lower(), text) for label in ("Message", "Reason", "Status", "Type")),
+    SectionField("Last Transition Time", "lastTransitionTime", text),
+    *(
+        SectionField(label, label.lower(), text)
+        for label in ("Message", "Reason", "Status", "Type")
+    ),
 )
 _STATUS: Final = fields(
-    Row("Conditions", "conditions", _CUSTOM_CONDITIONS),
-    Row("Observed Generation", "observedGeneration", number),
-    Row("Phase", "phase", text),
+    SectionField("Conditions", "conditions", _CUSTOM_CONDITIONS),
+    SectionField("Observed Generation", "observedGeneration", number),
+    SectionField("Phase", "phase", text),
 )
 _GENERIC: Final = (
     _NAMESPACE,
-    Row("API Version", "apiVersion"),
-    Row("Kind", "kind"),
-    Row("Metadata", "metadata", _METADATA),
+    SectionField("API Version", "apiVersion"),
+    SectionField("Kind", "kind"),
+    SectionField("Metadata", "metadata", _METADATA),
 )
 _CSI_DRIVER: Final = fields(
-    Row("Attach Required", "attachRequired", flag),
-    Row("Prevent Pod Scheduling If Missing", "preventPodSchedulingIfMissing", flag),
-    Row("Storage Capacity", "storageCapacity", flag),
+    SectionField("Attach Required", "attachRequired", flag),
+    SectionField("Prevent Pod Scheduling If Missing", "preventPodSchedulingIfMissing", flag),
+    SectionField("Storage Capacity", "storageCapacity", flag),
 )
 _STORAGE_CAPACITY: Final = (
-    Row("Capacity", "capacity", sections.amount),
-    Row("Maximum Volume Size", "maximumVolumeSize", sections.amount),
-    Row("Node Topology", "nodeTopology", _topology),
-    Row("Storage Class Name", "storageClassName", always=True),
+    SectionField("Capacity", "capacity", sections.amount),
+    SectionField("Maximum Volume Size", "maximumVolumeSize", sections.amount),
+    SectionField("Node Topology", "nodeTopology", _topology),
+    SectionField("Storage Class Name", "storageClassName", always=True),
 )
 GENERIC: Final = {
-    "CSIDriver": Layout("CSIDriver", (), (*_GENERIC[1:], Row("Spec", "spec", _CSI_DRIVER))),
+    "CSIDriver": Layout(
+        "CSIDriver", (), (*_GENERIC[1:], SectionField("Spec", "spec", _CSI_DRIVER))
+    ),
     "CSIStorageCapacity": Layout("CSIStorageCapacity", (), (*_GENERIC, *_STORAGE_CAPACITY)),
 }
 """The kinds of Kubernetes that kubectl prints like custom resources, with a line "Kind"."""
@@ -221,16 +226,20 @@ GENERIC: Final = {
 _NODE: Final = (
     *_NAMED,
     _CREATED,
-    Row("Taints", unknown.TAINTS, sections.lines("{key}(?:=(?:{value})?)?:{effect}"), always=True),
-    Row("Unschedulable", "spec.unschedulable", flag),
-    Row("Lease", "", fields(Row("RenewTime", "renewed", sections.time))),
-    Row("Conditions", "status.conditions", _node_conditions),
-    Row("Capacity", "status.capacity", sections.quantities),
-    Row("Allocatable", unknown.ALLOCATABLE, sections.quantities, always=True),
-    Row("System Info", "status.nodeInfo", fields(Row("Kubelet Version", "kubeletVersion"))),
-    Row("ProviderID", "spec.providerID"),
-    Row("Non-terminated Pods", unknown.NODE_PODS, _node_pods, always=True),
-    Row("Allocated resources", ALLOCATED, _allocated),
+    SectionField(
+        "Taints", unknown.TAINTS, sections.lines("{key}(?:=(?:{value})?)?:{effect}"), always=True
+    ),
+    SectionField("Unschedulable", "spec.unschedulable", flag),
+    SectionField("Lease", "", fields(SectionField("RenewTime", "renewed", sections.time))),
+    SectionField("Conditions", "status.conditions", _node_conditions),
+    SectionField("Capacity", "status.capacity", sections.quantities),
+    SectionField("Allocatable", unknown.ALLOCATABLE, sections.quantities, always=True),
+    SectionField(
+        "System Info", "status.nodeInfo", fields(SectionField("Kubelet Version", "kubeletVersion"))
+    ),
+    SectionField("ProviderID", "spec.providerID"),
+    SectionField("Non-terminated Pods", unknown.NODE_PODS, _node_pods, always=True),
+    SectionField("Allocated resources", ALLOCATED, _allocated),
 )
 _SURGE: Final = line("{maxUnavailable:share} max unavailable, {maxSurge:share} max surge")
 _DEPLOYMENT: Final = (
@@ -239,51 +248,55 @@ _DEPLOYMENT: Final = (
         r"{spec.replicas:number} desired \| {status.updatedReplicas:number} updated \| "
         r"{status.replicas:number} total \| {status.availableReplicas:number} available.*"
     ),
-    Row("StrategyType", "spec.strategy.type", always=True),
-    Row("MinReadySeconds", "spec.minReadySeconds", number),
-    Row("RollingUpdateStrategy", "spec.strategy.rollingUpdate", _SURGE),
+    SectionField("StrategyType", "spec.strategy.type", always=True),
+    SectionField("MinReadySeconds", "spec.minReadySeconds", number),
+    SectionField("RollingUpdateStrategy", "spec.strategy.rollingUpdate", _SURGE),
     _TEMPLATE,
     _CONDITIONS,
 )
 _CLAIM_TEMPLATES: Final = sections.series(
-    Row("Name", "metadata.name"),
-    Row("StorageClass", "spec.storageClassName"),
-    Row("Capacity", "spec.resources.requests.storage", sections.amount),
+    SectionField("Name", "metadata.name"),
+    SectionField("StorageClass", "spec.storageClassName"),
+    SectionField("Capacity", "spec.resources.requests.storage", sections.amount),
     _ACCESS[0],
 )
 _STATEFUL_SET: Final = (
     *_WORKLOAD,
-    Row("Pod Management Policy", "spec.podManagementPolicy", always=True),
+    SectionField("Pod Management Policy", "spec.podManagementPolicy", always=True),
     _replicas(r"{spec.replicas:number} desired \| {status.replicas:number} total"),
-    Row("Update Strategy", "spec.updateStrategy", _update_strategy),
+    SectionField("Update Strategy", "spec.updateStrategy", _update_strategy),
     _TEMPLATE,
-    Row("Volume Claims", "spec.volumeClaimTemplates", _CLAIM_TEMPLATES, always=True),
+    SectionField("Volume Claims", "spec.volumeClaimTemplates", _CLAIM_TEMPLATES, always=True),
 )
 _DAEMON_SET: Final = (
     *_WORKLOAD,
-    Row("Node-Selector", "spec.template.spec.nodeSelector", sections.labels),
-    Row("Desired Number of Nodes Scheduled", "status.desiredNumberScheduled", number),
-    Row("Current Number of Nodes Scheduled", "status.currentNumberScheduled", number),
-    Row("Number of Nodes Scheduled with Up-to-date Pods", "status.updatedNumberScheduled", number),
-    Row("Number of Nodes Scheduled with Available Pods", "status.numberAvailable", number),
+    SectionField("Node-Selector", "spec.template.spec.nodeSelector", sections.labels),
+    SectionField("Desired Number of Nodes Scheduled", "status.desiredNumberScheduled", number),
+    SectionField("Current Number of Nodes Scheduled", "status.currentNumberScheduled", number),
+    SectionField(
+        "Number of Nodes Scheduled with Up-to-date Pods", "status.updatedNumberScheduled", number
+    ),
+    SectionField("Number of Nodes Scheduled with Available Pods", "status.numberAvailable", number),
     _TEMPLATE,
 )
 _CRON_JOB: Final = (
     _NAMESPACE,
     *_NAMED,
-    Row("Concurrency Policy", "spec.concurrencyPolicy"),
-    Row("Suspend", "spec.suspend", flag),
+    SectionField("Concurrency Policy", "spec.concurrencyPolicy"),
+    SectionField("Suspend", "spec.suspend", flag),
     _TEMPLATE._replace(path="spec.jobTemplate.spec.template"),
 )
 _JOB_PODS: Final = line("{active:number} .*/ {succeeded:number} Succeeded / {failed:number} Failed")
 _JOB: Final = (
     *_WORKLOAD,
-    Row("Parallelism", "spec.parallelism", number),
-    Row("Completions", "spec.completions", number),
-    Row("Suspend", "spec.suspend", flag, always=True),
-    Row("Start Time", "metadata.creationTimestamp", sections.time),
-    Row("Completed At", "status.conditions", lambda _: [{"type": "Complete", "status": "True"}]),
-    Row("Pods Statuses", "status", _JOB_PODS),
+    SectionField("Parallelism", "spec.parallelism", number),
+    SectionField("Completions", "spec.completions", number),
+    SectionField("Suspend", "spec.suspend", flag, always=True),
+    SectionField("Start Time", "metadata.creationTimestamp", sections.time),
+    SectionField(
+        "Completed At", "status.conditions", lambda _: [{"type": "Complete", "status": "True"}]
+    ),
+    SectionField("Pods Statuses", "status", _JOB_PODS),
     _TEMPLATE,
 )
 _REPLICA_SET: Final = (
@@ -293,97 +306,105 @@ _REPLICA_SET: Final = (
     _CONDITIONS,
 )
 _AFFINITY: Final = fields(
-    Row("Required Terms", "required.nodeSelectorTerms", _terms("matchExpressions"))
+    SectionField("Required Terms", "required.nodeSelectorTerms", _terms("matchExpressions"))
 )
 _VOLUME: Final = (
     *_NAMED,
     _FINALIZERS,
-    Row("StorageClass", "spec.storageClassName"),
+    SectionField("StorageClass", "spec.storageClassName"),
     _PHASE,
-    Row("Claim", "spec.claimRef", line("(?:{namespace:name}/{name:name})?")),
-    Row("Reclaim Policy", "spec.persistentVolumeReclaimPolicy"),
+    SectionField("Claim", "spec.claimRef", line("(?:{namespace:name}/{name:name})?")),
+    SectionField("Reclaim Policy", "spec.persistentVolumeReclaimPolicy"),
     *_ACCESS,
-    Row("Capacity", "spec.capacity.storage", sections.amount),
-    Row(
+    SectionField("Capacity", "spec.capacity.storage", sections.amount),
+    SectionField(
         "Node Affinity",
         unknown.VOLUME_NODES,
         lambda section: _AFFINITY(section) or None,
         always=True,
     ),
-    Row("Source", "spec", pods.volume_source),
+    SectionField("Source", "spec", pods.volume_source),
 )
 _CLAIM: Final = (
     _NAMESPACE,
-    Row("StorageClass", unknown.CLAIM_CLASS, always=True),
+    SectionField("StorageClass", unknown.CLAIM_CLASS, always=True),
     _PHASE,
-    Row("Volume", "spec.volumeName", always=True),
+    SectionField("Volume", "spec.volumeName", always=True),
     *_NAMED,
     _FINALIZERS,
-    Row("Capacity", "status.capacity.storage", sections.amount),
+    SectionField("Capacity", "status.capacity.storage", sections.amount),
     *_ACCESS,
-    Row("DataSource", "spec.dataSource", fields(Row("Kind", "kind"), Row("Name", "name"))),
-    *(Row(label, USERS, pods.names) for label in ("Used By", "Mounted By")),
+    SectionField(
+        "DataSource",
+        "spec.dataSource",
+        fields(SectionField("Kind", "kind"), SectionField("Name", "name")),
+    ),
+    *(SectionField(label, USERS, pods.names) for label in ("Used By", "Mounted By")),
 )
 _STORAGE_CLASS: Final = (
-    Row("Annotations", "metadata.annotations", _default_class),
-    Row("Provisioner", "provisioner", always=True),
-    Row("ReclaimPolicy", "reclaimPolicy"),
-    Row("VolumeBindingMode", "volumeBindingMode", always=True),
-    Row("AllowedTopologies", "allowedTopologies", _terms("matchLabelExpressions")),
+    SectionField("Annotations", "metadata.annotations", _default_class),
+    SectionField("Provisioner", "provisioner", always=True),
+    SectionField("ReclaimPolicy", "reclaimPolicy"),
+    SectionField("VolumeBindingMode", "volumeBindingMode", always=True),
+    SectionField("AllowedTopologies", "allowedTopologies", _terms("matchLabelExpressions")),
 )
 _PRIORITY_CLASS: Final = (
-    Row("Value", "value", number, always=True),
-    Row("GlobalDefault", "globalDefault", flag),
-    Row("PreemptionPolicy", "preemptionPolicy"),
+    SectionField("Value", "value", number, always=True),
+    SectionField("GlobalDefault", "globalDefault", flag),
+    SectionField("PreemptionPolicy", "preemptionPolicy"),
 )
 _BUDGET_STATUS: Final = fields(
-    Row("Allowed disruptions", "disruptionsAllowed", number, always=True),
-    Row("Current", "currentHealthy", number, always=True),
-    Row("Desired", "desiredHealthy", number, always=True),
-    Row("Total", "expectedPods", number, always=True),
+    SectionField("Allowed disruptions", "disruptionsAllowed", number, always=True),
+    SectionField("Current", "currentHealthy", number, always=True),
+    SectionField("Desired", "desiredHealthy", number, always=True),
+    SectionField("Total", "expectedPods", number, always=True),
 )
 _BUDGET: Final = (
     _NAMESPACE,
-    Row("Min available", "spec", line("{minAvailable:share}")),
-    Row("Max unavailable", "spec", line("{maxUnavailable:share}")),
+    SectionField("Min available", "spec", line("{minAvailable:share}")),
+    SectionField("Max unavailable", "spec", line("{maxUnavailable:share}")),
     _SELECTOR,
-    Row("Status", "status", _BUDGET_STATUS, always=True),
+    SectionField("Status", "status", _BUDGET_STATUS, always=True),
 )
 _QUOTA: Final = (
     _NAMESPACE,
-    Row("Scopes", "spec.scopes", sections.listed),
-    Row("Resource", "+spec.hard", _quota, always=True),
+    SectionField("Scopes", "spec.scopes", sections.listed),
+    SectionField("Resource", "+spec.hard", _quota, always=True),
 )
 _DRIVER: Final = fields(
-    Row("Allocatables", "allocatable", fields(Row("Count", "count", number))),
-    Row("Topology Keys", "topologyKeys", sections.listed),
+    SectionField("Allocatables", "allocatable", fields(SectionField("Count", "count", number))),
+    SectionField("Topology Keys", "topologyKeys", sections.listed),
 )
 _CSI_NODE: Final = (
     *_NAMED,
     _CREATED,
-    Row("Spec", "spec", fields(Row("Drivers", "drivers", sections.named(_DRIVER)))),
+    SectionField(
+        "Spec", "spec", fields(SectionField("Drivers", "drivers", sections.named(_DRIVER)))
+    ),
 )
 _POD: Final = (
     _NAMESPACE,
-    Row("Priority", unknown.PRIORITY, number),
+    SectionField("Priority", unknown.PRIORITY, number),
     _CLASS,
     _CLASS._replace(label="PriorityClassName"),
-    Row("Runtime Class Name", "spec.runtimeClassName"),
-    Row("Node", unknown.NODE_NAME, pods.node_name, always=True),
-    Row("Start Time", "status.startTime", sections.time),
+    SectionField("Runtime Class Name", "spec.runtimeClassName"),
+    SectionField("Node", unknown.NODE_NAME, pods.node_name, always=True),
+    SectionField("Start Time", "status.startTime", sections.time),
     *_NAMED,
     _PHASE,
-    Row("Termination Grace Period", "spec", line("{terminationGracePeriodSeconds:number}s")),
-    Row("Reason", "status.reason"),
-    Row("Message", "status.message", text),
+    SectionField(
+        "Termination Grace Period", "spec", line("{terminationGracePeriodSeconds:number}s")
+    ),
+    SectionField("Reason", "status.reason"),
+    SectionField("Message", "status.message", text),
     _OWNER,
-    Row("NominatedNodeName", unknown.NOMINATED),
-    Row("Resources", "spec.resources", pods.resources),
+    SectionField("NominatedNodeName", unknown.NOMINATED),
+    SectionField("Resources", "spec.resources", pods.resources),
     _SPEC[0],
-    Row("Init Containers", "status.initContainerStatuses", pods.container_statuses),
+    SectionField("Init Containers", "status.initContainerStatuses", pods.container_statuses),
     _SPEC[1],
-    Row("Containers", unknown.STATUSES, pods.container_statuses, always=True),
-    Row("Conditions", "status.conditions", pods.pod_conditions),
+    SectionField("Containers", unknown.STATUSES, pods.container_statuses, always=True),
+    SectionField("Conditions", "status.conditions", pods.pod_conditions),
     *_SPEC[2:],
 )
 GROUP_LABELS: Final = ("SchedulingGroup", "WorkloadRef")
@@ -402,7 +423,7 @@ _REVISIONS: Final = (unknown.REVISIONS,)
 _UPDATES: Final = (unknown.REVISIONS, "spec.updateStrategy")
 _REQUEST: Final = (unknown.CLAIM_REQUEST,)
 LAYOUTS: Final = (
-    Layout("", ("API Version",), (*_GENERIC, Row("Status", "status", _STATUS))),
+    Layout("", ("API Version",), (*_GENERIC, SectionField("Status", "status", _STATUS))),
     Layout("Node", _NODE_SIGNS, _NODE),
     Layout("Deployment", ("StrategyType", "NewReplicaSet"), _DEPLOYMENT),
     Layout("StatefulSet", ("Volume Claims", "Update Strategy"), _STATEFUL_SET, _REVISIONS),
@@ -417,7 +438,11 @@ LAYOUTS: Final = (
     BUDGET,
     Layout("ResourceQuota", ("Resource",), _QUOTA, ("spec.scopeSelector",)),
     POD,
-    Layout("LimitRange", ("Type",), (_NAMESPACE, Row("Type", "spec.limits", _limits, always=True))),
+    Layout(
+        "LimitRange",
+        ("Type",),
+        (_NAMESPACE, SectionField("Type", "spec.limits", _limits, always=True)),
+    ),
     Layout("CSINode", ("Spec",), _CSI_NODE),
     Layout("Namespace", ("Status",), (*_NAMED, _PHASE)),
 )

@@ -8,7 +8,7 @@ from typing import Final
 from kschedx.base.record import replace
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Container, Pod, PodSpec, PodStatus, ResourceRequirements
-from kschedx.model.api.quantity import amount, exact
+from kschedx.model.api.quantity import format_exact, scheduler_amount
 from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.pasted.described import Draft
 from kschedx.model.snapshot.pasted.layouts import ALLOCATED
@@ -22,7 +22,7 @@ def most_allocatable(node: Draft) -> dict[str, str]:
     """Return the most that a node may have, so that nothing is rejected for an unknown amount."""
     shares = node.value.get(ALLOCATED, {}).items()  # kubectl rounds a percentage down
     bounds = {
-        resource: exact(resource, amount(resource, used) * 100 // part)
+        resource: format_exact(resource, scheduler_amount(resource, used) * 100 // part)
         for resource, (used, part) in shares
         if part
     }
@@ -53,7 +53,10 @@ class NodeTables:
         listed = {"cpu", "memory"} if unknown.NODE_PODS in node.value else set()
         asked = (self._asked if listed else {*self._asked, "cpu", "memory"}) - listed
         left = Counter(
-            {resource: amount(resource, totals[resource][0]) for resource in asked & totals.keys()}
+            {
+                resource: scheduler_amount(resource, totals[resource][0])
+                for resource in asked & totals.keys()
+            }
         )
         if not listed:  # the totals include the pods that are known to run there
             left -= sum(map(_requests, self._by_node.get(name, ())), Counter[str]())
@@ -72,10 +75,12 @@ class NodeTables:
                     node_name=name, containers=spec.containers, priority=spec.priority
                 )
             elif lacks and pod.spec.resources is None:  # sidecars and overhead are not described
-                more = Counter({r: amount(r, shown) for r, shown in requests}) - _requests(pod)
-                yield pod.with_spec(overhead={r: exact(r, rest) for r, rest in more.items()})
+                more = Counter(
+                    {r: scheduler_amount(r, shown) for r, shown in requests}
+                ) - _requests(pod)
+                yield pod.with_spec(overhead={r: format_exact(r, rest) for r, rest in more.items()})
         if rests := tuple(
-            (resource, exact(resource, rest)) for resource, rest in sorted((+left).items())
+            (resource, format_exact(resource, rest)) for resource, rest in sorted((+left).items())
         ):
             yield self._pod(
                 ObjectMeta(f"pods-of-{name}", "unknown", unknown.UID + name), name, rests
@@ -104,4 +109,4 @@ def _requests(pod: Pod) -> Counter[str]:
 
 def _amounts(container: Container) -> Counter[str]:
     stated = container.resources.limits | container.resources.requests
-    return Counter({name: amount(name, quantity) for name, quantity in stated.items()})
+    return Counter({name: scheduler_amount(name, quantity) for name, quantity in stated.items()})

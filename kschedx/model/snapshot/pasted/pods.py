@@ -10,8 +10,8 @@ from kschedx.model.api.meta import OWNER_GROUPS
 from kschedx.model.snapshot.pasted import sections
 from kschedx.model.snapshot.pasted.sections import (
     Raw,
-    Row,
     Section,
+    SectionField,
     fields,
     flag,
     named,
@@ -36,42 +36,45 @@ _SOURCES: Final = {
 }
 """The field of each type of volume."""
 _SOURCE: Final = fields(
-    Row("Type", "type", lambda section: _SOURCES.get(section.value.partition(" ")[0])),
-    Row("ClaimName", "claimName"),
-    Row("StorageClass", "volumeClaimTemplate.spec.storageClassName"),
-    Row("Reference", "reference"),
-    Row("Driver", "driver"),
-    Row("VolumeHandle", "volumeHandle", text),
-    Row("PDName", "pdName"),
-    Row("VolumeID", "volumeID"),
-    Row("DiskName", "diskName"),
-    Row("DiskURI", "diskURI"),
-    Row("Kind", "kind"),
-    Row("VolumePath", "volumePath", text),
-    Row("IQN", "iqn"),
-    Row("RBDImage", "image"),
-    Row("RBDPool", "pool"),
-    Row("CephMonitors", "monitors", sections.listed),
-    Row("ReadOnly", "readOnly", flag),
+    SectionField("Type", "type", lambda section: _SOURCES.get(section.value.partition(" ")[0])),
+    SectionField("ClaimName", "claimName"),
+    SectionField("StorageClass", "volumeClaimTemplate.spec.storageClassName"),
+    SectionField("Reference", "reference"),
+    SectionField("Driver", "driver"),
+    SectionField("VolumeHandle", "volumeHandle", text),
+    SectionField("PDName", "pdName"),
+    SectionField("VolumeID", "volumeID"),
+    SectionField("DiskName", "diskName"),
+    SectionField("DiskURI", "diskURI"),
+    SectionField("Kind", "kind"),
+    SectionField("VolumePath", "volumePath", text),
+    SectionField("IQN", "iqn"),
+    SectionField("RBDImage", "image"),
+    SectionField("RBDPool", "pool"),
+    SectionField("CephMonitors", "monitors", sections.listed),
+    SectionField("ReadOnly", "readOnly", flag),
 )
 resources: Final = fields(
-    Row("Requests", "requests", sections.quantities), Row("Limits", "limits", sections.quantities)
+    SectionField("Requests", "requests", sections.quantities),
+    SectionField("Limits", "limits", sections.quantities),
 )
 _CONTAINER: Final = fields(
-    Row("Image", "image", lambda section: section.value, always=True),
-    *(Row(label, "ports", text) for label in ("Port", "Ports")),
-    *(Row(label, "hosts", text) for label in ("Host Port", "Host Ports")),
+    SectionField("Image", "image", lambda section: section.value, always=True),
+    *(SectionField(label, "ports", text) for label in ("Port", "Ports")),
+    *(SectionField(label, "hosts", text) for label in ("Host Port", "Host Ports")),
 )
 _STATE: Final = fields(
-    Row("Reason", "reason", text),
-    Row("Message", "message", text),
-    Row("Exit Code", "exitCode", number),
+    SectionField("Reason", "reason", text),
+    SectionField("Message", "message", text),
+    SectionField("Exit Code", "exitCode", number),
 )
 _STATUS: Final = fields(
-    Row("State", "state", lambda section: {section.value.lower(): _STATE(section)}),
-    Row("Last State", "lastState", lambda section: {section.value.lower(): _STATE(section)}),
-    Row("Ready", "ready", flag),
-    Row("Restart Count", "restartCount", number),
+    SectionField("State", "state", lambda section: {section.value.lower(): _STATE(section)}),
+    SectionField(
+        "Last State", "lastState", lambda section: {section.value.lower(): _STATE(section)}
+    ),
+    SectionField("Ready", "ready", flag),
+    SectionField("Restart Count", "restartCount", number),
 )
 _TOLERATION: Final = sections.template(
     r"(?:(?!op=Exists){key})?(?:=(?:{value})?)?(?::{effect})? ?(?:op={operator})? ?"

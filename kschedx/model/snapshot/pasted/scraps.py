@@ -9,7 +9,12 @@ from typing import Final
 
 from kschedx.base.record import Record, field, replace
 from kschedx.model.snapshot.pasted import events, tables, top
-from kschedx.model.snapshot.pasted.commands import Command, is_typed, namespace_of_top, read_command
+from kschedx.model.snapshot.pasted.commands import (
+    PastedCommand,
+    is_typed,
+    namespace_of_top,
+    read_command,
+)
 from kschedx.model.snapshot.pasted.described import (
     LOOSE,
     NO_EVENTS,
@@ -65,7 +70,7 @@ class Scrap(Record):
     form: str
     """What it is, such as "described" or "table"."""
     line: int
-    command: Command = Command()
+    command: PastedCommand = PastedCommand()
     """What the command before it asks for."""
     drafts: list[Draft] = field(default_factory=list)
     events: list[EventRow] = field(default_factory=list)
@@ -116,7 +121,7 @@ class Scanner:
         numbered = clean_lines(text)
         self._lines, self._numbers = [*numbered.values(), FENCE], [*numbered, 0]
         self._at = 0
-        self._command = Command()
+        self._command = PastedCommand()
         self._namespace = ""
         """The namespace that was described last, whose quotas and limits follow it."""
         self._no_piece_before = 0
@@ -138,7 +143,7 @@ class Scanner:
                     scrap, is_followed=is_output and self._starts_object(self._next(self._at))
                 )
             elif is_typed(line):
-                self._command = read_command(line) or Command()
+                self._command = read_command(line) or PastedCommand()
             elif line.lstrip().startswith("Environment:"):
                 self._skip_environment()
             elif line not in ("", FENCE) and not _FRAME.fullmatch(line):
@@ -196,7 +201,7 @@ class Scanner:
         else:
             self._namespace = draft.key.name if draft.kind == "Namespace" else ""
         if not draft.key.name.startswith(self._command.name):  # it is another command's output
-            self._command = Command(self._command.namespace)
+            self._command = PastedCommand(self._command.namespace)
         return scrap
 
     def _piece(self, line: str) -> Scrap | None:

@@ -74,7 +74,7 @@ def outline(lines: Sequence[str]) -> list[Section]:
     return sections
 
 
-def put(target: Raw, path: str, value: Any) -> None:
+def set_field(target: Raw, path: str, value: Any) -> None:
     """Set a field such as "spec.nodeName", or with an empty path several. None sets nothing."""
     if value is None:
         return
@@ -181,7 +181,7 @@ def template(pattern: str) -> Callable[[str], Raw]:
     def read(text: str) -> Raw:
         found: Raw = {}
         for (path, notation), value in zip(fields, matched(line, text).groups(), strict=True):
-            put(found, path, None if value is None else _NOTATIONS[notation][1](value))
+            set_field(found, path, None if value is None else _NOTATIONS[notation][1](value))
         return found
 
     return read
@@ -239,7 +239,7 @@ def quantities(section: Section) -> dict[str, str]:
     return {entry.label: quantity(entry.value) for entry in outline(section.below)}
 
 
-class Row(NamedTuple):
+class SectionField(NamedTuple):
     """One section, and the field that it gives."""
 
     label: str
@@ -254,10 +254,10 @@ class Row(NamedTuple):
 
     def fill(self, target: Raw, section: Section, at: str = "") -> None:
         """Set the field, below the path `at`."""
-        put(target, at if self.path.startswith("+") else at + self.path, self.read(section))
+        set_field(target, at if self.path.startswith("+") else at + self.path, self.read(section))
 
 
-def fields(*rows: Row) -> Callable[[Section], Raw]:
+def fields(*rows: SectionField) -> Callable[[Section], Raw]:
     """Return a reader of the sections below one. Of two with one label, the first counts."""
 
     def read(section: Section) -> Raw:
@@ -283,7 +283,7 @@ def named(read: Callable[[Section], Raw]) -> Reader:
     return read_all
 
 
-def series(*rows: Row) -> Reader:
+def series(*rows: SectionField) -> Reader:
     """Return a reader of a list in which nothing marks the items. The last row ends each one."""
 
     def read(section: Section) -> list[Raw]:

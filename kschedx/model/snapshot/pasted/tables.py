@@ -11,7 +11,7 @@ from kschedx.model.ecosystem.kubelet import IMAGE_ERRORS, IN_PROGRESS, OUT_OF, R
 from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.pasted.described import Draft
 from kschedx.model.snapshot.pasted.layouts import CLAIM
-from kschedx.model.snapshot.pasted.sections import NOTHING, Raw, pairs, put, template
+from kschedx.model.snapshot.pasted.sections import NOTHING, Raw, pairs, set_field, template
 
 _NAMESPACE: Final = "(?:{metadata.namespace:name} +)?"
 _NAME: Final = "(?:[a-z0-9.]+/)?{metadata.name:name} +"
@@ -49,51 +49,55 @@ def _phase(state: str, *, has_restarted: bool, containers: int) -> tuple[str, bo
 def _pod(draft: Draft, state: str, more: list[str]) -> None:
     value, reason = draft.value, state.removeprefix("Init:")
     phase, is_open = _phase(state, has_restarted=value["restarts"] > 0, containers=value["all"])
-    put(value, unknown.PHASE, phase)
+    set_field(value, unknown.PHASE, phase)
     if is_open:
         draft.unknown.add(unknown.PHASE)
     has_node = state not in ("Pending", "SchedulingGated")
     if _WIDE.match(" ".join(more)):
-        put(value, unknown.NODE_NAME, "" if more[1] in NOTHING else more[1])
+        set_field(value, unknown.NODE_NAME, "" if more[1] in NOTHING else more[1])
         nominated = "".join(more[2:3])
-        put(value, unknown.NOMINATED, nominated if re.fullmatch(r"[\w.-]+", nominated) else None)
+        set_field(
+            value, unknown.NOMINATED, nominated if re.fullmatch(r"[\w.-]+", nominated) else None
+        )
         draft.unknown.remove(unknown.NODE_NAME)
     elif has_node:
-        put(value, unknown.NODE_NAME, unknown.SOME_NODE)
+        set_field(value, unknown.NODE_NAME, unknown.SOME_NODE)
     if state == "SchedulingGated":
-        put(
+        set_field(
             value,
             unknown.CONDITIONS,
             [{"type": "PodScheduled", "status": "False", "reason": state}],
         )
     elif phase == "Failed" and state != phase:
-        put(value, "status.reason", state)
+        set_field(value, "status.reason", state)
     elif phase == "Pending" and has_node and not re.fullmatch(r"\d+/\d+", reason):
         path = unknown.STATUSES if reason == state else "status.initContainerStatuses"
-        put(value, path, [{"name": unknown.NO_NAME, "state": {"waiting": {"reason": reason}}}])
+        set_field(
+            value, path, [{"name": unknown.NO_NAME, "state": {"waiting": {"reason": reason}}}]
+        )
     elif phase == "Running":
         _set_ready(value, is_ready=value["ready"] == value["all"])
 
 
 def _node(draft: Draft, state: str, more: list[str]) -> None:
-    put(draft.value, "spec.unschedulable", "SchedulingDisabled" in state)
+    set_field(draft.value, "spec.unschedulable", "SchedulingDisabled" in state)
     _set_ready(draft.value, is_ready="Ready" in state.split(","))
 
 
 def _set_ready(value: Raw, *, is_ready: bool) -> None:
-    put(value, unknown.CONDITIONS, [{"type": "Ready", "status": str(is_ready)}])
+    set_field(value, unknown.CONDITIONS, [{"type": "Ready", "status": str(is_ready)}])
 
 
 def _storage(draft: Draft, state: str, more: list[str]) -> None:
     if state != "Terminating":
-        put(draft.value, unknown.PHASE, state)
+        set_field(draft.value, unknown.PHASE, state)
     if state == "Bound":
-        put(draft.value, "metadata.annotations", {"pv.kubernetes.io/bind-completed": "yes"})
+        set_field(draft.value, "metadata.annotations", {"pv.kubernetes.io/bind-completed": "yes"})
 
 
 def _class(draft: Draft, state: str, more: list[str]) -> None:
     marks = {"storageclass.kubernetes.io/is-default-class": "true"} if state else None
-    put(draft.value, "metadata.annotations", marks)
+    set_field(draft.value, "metadata.annotations", marks)
     draft.unknown.update({"volumeBindingMode"} - draft.value.keys())
 
 
@@ -114,11 +118,11 @@ class Table(NamedTuple):
             draft = Draft(self.kind, self.cells(line), {*self.hidden, unknown.LABELS})
             state, more = draft.value.get("state", ""), draft.value.get("more", "").split()
             if heading.endswith("LABELS") and more:
-                put(draft.value, unknown.LABELS, pairs(more[-1]))
+                set_field(draft.value, unknown.LABELS, pairs(more[-1]))
                 draft.unknown.remove(unknown.LABELS)
         except ValueError:
             return None
-        put(draft.value, "metadata.deletionTimestamp", 0 if state == "Terminating" else None)
+        set_field(draft.value, "metadata.deletionTimestamp", 0 if state == "Terminating" else None)
         self.fill(draft, state, more)
         fits = not heading or bool(draft.key.namespace) == ("NAMESPACE" in heading)
         return draft if fits else None

@@ -22,7 +22,7 @@ from kschedx.model.ecosystem.karpenter import (
     INITIALIZED,
     PROVIDERS,
     REGISTERED,
-    well_known,
+    well_known_labels,
 )
 from kschedx.model.ecosystem.node_groups import CREATOR_LABEL, OWN_LABEL
 from kschedx.model.ecosystem.node_kinds import (
@@ -216,7 +216,7 @@ KEYS: Final = frozenset(
         *(rule.label for rule in TOPS_BY_LABEL),
         *LEAVING,
         *UNHEALTHY,
-        *(label for group in PROVIDERS for label in well_known(group)),
+        *(label for group in PROVIDERS for label in well_known_labels(group)),
         *(
             label
             for provider in PROVIDERS.values()

@@ -50,7 +50,7 @@ from kschedx.model.snapshot.snapshot import (
     Snapshot,
     key_of,
 )
-from kschedx.model.snapshot.texts import Text
+from kschedx.model.snapshot.texts import TextCategory
 
 _STRING: Final = lazy_compile(rb'"([^"\\]*(?:\\.[^"\\]*)*)"')
 _NATIVE: Final = "kubernetes.io/"
@@ -137,7 +137,7 @@ def _literal(names: Names, text: str) -> str:
     """Redact a string literal in a CEL expression. Quantities and versions are kept."""
     if (is_quantity(text) and not text.isdecimal()) or public_words.VERSION.fullmatch(text):
         return text
-    return names.text(text, Text.STRING.value)
+    return names.text(text, TextCategory.STRING.value)
 
 
 def _attribute(names: Names, text: str) -> str:
@@ -157,82 +157,88 @@ def _vpa_updates(names: Names, text: str) -> str:
     return updates._replace(autoscaler=names.text(updates.autoscaler, "name")).text
 
 
-_CHANGES: Final[Mapping[Text, Callable[[Names, Any], Any]]] = {
-    Text.ANNOTATIONS: lambda names, values: {
+_CHANGES: Final[Mapping[TextCategory, Callable[[Names, Any], Any]]] = {
+    TextCategory.ANNOTATIONS: lambda names, values: {
         key: value
         if public_words.is_public_label(key, value)
         else _redact_value(names, ANNOTATIONS[key], value)
         for key, value in values.items()
         if key in ANNOTATIONS
     },
-    Text.ATTRIBUTE: _attribute,
-    Text.CAPACITIES: lambda names, quantities: {
+    TextCategory.ATTRIBUTE: _attribute,
+    TextCategory.CAPACITIES: lambda names, quantities: {
         _attribute(names, capacity): quantity for capacity, quantity in quantities.items()
     },
-    Text.CONFIGURATION: lambda names, data: (
+    TextCategory.CONFIGURATION: lambda names, data: (
         rename_node_groups(data, lambda name: names.text(name, "nodegroup"))
         | _kueue_settings(data, _rewriter(names))
     ),
-    Text.COUNTS: lambda names, counts: {
+    TextCategory.COUNTS: lambda names, counts: {
         names.text(name, VALUE): count for name, count in counts.items()
     },
-    Text.DISK: lambda names, text: "/".join(names.text(part, "disk") for part in text.split("/")),
-    Text.DURATION: lambda names, text: (
+    TextCategory.DISK: lambda names, text: "/".join(
+        names.text(part, "disk") for part in text.split("/")
+    ),
+    TextCategory.DURATION: lambda names, text: (
         text
         if isinstance(text, int) or public_words.DURATION.fullmatch(text)
         else names.text(text, "word")
     ),
-    Text.DRIVERS: lambda names, text: ",".join(
+    TextCategory.DRIVERS: lambda names, text: ",".join(
         names.text(driver, "driver") for driver in text.split(",")
     ),
-    Text.EXPRESSION: lambda names, expression: selectors.redact_expression(
+    TextCategory.EXPRESSION: lambda names, expression: selectors.redact_expression(
         expression, names.word, lambda text: _literal(names, text)
     ),
-    Text.FLAVORS: lambda names, flavors: {
+    TextCategory.FLAVORS: lambda names, flavors: {
         _resource(names, resource): names.text(name, "name") for resource, name in flavors.items()
     },
-    Text.GATES: lambda names, gates: gates,
-    Text.GENERATED_NAME: _generated_name,
-    Text.GROUP: _group,
-    Text.IMAGE: lambda names, image: names.image(image) if image else "",
-    Text.KEY: lambda names, key: names.key(key),
-    Text.LABELS: lambda names, labels: dict(_label(names, *label) for label in labels.items()),
-    Text.MESSAGE: lambda names, message: "",
-    Text.NAMES_AND_TIMES: lambda names, times: {
+    TextCategory.GATES: lambda names, gates: gates,
+    TextCategory.GENERATED_NAME: _generated_name,
+    TextCategory.GROUP: _group,
+    TextCategory.IMAGE: lambda names, image: names.image(image) if image else "",
+    TextCategory.KEY: lambda names, key: names.key(key),
+    TextCategory.LABELS: lambda names, labels: dict(
+        _label(names, *label) for label in labels.items()
+    ),
+    TextCategory.MESSAGE: lambda names, message: "",
+    TextCategory.NAMES_AND_TIMES: lambda names, times: {
         names.text(name, "name"): _time(names, time) for name, time in times.items()
     },
-    Text.NAMES: lambda names, text: ",".join(
+    TextCategory.NAMES: lambda names, text: ",".join(
         names.text(name.strip(), "name") for name in text.split(",")
     ),
-    Text.NUMBER: _number,
-    Text.PORT: lambda names, port: port if isinstance(port, int) else names.text(port, "name"),
-    Text.PHRASES: lambda names, message: only_phrases(message, with_names=False),
-    Text.PRESENCE: lambda names, text: "true",
-    Text.QUANTITIES: lambda names, quantities: {
+    TextCategory.NUMBER: _number,
+    TextCategory.PORT: lambda names, port: (
+        port if isinstance(port, int) else names.text(port, "name")
+    ),
+    TextCategory.PHRASES: lambda names, message: only_phrases(message, with_names=False),
+    TextCategory.PRESENCE: lambda names, text: "true",
+    TextCategory.QUANTITIES: lambda names, quantities: {
         _resource(names, resource): quantity for resource, quantity in quantities.items()
     },
-    Text.QUANTITY: lambda names, text: text,
-    Text.REQUEST: lambda names, text: "/".join(
+    TextCategory.QUANTITY: lambda names, text: text,
+    TextCategory.REQUEST: lambda names, text: "/".join(
         names.text(part, "request") for part in text.split("/")
     ),
-    Text.RESOURCE: _resource,
-    Text.REVISION: lambda names, text: "",
-    Text.SELECTOR: _selector,
-    Text.TIME: _time,
-    Text.TRACKING_ID: lambda names, text: re.sub(
+    TextCategory.RESOURCE: _resource,
+    TextCategory.REVISION: lambda names, text: "",
+    TextCategory.SELECTOR: _selector,
+    TextCategory.TIME: _time,
+    TextCategory.TRACKING_ID: lambda names, text: re.sub(
         r"[^:/]+", lambda part: names.text(part[0], "name"), text
     ),
-    Text.VALUE: _value,
-    Text.VERSION: _version,
-    Text.VPA_UPDATES: _vpa_updates,
-    Text.WORDS: lambda names, text: ",".join(
+    TextCategory.VALUE: _value,
+    TextCategory.VERSION: _version,
+    TextCategory.VPA_UPDATES: _vpa_updates,
+    TextCategory.WORDS: lambda names, text: ",".join(
         names.text(w.strip(), "word") for w in text.split(",")
     ),
 }
 """The redaction function for each category of string. Other categories are treated as names."""
 
 
-def _redact_value(names: Names, text: Text, value: Any) -> Any:
+def _redact_value(names: Names, text: TextCategory, value: Any) -> Any:
     change = _CHANGES.get(text)
     return names.text(value, text.value) if change is None else change(names, value)
 
@@ -251,7 +257,7 @@ class _Redactor(Rewriter):
 
 
 def _rewriter(names: Names) -> Rewriter:
-    texts = (text for text in Text if text is not Text.POD_CONDITION)
+    texts = (text for text in TextCategory if text is not TextCategory.POD_CONDITION)
     return _Redactor({text: partial(_redact_value, names, text) for text in texts})
 
 
@@ -483,7 +489,7 @@ def _resource_names(snapshot: Snapshot) -> set[str]:
         names.update(quantities)
         return quantities
 
-    collect = Rewriter({Text.QUANTITIES: note})
+    collect = Rewriter({TextCategory.QUANTITIES: note})
     for items in snapshot.objects.values():
         for item in items.values():
             collect(item)

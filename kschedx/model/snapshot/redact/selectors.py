@@ -30,7 +30,7 @@ from kschedx.model.cel.selector import CelSelector, compile_selector, to_selecto
 from kschedx.model.snapshot.allow_list import Rewriter
 from kschedx.model.snapshot.redact import public_words
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.model.snapshot.texts import Text
+from kschedx.model.snapshot.texts import TextCategory
 
 INVALID: Final = "invalid"
 """Replacement for a CEL expression that does not compile."""
@@ -90,7 +90,7 @@ def precompute_selectors(snapshot: Snapshot) -> Snapshot:
         asked[f"{ANSWERS}/{attribute}"] = selector
         return f"device.attributes['{ANSWERS}'].{attribute}"
 
-    rewrite = Rewriter({Text.EXPRESSION: change})
+    rewrite = Rewriter({TextCategory.EXPRESSION: change})
     changed = snapshot.with_objects(
         rewrite(item)
         for kind in (DeviceClass, ResourceClaim, ResourceClaimTemplate)

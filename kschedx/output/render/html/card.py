@@ -8,7 +8,7 @@ from kschedx.advice.fix import Fix, Fixes
 from kschedx.diagnosis.rows.effects import HEADINGS, EffectTable
 from kschedx.diagnosis.rows.row import Label, Row, Usage
 from kschedx.output.render.html.markup import Markup, concatenate, tag
-from kschedx.output.reports.cards.card import Card, Entry, Moment, NextQuestion, WhatToDo
+from kschedx.output.reports.cards.card import Card, CardEntry, Moment, NextQuestion, WhatToDo
 
 _DETAIL: Final = "detail"
 """The class of what is shown only with the details."""
@@ -112,7 +112,7 @@ def _table(table: EffectTable) -> Markup:
     return tag("div", whole, rest, class_=_classes("effects wide", is_detail=table.is_detail))
 
 
-def _entries(entries: Sequence[Entry], more: str) -> Markup:
+def _entries(entries: Sequence[CardEntry], more: str) -> Markup:
     if not entries:
         return Markup()
     items = (

@@ -4,7 +4,7 @@ from typing import Final
 
 from kschedx.changes.scenarios.drain.report import DrainRun
 from kschedx.model.cluster.clock import format_duration
-from kschedx.output.render.html.lanes import Period, PeriodCollector, event_table, lanes
+from kschedx.output.render.html.lanes import LanePeriod, PeriodCollector, event_table, lanes
 from kschedx.output.render.html.markup import Markup
 from kschedx.output.render.html.page import bullets, page, paragraphs, section, table
 from kschedx.output.reports.cards.drain import drain_card
@@ -45,7 +45,7 @@ def _lanes(run: DrainRun) -> Markup:
         ends = event.until or (None,) * len(event.pods)
         for pod, node, until in zip(event.pods, event.places, ends, strict=False):
             if state is not None:
-                period = Period(node, (pod,), state, event.at_seconds, until, event.message)
+                period = LanePeriod(node, (pod,), state, event.at_seconds, until, event.message)
                 pods.enter(pod, period)
     stay = [each.pod for each in run.blocked]
     return lanes(pods.periods(stay), format_duration)

@@ -11,7 +11,7 @@ from kschedx.changes.scenarios.drain.report import DrainEvent
 from kschedx.changes.scenarios.rollout.report import TimelineEntry
 from kschedx.model.cluster.clock import Seconds
 from kschedx.output.render.html.markup import Markup, concatenate, swatch, tag
-from kschedx.output.render.html.page import remainder, table
+from kschedx.output.render.html.page import render_remainder, table
 
 _MAX_EVENTS: Final = 400
 _MAX_LANES: Final = 24
@@ -23,7 +23,7 @@ _LABEL: Final = 7.0
 """Width of an axis label, in percent of the timeline's width."""
 
 
-class Period(Record):
+class LanePeriod(Record):
     """A span of time that one or more pods spend on a node in one state, such as "running"."""
 
     lane: str
@@ -45,10 +45,10 @@ class PeriodCollector:
 
     def __init__(self, begin: Seconds) -> None:
         self.begin = begin
-        self._ended: list[Period] = []
-        self._now: dict[str, Period] = {}
+        self._ended: list[LanePeriod] = []
+        self._now: dict[str, LanePeriod] = {}
 
-    def enter(self, pod: str, spell: Period) -> None:
+    def enter(self, pod: str, spell: LanePeriod) -> None:
         """Record that a pod begins the period `spell`, which ends its previous state."""
         last = self._now.pop(pod, None)
         if last is not None and last.state == spell.state:
@@ -64,16 +64,16 @@ class PeriodCollector:
     def was_running(self, pod: str, node: str, until: Seconds) -> None:
         """Record that a pod without a state has run on `node` since the timeline began."""
         if pod not in self._now and until > self.begin:
-            self.enter(pod, Period(node, (pod,), "running", self.begin))
+            self.enter(pod, LanePeriod(node, (pod,), "running", self.begin))
 
-    def periods(self, stuck: Collection[str]) -> list[Period]:
+    def periods(self, stuck: Collection[str]) -> list[LanePeriod]:
         """Return all periods. The last period of each pod in `stuck` is marked as stuck."""
         last = (replace(spell, is_stuck=pod in stuck) for pod, spell in self._now.items())
         return [*self._ended, *last]
 
 
 def lanes(
-    spells: Sequence[Period], clock: Callable[[Seconds], str], *, legend: bool = True
+    spells: Sequence[LanePeriod], clock: Callable[[Seconds], str], *, legend: bool = True
 ) -> Markup:
     """Draw a timeline of the pods on each node.
 
@@ -84,7 +84,7 @@ def lanes(
         return Markup()
     moments = sorted({m for spell in spells for m in (spell.start, spell.end) if m is not None})
     scale = _Scale(moments, is_stuck=any(spell.is_stuck for spell in spells))
-    by_lane: dict[str, list[Period]] = {}
+    by_lane: dict[str, list[LanePeriod]] = {}
     for spell in _merge_periods(spells):
         by_lane.setdefault(spell.lane, []).append(spell)
     shown = sorted(by_lane, key=lambda lane: (not lane, _natural_sort_key(lane)))
@@ -95,7 +95,7 @@ def lanes(
         tag("figcaption", "Pods on their nodes. Time is not to scale.", class_="quiet"),
         _legend() if legend else "",
         tag("div", _axis(moments, scale, clock), *drawn, class_="lanes"),
-        remainder(left, "node"),
+        render_remainder(left, "node"),
     )
 
 
@@ -130,9 +130,9 @@ class _Scale:
         return 100.0 if moment is None else 100 * self._places[moment] / self._whole
 
 
-def _merge_periods(spells: Iterable[Period]) -> list[Period]:
+def _merge_periods(spells: Iterable[LanePeriod]) -> list[LanePeriod]:
     """Merge periods with the same node, state, start and end, so that their pods share a bar."""
-    alike: dict[tuple[object, ...], list[Period]] = {}
+    alike: dict[tuple[object, ...], list[LanePeriod]] = {}
     for spell in spells:
         key = spell.lane, spell.state, spell.is_stuck, spell.start, spell.end
         alike.setdefault(key, []).append(spell)
@@ -146,12 +146,12 @@ def _merge_periods(spells: Iterable[Period]) -> list[Period]:
     ]
 
 
-def _lane(name: str, spells: Sequence[Period], scale: _Scale) -> Markup:
+def _lane(name: str, spells: Sequence[LanePeriod], scale: _Scale) -> Markup:
     """Draw the part of the timeline that shows one node's pods as bars.
 
     Bars that overlap in time get separate rows. Successive bars of one pod stay in the same row.
     """
-    rows: list[list[Period]] = []
+    rows: list[list[LanePeriod]] = []
     for spell in sorted(spells, key=lambda spell: (spell.start, spell.pods)):
         free = [row for row in rows if row[-1].end is not None and row[-1].end <= spell.start]
         if free:
@@ -171,7 +171,7 @@ def _lane(name: str, spells: Sequence[Period], scale: _Scale) -> Markup:
     )
 
 
-def _row(spells: Sequence[Period], y: int, scale: _Scale) -> Markup:
+def _row(spells: Sequence[LanePeriod], y: int, scale: _Scale) -> Markup:
     """Draw a row of bars. Adjacent bars of the same pods share a label, which gives it room."""
     labelled = [spells[0]]
     for before, spell in pairwise(spells):
@@ -183,7 +183,7 @@ def _row(spells: Sequence[Period], y: int, scale: _Scale) -> Markup:
     return concatenate((*bars, *labels))
 
 
-def _bar(spell: Period, y: int, scale: _Scale) -> Markup:
+def _bar(spell: LanePeriod, y: int, scale: _Scale) -> Markup:
     colour = "stuck" if spell.is_stuck else spell.state
     return tag(
         "svg",
@@ -193,7 +193,7 @@ def _bar(spell: Period, y: int, scale: _Scale) -> Markup:
     )
 
 
-def _label(spell: Period, end: Seconds | None, y: int, scale: _Scale) -> Markup:
+def _label(spell: LanePeriod, end: Seconds | None, y: int, scale: _Scale) -> Markup:
     """Draw the label of a bar as HTML, so that page.css can fit it into the room up to `end`."""
     ending = f": {_STUCK_IN.get(spell.state, 'stuck')}" if spell.is_stuck else ""
     text = tag("div", tag("span", _names(spell)), ending, class_="label")
@@ -206,7 +206,7 @@ def _box(start: Seconds, end: Seconds | None, y: int, scale: _Scale) -> dict[str
     return {"x": f"{scale(start):.4g}%", "y": y, "width": f"{width:.4g}%", "height": _BAR}
 
 
-def _names(spell: Period) -> str:
+def _names(spell: LanePeriod) -> str:
     return join_names([pod.rpartition("/")[2] for pod in spell.pods])
 
 

@@ -10,7 +10,7 @@ from kschedx.base.words import format_count
 from kschedx.diagnosis.explain.rejections.also_blocked import AlsoBlocked
 from kschedx.diagnosis.explain.rejections.blockers import Blocker, NodeResult
 from kschedx.output.render.html.markup import Markup, concatenate, tag
-from kschedx.output.render.html.page import names, remainder, scrollable
+from kschedx.output.render.html.page import names, render_remainder, scrollable
 from kschedx.output.reports.explanation import Explanation
 
 _MAX_CAUSES: Final = 8
@@ -45,8 +45,8 @@ def matrix(result: Explanation | AlsoBlocked, *, max_names: int) -> Markup:
         (
             _filter() if len(groups) > 1 and len(rows) > _FEW else "",
             scrollable(count, tag("table", tag("thead", head), body, class_="matrix sorts")),
-            remainder(more, "node"),
-            remainder(left, "cause"),
+            render_remainder(more, "node"),
+            render_remainder(left, "cause"),
         )
     )
 

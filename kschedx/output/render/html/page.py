@@ -44,7 +44,7 @@ def section(heading: str, *content: str, level: int = 2) -> Markup:
     return tag("section", tag(f"h{level}", heading), inside) if inside else Markup()
 
 
-def remainder(count: int, noun: str) -> str:
+def render_remainder(count: int, noun: str) -> str:
     """Render a note such as "and 2 more nodes", or nothing if none are left out."""
     return tag("p", f"and {format_count(count, f'more {noun}')}", class_="quiet") if count else ""
 

@@ -4,7 +4,7 @@ from typing import Final
 
 from kschedx.base.words import format_count, join_names
 from kschedx.output.render.html.markup import Markup, tag
-from kschedx.output.render.html.page import page, paragraphs, remainder, section, table
+from kschedx.output.render.html.page import page, paragraphs, render_remainder, section, table
 from kschedx.output.reports.candidates import RankedCandidate
 from kschedx.output.reports.cards.preempt import preempt_card
 from kschedx.output.reports.preempt import COMPARISON, CRITERIA, PreemptReport
@@ -27,7 +27,7 @@ def render_preempt(report: PreemptReport, source: str) -> str:
         section(
             "Candidates",
             table("Candidates", ["node", "evicts", "spared"], evicts),
-            remainder(left, "candidate"),
+            render_remainder(left, "candidate"),
         ),
         section(
             "Evicted",

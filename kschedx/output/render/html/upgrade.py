@@ -7,7 +7,7 @@ from kschedx.base.words import format_count
 from kschedx.changes.scenarios.rollout.report import PolicyOutcome, RolloutRun
 from kschedx.model.cluster.clock import format_time
 from kschedx.output.render import tones
-from kschedx.output.render.html.lanes import Period, PeriodCollector, event_table, lanes
+from kschedx.output.render.html.lanes import LanePeriod, PeriodCollector, event_table, lanes
 from kschedx.output.render.html.markup import Markup, tag
 from kschedx.output.render.html.page import bullets, page, paragraphs, section, table
 from kschedx.output.reports.cards.upgrade import rollout_card, rollout_list_card
@@ -52,7 +52,7 @@ def _lanes(run: RolloutRun, *, legend: bool = True) -> Markup:
     for state, staying in (("running", run.remaining.items()), ("other", run.room_holders)):
         for pod, node in staying:
             if not any(entry.pod == pod for entry in events):
-                pods.enter(pod, Period(node, (pod,), state, pods.begin))
+                pods.enter(pod, LanePeriod(node, (pod,), state, pods.begin))
     # Of other workloads' pods the timeline does not say when they are Ready.
     involved = {entry.pod for entry in events if entry.event in _STARTED}.union(run.stuck)
     for entry in events:
@@ -61,7 +61,7 @@ def _lanes(run: RolloutRun, *, legend: bool = True) -> Markup:
         state = _STATES[entry.event]
         if entry.event == "bound" and entry.pod not in involved:
             state = "other"
-        period = Period(
+        period = LanePeriod(
             entry.node, (entry.pod,), state, entry.at_seconds, entry.until, entry.message
         )
         pods.enter(entry.pod, period)

@@ -8,7 +8,7 @@ from kschedx.diagnosis.explain.rejections.also_blocked import AlsoBlocked
 from kschedx.diagnosis.explain.resources.room import NodeRoom
 from kschedx.model.api.quantity import PODS, show
 from kschedx.output.render.html.markup import Markup, concatenate, swatch, tag
-from kschedx.output.render.html.page import names, remainder, section
+from kschedx.output.render.html.page import names, render_remainder, section
 from kschedx.output.reports.explanation import Explanation
 from kschedx.replay.engine.causes.room import InsufficientResource
 
@@ -50,7 +50,7 @@ def usage_section(result: Explanation | AlsoBlocked, *, level: int) -> Markup:
         tag("details", tag("summary", hidden), tag("ul", *items[_VISIBLE_ROWS:], class_="rooms"))
         if len(items) > _VISIBLE_ROWS
         else "",
-        remainder(left, "node"),
+        render_remainder(left, "node"),
         level=level,
     )
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.base.words import few_names, format_count
+from kschedx.base.words import format_count, join_few_names
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
 from kschedx.diagnosis.explain.rejections.node_report import PodOnNode
 from kschedx.diagnosis.explain.reported.recorded import RecordedMessage
@@ -17,7 +17,7 @@ from kschedx.output.render.html.page import (
     names,
     page,
     paragraphs,
-    remainder,
+    render_remainder,
     section,
     table,
 )
@@ -49,9 +49,12 @@ def render_why(report: WhyReport, source: str) -> str:
     others = list(other_cards(report))
     groups = min(len(report.shown), _MAX_CARDS)
     max_names = _MAX_NAMES // (_ROWS * groups) if groups > 1 else _MAX_NAMES
-    main = (report.admission, report.featured, report.shown_workload)
+    main = (report.admission, report.featured_explanation, report.shown_workload)
     if report.node is not None:
-        details = [_place(report.featured, level=2) if report.featured else "", _node(report.node)]
+        details = [
+            _place(report.featured_explanation, level=2) if report.featured_explanation else "",
+            _node(report.node),
+        ]
     else:
         details = [_details(about, max_names, level=2) for about in main if about is not None]
     to_do, also = workload_fixes(report), report.also_reported
@@ -62,7 +65,7 @@ def render_why(report: WhyReport, source: str) -> str:
         tag("section", render_what_to_do(to_do, level=2)) if to_do else "",
         *details,
         section("Other reports", bullets(reports)),
-        section("In detail", *cards, remainder(len(others[_MAX_CARDS:]), "cause")),
+        section("In detail", *cards, render_remainder(len(others[_MAX_CARDS:]), "cause")),
         source=source,
     )
 
@@ -102,7 +105,8 @@ def _funnel(explanation: Explanation, *, level: int) -> Markup:
     """Render a table of the nodes by reason for rejecting the pod, if there are several reasons."""
     funnel = explanation.funnel if explanation.funnel[1:] else ()
     rows = [
-        (f"{len(row.nodes)} {row.message}", row.where or few_names(row.nodes)) for row in funnel
+        (f"{len(row.nodes)} {row.message}", row.where or join_few_names(row.nodes))
+        for row in funnel
     ]
     heading = format_count(explanation.node_count, "node")
     return section(heading, table(heading, ["nodes", "names"], rows), level=level)

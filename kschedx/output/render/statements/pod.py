@@ -10,7 +10,7 @@ from kschedx.diagnosis.explain.leads.lead import Lead
 from kschedx.diagnosis.explain.topic import Topic
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.statements import Origin, StatementKind
-from kschedx.output.render.statements.statement import BriefStatement, fallback, of_row
+from kschedx.output.render.statements.statement import BriefStatement, as_fallback, row_statement
 from kschedx.output.reports.explanation import Explanation, ReportedDiagnosis
 
 RowStatements = Iterator[tuple[Row, BriefStatement]]
@@ -21,10 +21,10 @@ _DERIVED: Final = StatementKind.DERIVED
 
 def diagnosis_rows(code: str, diagnosis: ReportedDiagnosis, proof: str) -> RowStatements:
     """Yield the rows of a diagnosis. Those of a lead get the code and the proof of that lead."""
-    yield from ((row, of_row(code, row, proof)) for row in diagnosis.rows)
+    yield from ((row, row_statement(code, row, proof)) for row in diagnosis.rows)
     for index, lead in enumerate(diagnosis.leads):
         for row in lead.rows:
-            statement = of_row(Topic.LEAD.code, row, f"{proof}/leads/{index}")
+            statement = row_statement(Topic.LEAD.code, row, f"{proof}/leads/{index}")
             yield row, _with_certainty(statement, lead)
 
 
@@ -34,21 +34,21 @@ def pod_rows(explanation: Explanation, proof: str) -> RowStatements:
     yield from diagnosis_rows(explanation.situation, diagnosis, f"{proof}/diagnosis")
     for row in diagnosis.rows:
         if row.label is Label.PREEMPTION and preemption is not None:
-            yield row, of_row(f"preemption-{preemption.verdict}", row, f"{proof}/preemption")
+            yield row, row_statement(f"preemption-{preemption.verdict}", row, f"{proof}/preemption")
         if row.label is Label.AUTOSCALER and explanation.scale_up is not None:
-            yield row, of_row("autoscaler", row, f"{proof}/scaleUp")
+            yield row, row_statement("autoscaler", row, f"{proof}/scaleUp")
     for row in explanation.ignored_rules():
-        yield row, of_row(Topic.NOT_REPLAYED.code, row, proof)
+        yield row, row_statement(Topic.NOT_REPLAYED.code, row, proof)
     for index, remark in enumerate(explanation.remarks):
         row = Row(Label.UNSURE, remark.message)
-        yield row, of_row(remark.code, row, f"{proof}/remarks/{index}")
+        yield row, row_statement(remark.code, row, f"{proof}/remarks/{index}")
 
 
 def of_diagnosis(code: str, diagnosis: ReportedDiagnosis, proof: str) -> Iterator[BriefStatement]:
     """Yield a diagnosis and its leads, for the case that no row of the card has their codes."""
     source = next(filter(None, (each.source for each in diagnosis.clauses)), None)
     text = diagnosis.reason or f"It {diagnosis.state}"
-    yield fallback(BriefStatement(code, text, proof, source=source, kind=_DERIVED))
+    yield as_fallback(BriefStatement(code, text, proof, source=source, kind=_DERIVED))
     yield from _of_leads(diagnosis.leads, proof)
 
 
@@ -59,7 +59,7 @@ def _of_leads(leads: Sequence[Lead], proof: str) -> Iterator[BriefStatement]:
             statement = BriefStatement(
                 Topic.LEAD.code, text, f"{proof}/leads/{index}", source=lead.source, kind=lead.kind
             )
-            yield fallback(_with_certainty(statement, lead))
+            yield as_fallback(_with_certainty(statement, lead))
 
 
 def _with_certainty(statement: BriefStatement, lead: Lead) -> BriefStatement:
@@ -71,7 +71,7 @@ def of_pod(explanation: Explanation, proof: str) -> Iterator[BriefStatement]:
     """Yield the facts on a pod that its card leaves to the details."""
     yield from of_diagnosis(explanation.situation, explanation.diagnosis, f"{proof}/diagnosis")
     yield from _causes(explanation, proof)
-    yield from map(fallback, _remedies(explanation, proof))
+    yield from map(as_fallback, _remedies(explanation, proof))
     status = Origin("Pod", explanation.pod.namespace, explanation.pod.name, "status")
     for topic, text in explanation.place():
         source = status if topic is Topic.KUBELET else None
@@ -84,7 +84,7 @@ def of_pod(explanation: Explanation, proof: str) -> Iterator[BriefStatement]:
         )
     for index, remark in enumerate(explanation.remarks):
         where = f"{proof}/remarks/{index}"
-        yield fallback(BriefStatement(remark.code, remark.message, where, kind=_DERIVED))
+        yield as_fallback(BriefStatement(remark.code, remark.message, where, kind=_DERIVED))
     for topic, text in explanation.details():
         if topic not in (Topic.DETAILS, Topic.PREEMPTION, Topic.LEAD):  # these come above
             yield BriefStatement(topic.code, text, proof, is_fallback=topic is Topic.NOT_REPLAYED)

@@ -8,11 +8,11 @@ from kschedx.diagnosis.explain.topic import Topic
 from kschedx.diagnosis.rows.row import Label
 from kschedx.output.render.statements.statement import (
     BriefStatement,
-    fallback,
-    of_fixes,
+    as_fallback,
+    fix_statements,
     of_outlook,
-    of_row,
-    visible,
+    row_statement,
+    visible_rows,
 )
 from kschedx.output.reports.cards.preempt import preempt_card
 from kschedx.output.reports.preempt import PreemptReport
@@ -42,18 +42,18 @@ def of_preemption(report: PreemptReport) -> Iterator[BriefStatement]:
     victims += "/outcome/evictions" if report.outcome_of_evictions else "/evicted"
     outcome = report.outcome_of_evictions
     has_victims = outcome.evictions if outcome else report.victims
-    for row in visible(card.rows):
+    for row in visible_rows(card.rows):
         if row.label is Label.PREEMPTION and has_victims:
-            yield of_row("victim", row, victims)
+            yield row_statement("victim", row, victims)
         else:
-            yield of_row("story", row, "/story")
+            yield row_statement("story", row, "/story")
     yield from of_outlook("story", card, "/outlook")
-    yield from of_fixes(card.what_to_do, "/fixes")
+    yield from fix_statements(card.what_to_do, "/fixes")
     if report.diagnosis:
-        yield fallback(BriefStatement("story", report.diagnosis, "/story"))
+        yield as_fallback(BriefStatement("story", report.diagnosis, "/story"))
     for row in card.rows:
         if row.label is Label.PREEMPTION and has_victims:
-            yield fallback(of_row("victim", row, victims))
+            yield as_fallback(row_statement("victim", row, victims))
     for index, (priority, name, queue) in enumerate(report.evicted_workloads):
         text = f"{name}, priority {priority}, in ClusterQueue {queue}"
         yield BriefStatement("victim", text, f"/admission/evicts/{index}")

@@ -8,13 +8,13 @@ from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.output.render.statements.statement import (
     BriefStatement,
-    fallback,
+    as_fallback,
+    fix_statements,
     of_effects,
-    of_fixes,
     of_outlook,
-    of_row,
     of_texts,
-    visible,
+    row_statement,
+    visible_rows,
 )
 from kschedx.output.reports.cards.card import Card
 from kschedx.output.reports.cards.drain import drain_card
@@ -33,12 +33,12 @@ _MAX_RISKS: Final = 8
 def of_rollouts(report: RolloutList) -> Iterator[BriefStatement]:
     """Yield the card of several rollouts, with a statement for each of them."""
     card = rollout_list_card(report)
-    yield from (of_row("note", row, "/warnings") for row in visible(card.rows))
+    yield from (row_statement("note", row, "/warnings") for row in visible_rows(card.rows))
     yield from of_effects(report.effects, serious=True)
     for index, rollout in enumerate(report.rollouts):
         text = ": ".join(filter(None, (str(rollout.workload), rollout.message)))
         yield BriefStatement(rollout.outcome, text, f"/rollouts/{index}")
-        yield from (of_row("note", row, "/warnings") for row in rollout.rows)
+        yield from (row_statement("note", row, "/warnings") for row in rollout.rows)
     yield from of_outlook("note", card, "/story")
     yield from _hidden_warnings(card.rows)
     yield BriefStatement("note", report.footer, "/rollouts")
@@ -102,17 +102,17 @@ def _of_card(
     card: Card, outcome: str, effects: Sequence[Effect], proof: str = "/worst/timeline"
 ) -> Iterator[BriefStatement]:
     """Yield the card of one simulation. At least one statement has the `outcome` as its code."""
-    for row in visible(card.rows):
+    for row in visible_rows(card.rows):
         if is_warning(row):
-            yield of_row("note", row, "/warnings")
+            yield row_statement("note", row, "/warnings")
         else:
-            yield of_row(outcome, row, proof)
+            yield row_statement(outcome, row, proof)
     yield from of_effects(effects, serious=True)
     moments = (f"At {moment.time}, {moment.text}" for moment in card.timeline)
     yield from of_texts(outcome, moments, proof)
-    yield fallback(BriefStatement(outcome, f"The outcome is: {outcome}", proof))
+    yield as_fallback(BriefStatement(outcome, f"The outcome is: {outcome}", proof))
     yield from of_outlook(outcome, card, "/outlook")
-    yield from of_fixes(card.what_to_do, "", "fixes")
+    yield from fix_statements(card.what_to_do, "", "fixes")
     yield from of_effects(effects, serious=False)
     yield from _hidden_warnings(card.rows)
 
@@ -121,4 +121,6 @@ def _hidden_warnings(rows: Iterable[Row]) -> Iterator[BriefStatement]:
     for row in rows:
         if row.is_detail and is_warning(row):
             # Harm is only a detail if the verdict or another row has it.
-            yield replace(of_row("note", row, "/warnings"), is_fallback=row.label is Label.HARM)
+            yield replace(
+                row_statement("note", row, "/warnings"), is_fallback=row.label is Label.HARM
+            )

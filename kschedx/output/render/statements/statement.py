@@ -40,7 +40,7 @@ class BriefStatement(Record):
     """Whether it is left out if an earlier statement has its code and its proof."""
 
 
-def fallback(statement: BriefStatement) -> BriefStatement:
+def as_fallback(statement: BriefStatement) -> BriefStatement:
     """Return the statement as one that only stands in for a part that the card may lack."""
     return replace(statement, is_fallback=True)
 
@@ -54,12 +54,12 @@ def without_repetitions(statements: Iterable[BriefStatement]) -> Iterator[BriefS
         said.add((statement.code, statement.proof))
 
 
-def visible(rows: Iterable[Row]) -> tuple[Row, ...]:
+def visible_rows(rows: Iterable[Row]) -> tuple[Row, ...]:
     """Return the rows of the short answer."""
     return tuple(row for row in rows if not row.is_detail)
 
 
-def of_row(code: str, row: Row, proof: str) -> BriefStatement:
+def row_statement(code: str, row: Row, proof: str) -> BriefStatement:
     """Return a row as a statement with its label."""
     return BriefStatement(code, row.text, proof, row.lines, row.source, row.kind, row.label)
 
@@ -72,12 +72,16 @@ def of_outlook(code: str, card: Card, proof: str) -> Iterator[BriefStatement]:
 
 def of_fix(code: str, action: str, fix: Fix, proof: str) -> BriefStatement:
     """Return a statement with the rows of a fix. Its commands are not repeated in them."""
-    rows = (row for row in visible(fix.rows) if not (row.label in _COMMAND_LABELS and row.lines))
+    rows = (
+        row for row in visible_rows(fix.rows) if not (row.label in _COMMAND_LABELS and row.lines)
+    )
     commands = (*fix.script, *fix.confirm_commands)
     return BriefStatement(code, action, proof, commands, kind=fix.kind, rows=tuple(rows))
 
 
-def of_fixes(to_do: WhatToDo | None, parent: str, key: str = "items") -> Iterator[BriefStatement]:
+def fix_statements(
+    to_do: WhatToDo | None, parent: str, key: str = "items"
+) -> Iterator[BriefStatement]:
     """Yield the fixes that a card shows, at "<parent>/<key>", and then the harmful ones."""
     if to_do is None:
         return

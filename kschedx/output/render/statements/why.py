@@ -4,7 +4,7 @@ from collections.abc import Hashable, Iterator
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.base.words import agree, few_names, format_count, join_names
+from kschedx.base.words import format_count, inflect, join_few_names, join_names
 from kschedx.diagnosis.explain.rejections.node_report import PodOnNode
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.references import ObjectName
@@ -18,13 +18,13 @@ from kschedx.output.render.statements.pod import (
 )
 from kschedx.output.render.statements.statement import (
     BriefStatement,
-    fallback,
+    as_fallback,
+    fix_statements,
     of_effects,
     of_fix,
-    of_fixes,
     of_paragraphs,
-    of_row,
-    visible,
+    row_statement,
+    visible_rows,
 )
 from kschedx.output.reports.cards.card import Card, WhatToDo
 from kschedx.output.reports.cards.why import why_card
@@ -54,19 +54,21 @@ def of_why(report: WhyReport) -> Iterator[BriefStatement]:
     if report.shown_workload is not None:
         yield from _of_workload(report.shown_workload, report)
     yield from _of_also_reported(report)
-    yield from map(fallback, members.values())
+    yield from map(as_fallback, members.values())
     if report.node is not None:
         yield from _of_node(report.node)
     elif pod is not None:
         yield from of_pod(pod, _proof_of(pod, report))
-    shown = visible(card.rows)
-    yield from (of_row("note", row, "/notes") for row in report.note_rows if row not in shown)
+    shown = visible_rows(card.rows)
+    yield from (
+        row_statement("note", row, "/notes") for row in report.note_rows if row not in shown
+    )
 
 
 def _main_pod(report: WhyReport) -> Explanation | None:
     """Return the explanation that is given in full: the card's, or else the only one."""
     is_only = len(report.explanations) == 1
-    return report.featured or (next(iter(report.shown), None) if is_only else None)
+    return report.featured_explanation or (next(iter(report.shown), None) if is_only else None)
 
 
 def _proof_of(explanation: Explanation, report: WhyReport) -> str:
@@ -76,34 +78,36 @@ def _proof_of(explanation: Explanation, report: WhyReport) -> str:
 
 def _of_rows(report: WhyReport, card: Card, pod: Explanation | None) -> Iterator[BriefStatement]:
     statements = dict(_row_statements(report, pod))
-    rows = dict.fromkeys((*(pod.diagnosis.rows if pod and not report.featured else ()), *card.rows))
+    rows = dict.fromkeys(
+        (*(pod.diagnosis.rows if pod and not report.featured_explanation else ()), *card.rows)
+    )
     has_full_fix = report.pod_count and report.creation_fixes is not None
     short_fix = [row for row in workload_rows(report) if row.label in _OF_FIX and has_full_fix]
-    for row in visible(rows):
+    for row in visible_rows(rows):
         if row not in short_fix:
-            yield statements.get(row) or of_row("note", row, "/explanations")
+            yield statements.get(row) or row_statement("note", row, "/explanations")
 
 
 def _row_statements(report: WhyReport, pod: Explanation | None) -> RowStatements:
     """Yield the rows that the card may have, each with the code and the proof of its origin."""
-    yield from ((row, of_row("note", row, "/notes")) for row in report.note_rows)
+    yield from ((row, row_statement("note", row, "/notes")) for row in report.note_rows)
     if (state := report.shown_workload) is not None:
         code, proof = state.diagnosis.code, "/workload/diagnosis"
-        yield from ((row, of_row(code, row, proof)) for row in workload_rows(report))
+        yield from ((row, row_statement(code, row, proof)) for row in workload_rows(report))
         yield from diagnosis_rows(code, state.diagnosis, proof)
     if report.admission is not None:
         diagnosis = report.admission.diagnosis
         yield from diagnosis_rows(diagnosis.code, diagnosis, "/admissions/0/diagnosis")
         for row in (row for row in diagnosis.rows if row.label is Label.UNSURE):
-            yield row, of_row("note", row, "/admissions/0/caveats")
+            yield row, row_statement("note", row, "/admissions/0/caveats")
     if pod is not None:
         yield from pod_rows(pod, _proof_of(pod, report))
     for text in report.on_cron_job:
         row = Row(Label.NOTE, text)
-        yield row, of_row("note", row, "/explanations/0")
+        yield row, row_statement("note", row, "/explanations/0")
     leftovers = [index for index, group in enumerate(report.rejected) if group.leftover]
     for row in (row for row in other_pod_rows(report) if row.label is Label.FOUND):
-        yield row, of_row("rejected-leftovers", row, f"/rejected/{leftovers[0]}")
+        yield row, row_statement("rejected-leftovers", row, f"/rejected/{leftovers[0]}")
 
 
 def _of_outlooks(report: WhyReport, pod: Explanation | None) -> Iterator[BriefStatement]:
@@ -121,12 +125,12 @@ def _of_outlooks(report: WhyReport, pod: Explanation | None) -> Iterator[BriefSt
 def _of_fixes(report: WhyReport, pod: Explanation | None) -> Iterator[BriefStatement]:
     """Yield the fixes for Kueue's part, for the pod and for the workload, with their commands."""
     if report.admission is not None and report.admission.fixes is not None:
-        yield from of_fixes(WhatToDo(report.admission.fixes), "/admissions/0/fixes")
+        yield from fix_statements(WhatToDo(report.admission.fixes), "/admissions/0/fixes")
     if pod is not None and pod.fixes is not None and report.node is None:
         to_do = WhatToDo(pod.fixes, is_needed=not pod.solves_itself)
-        yield from of_fixes(to_do, f"{_proof_of(pod, report)}/fixes")
+        yield from fix_statements(to_do, f"{_proof_of(pod, report)}/fixes")
     if report.creation_fixes is not None:
-        yield from of_fixes(WhatToDo(report.creation_fixes), "/creationFixes")
+        yield from fix_statements(WhatToDo(report.creation_fixes), "/creationFixes")
 
 
 def _of_entries(
@@ -145,10 +149,14 @@ def _of_entries(
         statement = replace(member or BriefStatement(row.code, "", proof), text=text)
         yield replace(statement, target=row.workload_target or row.target)
         yield from (
-            of_row("changed", each, proof) for each in entry.rows if each.label is Label.CHANGED
+            row_statement("changed", each, proof)
+            for each in entry.rows
+            if each.label is Label.CHANGED
         )
         if row.forecast is not None:
-            text = " ".join((*row.forecast.outlook, f"This concerns {few_names(row.workloads)}."))
+            text = " ".join(
+                (*row.forecast.outlook, f"This concerns {join_few_names(row.workloads)}.")
+            )
             yield BriefStatement("would-help", text, proof, rows=row.forecast.rows)
         yield from _would_help(row, proof)
 
@@ -159,7 +167,7 @@ def _would_help(row: OverviewRow, proof: str) -> Iterator[BriefStatement]:
         text = f"For {row.workloads[0]}, {row.fix.action_as_clause}"
         yield replace(of_fix("would-help", text, row.fix, f"{proof}/fix"), commands=())
     elif row.fix_for_all is not None:
-        text = f"For {few_names(row.workloads)}, {row.fix_for_all.action_as_clause}"
+        text = f"For {join_few_names(row.workloads)}, {row.fix_for_all.action_as_clause}"
         yield replace(of_fix("would-help", text, row.fix_for_all, proof), commands=())
 
 
@@ -178,7 +186,7 @@ def _members(report: WhyReport) -> dict[Hashable, BriefStatement]:
             name = ObjectName(state.kind, state.namespace, state.name)
             members[name] = BriefStatement(code, workload_headline(state), f"/{key}/{index}")
     for index, group in enumerate(report.rejected):
-        pods = f"{format_count(len(group.pods), 'Failed pod')} of {few_names(group.workloads)}"
+        pods = f"{format_count(len(group.pods), 'Failed pod')} of {join_few_names(group.workloads)}"
         code = "rejected-leftovers" if group.leftover else "rejected-by-kubelet"
         text = f"{pods}: {group.message}"
         members[group.pods[0]] = BriefStatement(code, text, f"/rejected/{index}")
@@ -192,7 +200,7 @@ def _members(report: WhyReport) -> dict[Hashable, BriefStatement]:
 
 def _pod_names(explanation: Explanation) -> str:
     names = [pod.key for pod in explanation.pods]
-    return f"This concerns {agree(len(names), 'pod', 'pods')} {join_names(names)}"
+    return f"This concerns {inflect(len(names), 'pod', 'pods')} {join_names(names)}"
 
 
 def _others(explanation: Explanation) -> str:

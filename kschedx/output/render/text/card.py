@@ -12,7 +12,7 @@ from kschedx.diagnosis.rows.effects import HEADINGS, EffectTable
 from kschedx.diagnosis.rows.row import Label, Row, Usage
 from kschedx.model.cluster.printed_commands import with_source
 from kschedx.output.render.text.page import PIPE_WIDTH, Page, Style
-from kschedx.output.reports.cards.card import Card, Entry, Moment, NextQuestion, WhatToDo
+from kschedx.output.reports.cards.card import Card, CardEntry, Moment, NextQuestion, WhatToDo
 from kschedx.output.reports.settled import Settled
 
 _MAX_LINES: Final = 36
@@ -174,7 +174,7 @@ def _write_table(page: Page, table: EffectTable) -> None:
         page.prose(sentence, indent=2)
 
 
-def _write_entries(page: Page, entries: Sequence[Entry], more: str) -> None:
+def _write_entries(page: Page, entries: Sequence[CardEntry], more: str) -> None:
     shown = [entry for entry in entries if page.style.details or not entry.is_detail]
     keys = _aligned([entry.key for entry in shown])
     was_tall = False

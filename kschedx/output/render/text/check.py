@@ -8,7 +8,7 @@ from typing import Final
 
 from rich.cells import cell_len
 
-from kschedx.base.words import as_sentence, few_names, join_names
+from kschedx.base.words import as_sentence, join_few_names, join_names
 from kschedx.changes.verdicts.assumption import assumption_rows
 from kschedx.findings.findings import Severity
 from kschedx.model.snapshot.files.field_path import ManifestField
@@ -85,7 +85,7 @@ def _write_clean_pass(page: Page, report: CheckReport, tone: str) -> None:
         page.prose(line, style=tone)
         page.prose(source, style="quiet")
     if report.rolled_out:
-        page.prose(f"It rolls out {few_names(list(map(str, report.rolled_out)))}.")
+        page.prose(f"It rolls out {join_few_names(list(map(str, report.rolled_out)))}.")
     for row in islice(assumption_rows(report.assumptions), 1):
         page.prose(f"It assumes {row.text}.")
     for note in report.limits:

@@ -4,7 +4,7 @@ from typing import Final
 
 from rich.text import Text
 
-from kschedx.base.words import agree, format_count
+from kschedx.base.words import format_count, inflect
 from kschedx.diagnosis.explain.gangs import GroupExplanation
 from kschedx.output.render.text.card import render_card
 from kschedx.output.render.text.page import Page, Style, table, write_remainder
@@ -56,7 +56,7 @@ def _write_members(page: Page, group: GroupExplanation) -> None:
         return
     page.gap()
     line = Text("Members", style="heading")
-    verb = agree(group.placed_count, "has", "have")
+    verb = inflect(group.placed_count, "has", "have")
     least = f", {group.min_member} must start together" if group.min_member > 1 else ""
     count = f"{group.placed_count} of {format_count(group.pod_count, 'pod')}"
     page.write(line.append(f"  {count} {verb} a place{least}", "quiet"))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from kschedx.base.words import few_names, format_count
+from kschedx.base.words import format_count, join_few_names
 from kschedx.diagnosis.explain.rejections.funnel_rows import ClosestNode, FunnelRow
 from kschedx.output.render.text.card import render_card, write_card, write_what_to_do
 from kschedx.output.render.text.page import (
@@ -40,7 +40,7 @@ def render_why(report: WhyReport, style: Style) -> str:
 
 def _write_asked_nodes(page: Page, report: WhyReport) -> None:
     """Write what --node or --nodes asks for."""
-    featured = report.featured
+    featured = report.featured_explanation
     later = featured.also_blocked if featured else None
     if featured is None or not (report.node or featured.nodes or (later and later.nodes)):
         return
@@ -68,7 +68,11 @@ def _write_details(page: Page, report: WhyReport) -> None:
         page.heading("Other reports")
     for statement in rest:
         page.prose(statement.text, indent=2, prefix="- ")
-    main: list[Explained | None] = [report.admission, report.featured, report.shown_workload]
+    main: list[Explained | None] = [
+        report.admission,
+        report.featured_explanation,
+        report.shown_workload,
+    ]
     for about in (each for each in main if each is not None):
         _write_details_of(page, about)
     for card, about in other_cards(report):
@@ -141,7 +145,7 @@ def _place_within(row: FunnelRow, page: Page, width: int) -> str:
 
 def _names_within(nodes: Sequence[str], width: int) -> str:
     """Return as many names of the nodes as fit the width; possibly none."""
-    choices = few_names(nodes), f"{nodes[0]} and {len(nodes) - 1} more"
+    choices = join_few_names(nodes), f"{nodes[0]} and {len(nodes) - 1} more"
     return next((text for text in choices[: len(nodes)] if len(text) <= width), "")
 
 

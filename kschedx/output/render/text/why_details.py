@@ -6,7 +6,7 @@ from typing import Final
 from rich.table import Table
 from rich.text import Text
 
-from kschedx.base.words import Paragraph, agree, format_count, join_names
+from kschedx.base.words import Paragraph, format_count, inflect, join_names
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
 from kschedx.diagnosis.explain.rejections.also_blocked import AlsoBlocked
 from kschedx.diagnosis.explain.rejections.blockers import Blocker, Combination
@@ -58,7 +58,7 @@ def _write_causes(page: Page, explanation: Explanation) -> None:
         page.gap()
         if explanation.feasible:
             others = explanation.node_count - len(explanation.feasible)
-            rest = agree(others, "the other node", f"the {others} other nodes")
+            rest = inflect(others, "the other node", f"the {others} other nodes")
             page.write(Text(f"It fits {join_names(explanation.feasible)}, but not {rest}:"))
         _write_blockers(page, explanation)
     page.block(explanation.details())

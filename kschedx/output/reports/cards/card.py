@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 
 from kschedx.advice.fix import Fix, Fixes
 from kschedx.base.record import Record, replace
-from kschedx.base.words import agree, as_sentence, join_all
+from kschedx.base.words import as_sentence, inflect, join_all
 from kschedx.diagnosis.rows.effects import EffectTable
 from kschedx.diagnosis.rows.row import Row
 
@@ -19,7 +19,7 @@ class Tone(enum.StrEnum):
     NEUTRAL = "headline"
 
 
-class Entry(Record):
+class CardEntry(Record):
     """One item of a list of causes, workloads or queues."""
 
     key: str
@@ -93,7 +93,7 @@ def _without_repetition(numbered: Sequence[tuple[int, Fix]]) -> Iterator[tuple[i
                 notes.append(row)
             elif number == sharing[0]:
                 later = join_all([str(n) for n in sharing[1:]])
-                fixes = agree(len(sharing) - 1, "fix", "fixes")
+                fixes = inflect(len(sharing) - 1, "fix", "fixes")
                 notes.append(replace(row, text=f"{row.text} (also for {fixes} {later})"))
             else:
                 notes.append(row.as_detail())
@@ -108,7 +108,7 @@ class Card(Record, kw_only=True):
     tone: Tone = Tone.WRONG
     rows: tuple[Row, ...] = ()
     table: EffectTable = EffectTable()
-    entries: tuple[Entry, ...] = ()
+    entries: tuple[CardEntry, ...] = ()
     more_entries: str = ""
     """Words such as "and 3 more reasons", if `entries` leaves some out."""
     timeline: tuple[Moment, ...] = ()

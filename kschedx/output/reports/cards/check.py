@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.advice.fix import Fixes
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.findings.findings import Severity
 from kschedx.output.reports.cards.card import Card, Tone, WhatToDo
 from kschedx.output.reports.check import Problem
@@ -34,7 +34,7 @@ def by_kind(problems: Iterable[Problem]) -> Iterator[Sequence[Problem]]:
 def summary_of(alike: Sequence[Problem]) -> str:
     """Return one line for several notes: the first, and the objects of the others."""
     first, *others = alike
-    names = few_names(list(dict.fromkeys(each.named for each in others)))
+    names = join_few_names(list(dict.fromkeys(each.named for each in others)))
     return f"{first.message}. {len(others)} more notes like it: {names}"
 
 

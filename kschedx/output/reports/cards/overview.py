@@ -7,12 +7,12 @@ from typing import Final
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import agree, few_names, format_count, join_all
+from kschedx.base.words import format_count, inflect, join_all, join_few_names
 from kschedx.diagnosis.explain.history.change import RecentChange
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.clock import format_roughly
 from kschedx.model.cluster.references import ObjectName
-from kschedx.output.reports.cards.card import Entry
+from kschedx.output.reports.cards.card import CardEntry
 from kschedx.output.reports.overview import OverviewRow
 
 _MAX_HEIGHT: Final = 19
@@ -29,7 +29,9 @@ _TALL_HEIGHT: Final = 3
 _MAX_PER_ENTRY: Final = 2
 
 
-def overview_entries(rows: Sequence[OverviewRow], *, by_pod: bool) -> tuple[tuple[Entry, ...], str]:
+def overview_entries(
+    rows: Sequence[OverviewRow], *, by_pod: bool
+) -> tuple[tuple[CardEntry, ...], str]:
     """Return an entry for each row, and words on those that only --details shows.
 
     With `by_pod`, as for the causes of one workload, the entries name pods, and are fewer.
@@ -39,7 +41,7 @@ def overview_entries(rows: Sequence[OverviewRow], *, by_pod: bool) -> tuple[tupl
     kept = set(first_of_state.values())
     height = _COMPACT_HEIGHT * len(kept)
     limit = _MAX_HEIGHT_BELOW_FIXES if by_pod else _MAX_HEIGHT
-    entries, left_out = list[Entry](), list[OverviewRow]()
+    entries, left_out = list[CardEntry](), list[OverviewRow]()
     changed = {} if by_pod else _changed_rows(rows)
     for place, row in enumerate(rows):
         entry = _entry(row, changed.get(place, ()), by_pod=by_pod, is_first=not place)
@@ -51,7 +53,7 @@ def overview_entries(rows: Sequence[OverviewRow], *, by_pod: bool) -> tuple[tupl
     return tuple(entries), _rest(left_out)
 
 
-def _height(entry: Entry) -> int:
+def _height(entry: CardEntry) -> int:
     rows = [row for row in entry.rows if not row.is_detail]
     return _TALL_HEIGHT + len(rows) if entry.text else _COMPACT_HEIGHT
 
@@ -64,18 +66,18 @@ def _rest(rows: Sequence[OverviewRow]) -> str:
     return f"and {format_count(len(rows), 'more reason')}{share}"
 
 
-def _entry(row: OverviewRow, changed: Sequence[Row], *, by_pod: bool, is_first: bool) -> Entry:
+def _entry(row: OverviewRow, changed: Sequence[Row], *, by_pod: bool, is_first: bool) -> CardEntry:
     key = format_count(row.pod_count, "pod") if row.pod_count else "stuck"
     pods = [pod.name for each in row.explanations for pod in each.pods] if by_pod else []
     owners = [owner.key for owner in row.owners]
-    title = _all_names(owners) if is_first and not by_pod else few_names(pods or owners)
+    title = _all_names(owners) if is_first and not by_pod else join_few_names(pods or owners)
     if row.state and row.pod_count:
-        title += f" {agree(row.pod_count, 'is', 'are')} {row.state}"
+        title += f" {inflect(row.pod_count, 'is', 'are')} {row.state}"
     title += _wait(row) + _outage(row)
     outlook, rows = row.forecast.outlook if row.forecast else (), (*changed, *_advice_rows(row))
     if not (outlook or rows):
-        return Entry(key, f"{title}: {row.reason}")
-    return Entry(key, title, ". ".join((row.reason, *outlook)), rows)
+        return CardEntry(key, f"{title}: {row.reason}")
+    return CardEntry(key, title, ". ".join((row.reason, *outlook)), rows)
 
 
 def _wait(row: OverviewRow) -> str:
@@ -94,7 +96,7 @@ def _outage(row: OverviewRow) -> str:
         return ""
     if len(row.down) == len(row.owners):
         return " (no Ready pod)"
-    which = agree(len(row.down), f"{row.down[0].key} has", f"{len(row.down)} of them have")
+    which = inflect(len(row.down), f"{row.down[0].key} has", f"{len(row.down)} of them have")
     return f" ({which} no Ready pod)"
 
 
@@ -138,7 +140,7 @@ def _changed_rows(rows: Sequence[OverviewRow]) -> dict[int, list[Row]]:
             replace(change, who=str(change.object)) if change.object.namespace else change
         ).clause
         if victims[culprit].keys() != set(rows[place].owners):
-            text += f". That holds up {few_names([owner.key for owner in victims[culprit]])}"
+            text += f". That holds up {join_few_names([owner.key for owner in victims[culprit]])}"
         own = by_place.setdefault(place, [])
         own.append(Row(Label.CHANGED, text, is_detail=len(own) >= _MAX_PER_ENTRY))
     return by_place

@@ -4,7 +4,7 @@ from typing import Final
 
 from kschedx.base.words import format_count
 from kschedx.diagnosis.explain.gangs import GroupState
-from kschedx.output.reports.cards.card import Card, Entry, NextQuestion, Tone, WhatToDo
+from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, Tone, WhatToDo
 from kschedx.output.reports.pod_groups import PodGroupReport, QueueReport
 
 _MAX_ENTRIES: Final = 8
@@ -34,7 +34,7 @@ def queue_card(report: QueueReport, *, details: bool = False) -> Card:
     listed = groups if details else groups[:_MAX_ENTRIES]
     is_explained = report.reason or report.queue.state != "Open"
     entries = tuple(
-        Entry(f"priority {each.priority}", each.name, "" if is_explained else each.reason)
+        CardEntry(f"priority {each.priority}", each.name, "" if is_explained else each.reason)
         for each in listed
     )
     left_out = len(groups) - len(listed)

@@ -6,17 +6,17 @@ from typing import Final
 
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.fix import Fixes
-from kschedx.base.words import agree, few_names, join_all
-from kschedx.changes.verdicts.assessment import if_doubts_are_harmless
+from kschedx.base.words import inflect, join_all, join_few_names
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.changes.verdicts.assessment import if_doubts_are_harmless
 from kschedx.diagnosis.rows.effects import table_of
 from kschedx.diagnosis.rows.row import Label, Row, in_label_order
 from kschedx.model.cluster.clock import format_duration
 from kschedx.model.cluster.printed_commands import kschedx
-from kschedx.output.reports.cards.card import Card, Entry, Moment, NextQuestion, WhatToDo
+from kschedx.output.reports.cards.card import Card, CardEntry, Moment, NextQuestion, WhatToDo
 from kschedx.output.reports.cards.simulation import tone_of
 from kschedx.output.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
-from kschedx.replay.simulate.effect import harmed_in
+from kschedx.replay.simulate.effect import harmed_effects
 
 _MAX_ENTRIES: Final = 8
 
@@ -61,8 +61,8 @@ def rollout_list_card(report: RolloutList, *, details: bool = False) -> Card:
     shown = listed if details else listed[:_MAX_ENTRIES]
     entries = [_entry(each, _key(each, report), details=details) for each in shown]
     if plain:
-        names = few_names([str(each.workload) for each in plain])
-        entries.append(Entry(_key(plain[0], report), names))
+        names = join_few_names([str(each.workload) for each in plain])
+        entries.append(CardEntry(_key(plain[0], report), names))
     rest = Counter(_key(each, report) for each in listed[len(shown) :])
     more = join_all([f"{count} {outcome}" for outcome, count in rest.items()])
     first = next((each.workload for each in report.rollouts if _has_more(each, report)), None)
@@ -74,7 +74,7 @@ def rollout_list_card(report: RolloutList, *, details: bool = False) -> Card:
         rows=report.shown_rows,
         table=report.assessment.table(report.effects)
         if report.together
-        else table_of(harmed_in(report.effects)),
+        else table_of(harmed_effects(report.effects)),
         entries=tuple(entries),
         more_entries=f"Not listed, with a cause or harm: {more}" if more else "",
         outlook=" ".join(filter(None, (*report.story, *_with_one_more_node(report), harmless))),
@@ -95,18 +95,18 @@ def _key(rollout: RolloutSummary, report: RolloutList) -> str:
     return rollout.outcome if report.together else rollout.assessment.verdict
 
 
-def _entry(rollout: RolloutSummary, key: str, *, details: bool) -> Entry:
+def _entry(rollout: RolloutSummary, key: str, *, details: bool) -> CardEntry:
     title = ": ".join(filter(None, (str(rollout.workload), rollout.cause)))
     if rollout.cause.startswith(f"{rollout.workload} "):
         title = rollout.cause
     step = f"step {rollout.step} of {rollout.steps}: " if rollout.outcome.finding else ""
     text = f"{step}{rollout.details}" if details else ""
-    return Entry(key, title, text, rollout.rows)
+    return CardEntry(key, title, text, rollout.rows)
 
 
 def _with_one_more_node(report: RolloutList) -> Iterator[str]:
     node, count = max(report.room.items(), key=lambda pair: pair[1], default=("", 0))
     stuck = sum(each.outcome.finding for each in report.rollouts)
     if count:
-        which = agree(stuck, "the stuck rollout", f"{count} of the {stuck} stuck rollouts")
-        yield f"If you {node}, {which} {agree(count, 'completes', 'complete')} (simulated)."
+        which = inflect(stuck, "the stuck rollout", f"{count} of the {stuck} stuck rollouts")
+        yield f"If you {node}, {which} {inflect(count, 'completes', 'complete')} (simulated)."

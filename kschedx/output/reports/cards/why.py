@@ -7,7 +7,7 @@ from kschedx.advice.fix import Fixes
 from kschedx.base.record import replace
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.effects import table_of
-from kschedx.diagnosis.rows.row import Label, Row, in_label_order, within_card
+from kschedx.diagnosis.rows.row import Label, Row, fit_rows_to_card, in_label_order
 from kschedx.output.reports.admission import AdmissionExplanation
 from kschedx.output.reports.cards.card import Card, NextQuestion, Tone, WhatToDo
 from kschedx.output.reports.cards.overview import overview_entries
@@ -32,7 +32,7 @@ _ON_DEAD_NODE: Final = ("on-dead-node", "pods-on-dead-node")
 
 def why_card(report: WhyReport) -> Card:
     """Return the card about the pod or workload that was asked about, or else the overview."""
-    main = report.featured or report.admission or report.shown_workload
+    main = report.featured_explanation or report.admission or report.shown_workload
     listed = _listed_causes(report)
     entries, more_entries = overview_entries(listed, by_pod=main is not None)
     first = "More on the first" if main is None else "More on the next reason"
@@ -40,7 +40,7 @@ def why_card(report: WhyReport) -> Card:
     return Card(
         verdict=report.message,
         tone=_tone(report),
-        rows=within_card(_rows(report), keep=(Label.PREEMPTION,)),
+        rows=fit_rows_to_card(_rows(report), keep=(Label.PREEMPTION,)),
         table=table_of(report.effects),
         entries=entries,
         more_entries=more_entries,
@@ -56,8 +56,8 @@ def why_card(report: WhyReport) -> Card:
 def _rows(report: WhyReport) -> Iterator[Row]:
     if report.admission is not None:
         yield from report.admission.diagnosis.rows
-    if report.featured is not None:
-        yield from _pod_rows(report.featured)
+    if report.featured_explanation is not None:
+        yield from _pod_rows(report.featured_explanation)
     yield from workload_rows(report)
     yield from other_pod_rows(report)
     yield from doubt_rows(report)
@@ -83,7 +83,7 @@ def other_cards(report: WhyReport) -> Iterator[tuple[Card, Explained]]:
         if admission is not report.admission:
             yield _card(report, admission.message, admission, admission.diagnosis.rows), admission
     for each in report.shown:
-        if each is not report.featured:
+        if each is not report.featured_explanation:
             rows = in_label_order((*_pod_rows(each), *each.doubts()))
             tone = Tone.WRONG if each.stuck else situation_tone(each.situation)
             yield replace(_card(report, each.message, each, rows), tone=tone), each
@@ -108,7 +108,7 @@ def _card(
 
 
 def _what_to_do(report: WhyReport) -> WhatToDo | None:
-    featured, admission = report.featured, report.admission
+    featured, admission = report.featured_explanation, report.admission
     if admission is not None and admission.fixes is not None:
         return _numbered(report, admission.fixes)
     if featured is not None and featured.fixes is not None:
@@ -137,7 +137,7 @@ def situation_tone(situation: Situation) -> Tone:
 def _tone(report: WhyReport) -> Tone:
     if report.admission is not None:
         return Tone.WRONG if report.admission.finding else Tone.NEUTRAL
-    main = report.featured or report.workload
+    main = report.featured_explanation or report.workload
     if report.dead_nodes or (main and main.diagnosis.code in _ON_DEAD_NODE):
         return Tone.WRONG
     if not report.asked and not report.explanations[0].stuck:

@@ -5,7 +5,7 @@ from typing import Final
 
 from kschedx.advice.commands.run_rows import command_rows, is_one_line
 from kschedx.advice.fix import Fixes
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.diagnosis.explain.reported.agreement import AgreementStatus
 from kschedx.diagnosis.explain.situation import FITS_NO_NODE
 from kschedx.diagnosis.rows.row import Label, Row
@@ -30,7 +30,7 @@ def workload_rows(report: WhyReport) -> Iterator[Row]:
         yield from state.diagnosis.rows
         yield from [Row(Label.WHY, state.remark)] if state.remark else ()
     for group in report.unreplaced[:1]:
-        pods = f"{format_count(len(group.pods), 'pod')} failed on {few_names(group.nodes)}"
+        pods = f"{format_count(len(group.pods), 'pod')} failed on {join_few_names(group.nodes)}"
         error = group.error or "Unknown"
         yield Row(Label.FOUND, f"{pods} with {error}: for the fix, ask about {group.pods[0]}")
 
@@ -38,7 +38,7 @@ def workload_rows(report: WhyReport) -> Iterator[Row]:
 def _beside_pending_pods(state: ExplainedWorkload, report: WhyReport) -> Iterator[Row]:
     diagnosis = state.diagnosis
     if state.missing:
-        more = f"{format_count(state.missing, 'more pod')} {agree(state.missing, 'is', 'are')}"
+        more = f"{format_count(state.missing, 'more pod')} {inflect(state.missing, 'is', 'are')}"
         label = Label.THEN if isinstance(state.main_cause, CreationRefusal) else Label.NOTE
         yield Row(label, f"{more} not created: {diagnosis.reason}")
     elif state.is_fault or diagnosis.code not in _ONLY_PODS:
@@ -56,7 +56,7 @@ def _beside_pending_pods(state: ExplainedWorkload, report: WhyReport) -> Iterato
 
 def _deletes_waiting_jobs(report: WhyReport) -> bool:
     """Return whether a fix for the Pending pods of a CronJob also deletes its waiting Jobs."""
-    fixes = report.featured.fixes if report.featured is not None else None
+    fixes = report.featured_explanation.fixes if report.featured_explanation is not None else None
     steps = (step for fix in (fixes.items if fixes else ()) for step in fix.steps)
     targets = (step.target for step in steps if step.command and step.target)
     return any(pod_owner_kind(target.kind).runs_on_schedule for target in targets)
@@ -69,25 +69,25 @@ def other_pod_rows(report: WhyReport) -> Iterator[Row]:
         first = report.explanations[0]
         pods = f"{format_count(others, 'more pod')} of {first.owners[0]}"
         if first.lacks_status:
-            text = f"{pods} {agree(others, 'has', 'have')} no status either"
+            text = f"{pods} {inflect(others, 'has', 'have')} no status either"
         else:
-            text = f"{pods} {agree(others, 'waits', 'wait')} for the same reason"
+            text = f"{pods} {inflect(others, 'waits', 'wait')} for the same reason"
         yield Row(Label.NOTE, text, is_detail=first.situation not in FITS_NO_NODE)
     if groups := [group for group in report.rejected if group.leftover]:
         count = sum(len(group.pods) for group in groups)
         owners = list(dict.fromkeys(name for group in groups for name in group.workloads))
-        errors = few_names([group.error or "Unknown" for group in groups])
+        errors = join_few_names([group.error or "Unknown" for group in groups])
         yield Row(
             Label.FOUND,
-            f"{format_count(count, 'Failed pod')} of {few_names(owners)}, only left over: "
-            f"a kubelet rejected {agree(count, 'it', 'them')} with {errors}",
+            f"{format_count(count, 'Failed pod')} of {join_few_names(owners)}, only left over: "
+            f"a kubelet rejected {inflect(count, 'it', 'them')} with {errors}",
             is_detail=report.finding,
         )
 
 
 def doubt_rows(report: WhyReport) -> Iterator[Row]:
     """Yield why the answer may be wrong, as when the cluster's scheduler reported otherwise."""
-    featured = report.featured
+    featured = report.featured_explanation
     if featured is not None:
         yield from featured.doubts()
     differing = sum(

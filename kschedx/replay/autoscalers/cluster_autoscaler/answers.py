@@ -19,7 +19,7 @@ from kschedx.replay.autoscalers.autoscaler import AddedNode, Autoscaler
 from kschedx.replay.autoscalers.cluster_autoscaler.empty_groups import why_unusable
 from kschedx.replay.autoscalers.cluster_autoscaler.groups import NodeGroup, node_groups
 from kschedx.replay.autoscalers.cluster_autoscaler.next_node import NextNodes
-from kschedx.replay.autoscalers.cluster_autoscaler.orchestrator import Orchestrator, Run
+from kschedx.replay.autoscalers.cluster_autoscaler.orchestrator import AutoscalerRun, Orchestrator
 from kschedx.replay.autoscalers.cluster_autoscaler.packing import Packing
 from kschedx.replay.autoscalers.cluster_autoscaler.pods import (
     EqualPods,
@@ -90,7 +90,7 @@ class NodeGroupAnswers(Autoscaler):
         return [list(self._nodes_of(run, kinds, is_contested=is_contested)) for run in runs]
 
     def _nodes_of(
-        self, run: Run, kinds: Sequence[EqualPods], *, is_contested: bool
+        self, run: AutoscalerRun, kinds: Sequence[EqualPods], *, is_contested: bool
     ) -> Iterator[AddedNode]:
         on_node: dict[str, list[Pod]] = {name: [] for name in run.packing.added}
         for pod in (pod for equal in kinds for pod in equal.pods):
@@ -181,7 +181,7 @@ class NodeGroupAnswers(Autoscaler):
         return frozenset(changed_keys(self._cluster.nodes, self._seen.nodes))
 
     @cached_property
-    def _ends(self) -> list[Run]:
+    def _ends(self) -> list[AutoscalerRun]:
         return self._orchestrator(list(dict.fromkeys(self._equal_to.values()))).ends(self._freed)
 
     def _among_others(

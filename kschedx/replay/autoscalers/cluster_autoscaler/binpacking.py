@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from fractions import Fraction
 
 from kschedx.base.record import Record
-from kschedx.model.api.quantity import CPU, MEMORY, amount
+from kschedx.model.api.quantity import CPU, MEMORY, scheduler_amount
 from kschedx.model.cluster.placement import HOSTNAME
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.replay.autoscalers.cluster_autoscaler.packing import Packing
@@ -31,7 +31,7 @@ class Option(Record):
         """The sum of the unrequested shares of the nodes' cpu and memory."""
         status, waste = self.template.like.node.status, Fraction(0)
         for name in (CPU, MEMORY):
-            size = amount(name, (status.capacity or status.allocatable).get(name, 0))
+            size = scheduler_amount(name, (status.capacity or status.allocatable).get(name, 0))
             requested = sum(pod.requests.get(name, 0) for pod in self.pods)
             waste += 1 - Fraction(requested, size * self.count or 1)
         return waste

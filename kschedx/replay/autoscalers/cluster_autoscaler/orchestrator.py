@@ -32,7 +32,7 @@ _MAX_NODES_PER_SCALE_UP: Final = 1000
 """The default of --max-nodes-per-scaleup."""
 
 
-class Run(Record, eq=False):
+class AutoscalerRun(Record, eq=False):
     """The result of the loops with one set of random choices."""
 
     packing: Packing
@@ -79,18 +79,18 @@ class Orchestrator:
         self._start = Packing(cluster, scheduler)
         self._suited = cache(self._pods_that_suit)
 
-    def orders(self) -> list[Run]:
+    def orders(self) -> list[AutoscalerRun]:
         """Return what the autoscaler may order before any new node joins."""
         return list(_for_each_choice(lambda choose: self._order(self._first_packing(), choose)))
 
-    def ends(self, freed: frozenset[str]) -> list[Run]:
+    def ends(self, freed: frozenset[str]) -> list[AutoscalerRun]:
         """Return how it may end if the scheduler fills the new nodes, and the loop goes on.
 
         `freed` are the nodes that only have room without their expendable pods.
         """
         real = {equal: [n for n in self._roomy[equal] if n not in freed] for equal in self._pods}
 
-        def end(choose: Choose) -> Run:
+        def end(choose: Choose) -> AutoscalerRun:
             run = self._order(self._first_packing(), choose)
             triggered: dict[str, NodeGroup] = {}
             while True:
@@ -98,11 +98,11 @@ class Orchestrator:
                 packing = self._scheduled(run, real)
                 run = self._order(packing.fork(), choose)
                 if not run.triggered:
-                    return Run(packing, triggered)
+                    return AutoscalerRun(packing, triggered)
 
         return list(_for_each_choice(end))
 
-    def _scheduled(self, run: Run, nodes: dict[EqualPods, list[str]]) -> Packing:
+    def _scheduled(self, run: AutoscalerRun, nodes: dict[EqualPods, list[str]]) -> Packing:
         """Return the run's nodes as the scheduler fills them, in the order of its queue."""
         packing = self._start.fork()
         for template in run.packing.added.values():
@@ -117,15 +117,15 @@ class Orchestrator:
                 packing.add(templates[0])
         return packing
 
-    def _order(self, packing: Packing, choose: Choose) -> Run:
+    def _order(self, packing: Packing, choose: Choose) -> AutoscalerRun:
         triggered: dict[str, NodeGroup] = {}
         while True:
             packing.schedule(self._pods, self._roomy)
-            counts = Run(packing, {}).counts
+            counts = AutoscalerRun(packing, {}).counts
             found = (self._option(packing, group, counts) for group in self._templates)
             options = [(option.waste, option) for option in found if option is not None]
             if not options:
-                return Run(packing, triggered)
+                return AutoscalerRun(packing, triggered)
             least = min(waste for waste, _ in options)
             best = [option for waste, option in options if waste == least]
             option = best[choose(len(best))]

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from functools import cache
 from typing import Self
 
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.model.api.meta import Object
 from kschedx.model.api.quantity import CPU, MEMORY
 from kschedx.model.cluster.new_nodes import drivers_objects
@@ -41,7 +41,7 @@ class Packing:
         other = copy.copy(self)
         other._changed, other.added = dict(self._changed), dict(self.added)
         other.placed = dict(self.placed)
-        charge(Units.CLUSTER_CHANGED)
+        charge_work(Units.CLUSTER_CHANGED)
         return other
 
     @property
@@ -113,7 +113,7 @@ class Packing:
             pods = [equal for equal in pods if not equal.is_local]
 
     def _bind(self, pod: PodView, equal: EqualPods, node: NodeView) -> None:
-        charge(Units.POD_DECIDED)
+        charge_work(Units.POD_DECIDED)
         self.placed[pod.key] = node.name
         if equal.is_local:
             self._changed[node.name] = node.with_pod(pod)
@@ -123,6 +123,6 @@ class Packing:
 
 def has_room(node: NodeView, pod: PodView) -> bool:
     """Return whether the node has the cpu and memory. The filters decide about all else."""
-    charge(Units.NODE_OR_POD_PASSED)
+    charge_work(Units.NODE_OR_POD_PASSED)
     requests = pod.requests
     return all(node.free(name) >= requests[name] for name in (CPU, MEMORY) if requests.get(name))

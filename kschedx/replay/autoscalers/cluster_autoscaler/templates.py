@@ -18,7 +18,7 @@ from kschedx.model.api.quantity import CPU
 from kschedx.model.api.scheduling import PREEMPT_NEVER
 from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.cluster.daemon_pods import DaemonNodes, first_pods
-from kschedx.model.cluster.new_nodes import clone_node, lasting_taints, per_node_labels
+from kschedx.model.cluster.new_nodes import clone_node, per_node_labels, permanent_taints
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.ownership import Owner, is_one_per_node, owner_of
 from kschedx.model.cluster.placement import HOSTNAME, ZONE, is_zone_label
@@ -128,7 +128,7 @@ def templates_of(
     kinds: dict[object, Template] = {}
     for node in good:
         template = Template(group, node, cluster)
-        taints = frozenset((t.key, t.value, t.effect) for t in lasting_taints(node.node))
+        taints = frozenset((t.key, t.value, t.effect) for t in permanent_taints(node.node))
         labels = tuple(map(node.labels.get, keys))
         kinds.setdefault((template.zone, node.allocatable.get(CPU), taints, labels), template)
     return sorted(

@@ -9,9 +9,9 @@ from operator import attrgetter
 from typing import Any, Generic, TypeVar
 
 from kschedx.base.caching import LazyDict
-from kschedx.base.overlay import Grouping, KeyOrder, changed_keys, updated
+from kschedx.base.overlay import Grouping, KeyOrder, changed_keys, updated_mapping
 from kschedx.base.record import Record, field, replace
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.model.api.karpenter import NodeClaim
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
@@ -70,7 +70,7 @@ class _Index(Generic[T]):
     def follow(self, items: Mapping[str, T]) -> set[str]:
         """Switch to these objects, and return the values whose objects have changed."""
         keys, before, self._items = changed_keys(self._items, items), self._items, items
-        charge(Units.NODE_OR_POD_PASSED * len(keys))
+        charge_work(Units.NODE_OR_POD_PASSED * len(keys))
         versions = (*map(before.get, keys), *map(items.get, keys))
         return set(map(self._value_of, filter(None, versions)))
 
@@ -102,7 +102,7 @@ class ClusterState:
             there = self._pods.all(node.name) if node else ()
             if node or claim:
                 changed[key] = StateNode(node, claim, [pod for pod in there if not pod.terminal])
-        by_id = updated(self._known.by_id, changed, ids - changed.keys())
+        by_id = updated_mapping(self._known.by_id, changed, ids - changed.keys())
         self._known = replace(self._known, by_id=by_id)
         return self._known
 

@@ -15,7 +15,7 @@ from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Affinity, NodeAffinity, Pod
 from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.cluster.ownership import workload_kind
-from kschedx.model.ecosystem.karpenter import well_known
+from kschedx.model.ecosystem.karpenter import well_known_labels
 from kschedx.model.snapshot.admission.defaults import default_requests_to_limits
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.karpenter import room
@@ -51,7 +51,7 @@ class DaemonPods:
         market: InstanceTypeFilter,
     ) -> tuple[DaemonOverheadGroup, ...]:
         """Group the NodePool's instance types by the set of DaemonSets that would run on them."""
-        taints, labels = node_pool.spec.template.spec.taints, well_known(node_pool.provider)
+        taints, labels = node_pool.spec.template.spec.taints, well_known_labels(node_pool.provider)
 
         def types_for(pod: Pod) -> Collection[ParsedInstanceType]:
             wanted = of_pod(pod, preferences=False)

@@ -9,7 +9,7 @@ from itertools import chain
 
 from kschedx.base.caching import LazyDict
 from kschedx.base.record import Record, cached_property
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.model.api.node import Taint
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU
@@ -160,7 +160,7 @@ class ExistingNodes:
         key = tolerations, tuple(wanted.values()), cpu_milli
         if key not in self._candidates:
             groups = self._nodes.grouped(_Likeness(tuple(sorted(wanted))))
-            charge(Units.NODE_OR_POD_PASSED * len(groups))
+            charge_work(Units.NODE_OR_POD_PASSED * len(groups))
             suiting = (
                 ids
                 for (free, taints, labels), ids in groups.items()

@@ -14,7 +14,7 @@ from kschedx.base.record import Record
 from kschedx.model.api import karpenter as api
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import MEMORY
-from kschedx.model.cluster.accounting import thousandths
+from kschedx.model.cluster.accounting import to_thousandths
 from kschedx.model.ecosystem.karpenter import (
     CAPACITY_TYPE,
     CORE,
@@ -34,9 +34,9 @@ from kschedx.replay.autoscalers.karpenter.requirements import (
     KarpenterRequirement,
     Requirements,
     anything,
-    exactly,
+    exact_requirement,
     intersect_requirements,
-    of_selector,
+    requirements_from_selector,
 )
 from kschedx.replay.autoscalers.karpenter.room import ResourceAmounts
 
@@ -106,20 +106,24 @@ class ParsedInstanceType(Record, eq=False):
 def parse_instance_type(item: api.InstanceType) -> ParsedInstanceType:
     """Parse an instance type's requirements, resources and offerings for fast matching."""
     requirements = intersect_requirements(
-        of_selector(item.requirements),
+        requirements_from_selector(item.requirements),
         (
-            exactly(INSTANCE_TYPE, item.name),
+            exact_requirement(INSTANCE_TYPE, item.name),
             _zones(item),
-            exactly(CAPACITY_TYPE, *(offering.capacity_type for offering in item.offerings)),
+            exact_requirement(
+                CAPACITY_TYPE, *(offering.capacity_type for offering in item.offerings)
+            ),
         ),
     )
     reservations = [o.reservation_id for o in item.offerings if o.reservation_id]
     if reservations:
-        requirements[RESERVATION] = exactly(RESERVATION, *reservations)
+        requirements[RESERVATION] = exact_requirement(RESERVATION, *reservations)
     for label, absent in _ABSENT.items():
         requirements.setdefault(label, absent)
-    capacity = thousandths(item.capacity)
-    usable = capacity if item.allocatable is None else {**capacity, **thousandths(item.allocatable)}
+    capacity = to_thousandths(item.capacity)
+    usable = (
+        capacity if item.allocatable is None else {**capacity, **to_thousandths(item.allocatable)}
+    )
     return ParsedInstanceType(
         item.name,
         requirements,
@@ -137,7 +141,7 @@ def _zones(item: api.InstanceType) -> KarpenterRequirement:
     If an offering has no zone, all zones are allowed.
     """
     zones = {offering.zone for offering in item.offerings}
-    return anything(ZONE) if "" in zones else exactly(ZONE, *zones)
+    return anything(ZONE) if "" in zones else exact_requirement(ZONE, *zones)
 
 
 def _without_huge_pages(usable: ResourceAmounts, capacity: ResourceAmounts) -> ResourceAmounts:
@@ -158,9 +162,9 @@ def _offering(item: api.Offering) -> ParsedOffering:
 @lru_cache(maxsize=1024)  # thousands of offerings share a few combinations
 def _offering_requirements(zone: str, capacity_type: str, reservation: str) -> Requirements:
     return {
-        ZONE: exactly(ZONE, zone) if zone else anything(ZONE),
-        CAPACITY_TYPE: exactly(CAPACITY_TYPE, capacity_type),
-        RESERVATION: exactly(RESERVATION, *((reservation,) if reservation else ())),
+        ZONE: exact_requirement(ZONE, zone) if zone else anything(ZONE),
+        CAPACITY_TYPE: exact_requirement(CAPACITY_TYPE, capacity_type),
+        RESERVATION: exact_requirement(RESERVATION, *((reservation,) if reservation else ())),
     }
 
 

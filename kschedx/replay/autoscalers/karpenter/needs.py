@@ -10,7 +10,7 @@ from kschedx.model.api.karpenter import FlexibleRequirement, NodePool
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY
 from kschedx.model.api.selectors import IN, LESS_THAN
-from kschedx.model.cluster.accounting import thousandths
+from kschedx.model.cluster.accounting import to_thousandths
 from kschedx.model.ecosystem.karpenter import (
     ADJUSTABLE_LABELS,
     CAPACITY_TYPE,
@@ -148,7 +148,7 @@ class NodePoolNeeds(Record):
         self, node_pool: NodePool, goal: _Growth, left: ResourceAmounts
     ) -> tuple[tuple[str, str], ...] | None:
         """Return the limits to raise so that the same pods get a node as without any; else None."""
-        now = thousandths(node_pool.spec.limits)
+        now = to_thousandths(node_pool.spec.limits)
         used = room.subtract(now, left)
 
         def growth_with(limits: ResourceAmounts) -> ResourceAmounts | None:

@@ -5,14 +5,14 @@ from collections.abc import Iterable
 from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.node import PREFER_NO_SCHEDULE
 from kschedx.model.api.pod import Pod
-from kschedx.model.ecosystem.karpenter import ADJUSTABLE_LABELS, PROVIDERS, well_known
+from kschedx.model.ecosystem.karpenter import ADJUSTABLE_LABELS, PROVIDERS, well_known_labels
 from kschedx.replay.autoscalers.karpenter.compatibility import is_met
 from kschedx.replay.autoscalers.karpenter.planned import template_requirements
 from kschedx.replay.autoscalers.karpenter.requirements import (
     Requirements,
     intersect_requirements,
-    of_labels,
-    of_selector,
+    requirements_from_labels,
+    requirements_from_selector,
 )
 from kschedx.replay.autoscalers.karpenter.topology_group import untolerated_taints
 from kschedx.replay.autoscalers.scale_up import OwnPool
@@ -25,9 +25,9 @@ def without_adjustable(requirements: Requirements) -> Requirements:
 
 def label_terms(pod: Pod) -> list[Requirements]:
     """Return the sets of labels with which a node suits the pod. One is enough."""
-    selector, affinity = of_labels(pod.spec.node_selector), pod.spec.node_affinity
+    selector, affinity = requirements_from_labels(pod.spec.node_selector), pod.spec.node_affinity
     terms = affinity.required.node_selector_terms if affinity and affinity.required else ()
-    asked = (of_selector(term.match_expressions).values() for term in terms)
+    asked = (requirements_from_selector(term.match_expressions).values() for term in terms)
     return [intersect_requirements(selector, each) for each in asked] or [selector]
 
 
@@ -40,7 +40,9 @@ def _is_selected(node_pool: NodePool, pod: Pod) -> bool:
         is_met(
             offered,
             without_adjustable(term),
-            well_known(node_pool.provider).union(key for key in term if key.startswith(unknown)),
+            well_known_labels(node_pool.provider).union(
+                key for key in term if key.startswith(unknown)
+            ),
         )
         for term in label_terms(pod)
     )

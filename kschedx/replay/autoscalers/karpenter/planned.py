@@ -30,7 +30,7 @@ from kschedx.model.ecosystem.karpenter import (
     RESERVATION,
     RESERVED,
     Provider,
-    well_known,
+    well_known_labels,
 )
 from kschedx.replay.autoscalers.karpenter import room
 from kschedx.replay.autoscalers.karpenter.compatibility import are_compatible, mismatch
@@ -42,9 +42,9 @@ from kschedx.replay.autoscalers.karpenter.machines import (
     sort_by_price,
 )
 from kschedx.replay.autoscalers.karpenter.refusals import (
-    Deferred,
     Incompatible,
     NodePoolRefusal,
+    Postponed,
     TooManyVolumes,
     Untolerated,
 )
@@ -52,10 +52,10 @@ from kschedx.replay.autoscalers.karpenter.request import PodToProvision
 from kschedx.replay.autoscalers.karpenter.requirements import (
     KarpenterRequirement,
     Requirements,
-    exactly,
+    exact_requirement,
     intersect_requirements,
-    of_labels,
-    of_selector,
+    requirements_from_labels,
+    requirements_from_selector,
 )
 from kschedx.replay.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.replay.autoscalers.karpenter.state import StateNode
@@ -85,7 +85,7 @@ class Reservations:
 
     def available_to(
         self, host: str, machines: Iterable[ParsedInstanceType], requirements: Requirements
-    ) -> frozenset[str] | Deferred:
+    ) -> frozenset[str] | Postponed:
         """Return the IDs of the capacity reservations that the planned node `host` can use.
 
         The result is empty if the node needs no reservation. If the node needs one but none is
@@ -108,11 +108,11 @@ class Reservations:
                 if offering.reservation in held or self._free[offering.reservation] > 0:
                     reservable.add(offering.reservation)
         if exists and not reservable:
-            return Deferred(RESERVED_BY_ANOTHER)
+            return Postponed(RESERVED_BY_ANOTHER)
         if full and not exists and not has_unreserved_offering:
-            return Deferred(RESERVATIONS_FULL)
+            return Postponed(RESERVATIONS_FULL)
         if held and not reservable:
-            return Deferred(RESERVATION_LOST)
+            return Postponed(RESERVATION_LOST)
         return frozenset(reservable)
 
     def hold(self, host: str, reservations: frozenset[str]) -> None:
@@ -140,7 +140,7 @@ class Template(Record, dict=True, eq=False):
     @property
     def well_known(self) -> frozenset[str]:
         """The well-known labels, which pods may require even if the NodePool does not set them."""
-        return well_known(self.node_pool.provider)
+        return well_known_labels(self.node_pool.provider)
 
     @cached_property
     def _largest(self) -> ResourceAmounts:
@@ -172,9 +172,10 @@ def template_requirements(node_pool: NodePool) -> dict[str, KarpenterRequirement
         NODE_POOL: node_pool.name,
         f"{owner.group}/{owner.kind.lower()}": owner.name,
     }
-    ready = of_labels({REGISTERED: "true", INITIALIZED: "true"})
+    ready = requirements_from_labels({REGISTERED: "true", INITIALIZED: "true"})
     requirements = intersect_requirements(
-        of_selector(template.spec.requirements), of_labels(labels).values()
+        requirements_from_selector(template.spec.requirements),
+        requirements_from_labels(labels).values(),
     )
     return intersect_requirements(requirements, ready.values())
 
@@ -222,7 +223,7 @@ class PlannedNode:
         self.needs: ResourceAmounts = {}
         self.min_values_relaxed = False
         self.requirements: Requirements = intersect_requirements(
-            template.requirements, (exactly(HOSTNAME, host),)
+            template.requirements, (exact_requirement(HOSTNAME, host),)
         )
         self._taints = template.node_pool.spec.template.spec.taints
         self._shared = shared
@@ -292,8 +293,10 @@ class PlannedNode:
         requirements = {key: value for key, value in self.requirements.items() if key != HOSTNAME}
         held = self._shared.reservations.held_by(self.host)
         if held:
-            requirements[CAPACITY_TYPE] = exactly(CAPACITY_TYPE, RESERVED)
-            requirements = intersect_requirements(requirements, (exactly(RESERVATION, *held),))
+            requirements[CAPACITY_TYPE] = exact_requirement(CAPACITY_TYPE, RESERVED)
+            requirements = intersect_requirements(
+                requirements, (exact_requirement(RESERVATION, *held),)
+            )
         self.requirements = requirements
         least: ResourceAmounts = {}
         for group in self._daemons:

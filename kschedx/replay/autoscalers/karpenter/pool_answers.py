@@ -20,12 +20,12 @@ from kschedx.replay.autoscalers.karpenter.provisioner import Plan
 from kschedx.replay.autoscalers.karpenter.reasons import reason_of
 from kschedx.replay.autoscalers.karpenter.refusals import (
     Clashes,
-    Deferred,
     Incompatible,
     LimitReached,
     NodePoolRefusal,
     NoDomain,
     NoInstanceType,
+    Postponed,
     TooManyVolumes,
     UnknownLabel,
     Untolerated,
@@ -43,7 +43,7 @@ _CHECKS: Final = (
     Clashes,
     NoInstanceType,
     TooManyVolumes,
-    Deferred,
+    Postponed,
 )
 """Karpenter's reasons for rejecting a NodePool, in the order of its checks.
 

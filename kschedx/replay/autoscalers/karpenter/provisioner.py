@@ -15,12 +15,12 @@ from typing import Final
 
 from kschedx.base.caching import cached_for_last, cached_for_recent
 from kschedx.base.record import Record, cached_property, field, replace
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.karpenter import NodeClaim, NodePool
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY
-from kschedx.model.cluster.accounting import thousandths
+from kschedx.model.cluster.accounting import to_thousandths
 from kschedx.model.ecosystem.karpenter import NODE_POOL
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.karpenter import candidates, room
@@ -43,12 +43,12 @@ from kschedx.replay.autoscalers.karpenter.planned import (
     Template,
 )
 from kschedx.replay.autoscalers.karpenter.refusals import (
-    Deferred,
     LimitReached,
     MinValuesNotMet,
     NodePoolRefusal,
     NodePoolRefusals,
     NoInstanceType,
+    Postponed,
 )
 from kschedx.replay.autoscalers.karpenter.request import PodToProvision, relax, without_topology
 from kschedx.replay.autoscalers.karpenter.requirements import of_pod
@@ -242,7 +242,7 @@ def _unlimited(node_pools: Iterable[NodePool]) -> list[NodePool]:
 def _limits_left(node_pools: Iterable[NodePool], nodes: StateNodes) -> dict[str, ResourceAmounts]:
     """Return what the limits of each NodePool allow beside its nodes."""
     left: dict[str, ResourceAmounts] = {
-        pool.name: thousandths(pool.spec.limits) for pool in node_pools
+        pool.name: to_thousandths(pool.spec.limits) for pool in node_pools
     }
     for (name, capacity), ids in nodes.grouped(_pool_and_capacity).items():
         if left.get(name):
@@ -261,7 +261,7 @@ def _host(node: StateNode) -> list[str]:
 
 
 def _is_deferred(reason: NodePoolRefusals) -> bool:
-    return any(isinstance(refusal, Deferred) for refusal in reason.by_pool.values())
+    return any(isinstance(refusal, Postponed) for refusal in reason.by_pool.values())
 
 
 class _PassInput(Record):
@@ -358,7 +358,7 @@ class _Pass:
         if request.pod.spec.resource_claims:
             return NodePoolRefusals(overall=messages.DEVICE_CLAIMS)
         nodes = self.existing.candidates(request)
-        charge(Units.POD_PROVISIONED + Units.NODE_OR_POD_PASSED * len(nodes))
+        charge_work(Units.POD_PROVISIONED + Units.NODE_OR_POD_PASSED * len(nodes))
         cacheable = not self._topology.concerns(request.pod)
         for existing in nodes:
             if cacheable and request.equivalence_key in existing.rejected_keys:
@@ -375,7 +375,7 @@ class _Pass:
             if isinstance(fit, Fit):
                 node.add(request, fit)
                 return None
-            if not isinstance(fit, Deferred):
+            if not isinstance(fit, Postponed):
                 node.rejected_keys.add(request.equivalence_key)
         if not self._templates.usable:
             return NodePoolRefusals(overall=messages.NO_USABLE_POOL)
@@ -401,7 +401,7 @@ class _Pass:
             if isinstance(fit, NoInstanceType) and len(machines) < len(template.machines):
                 fit = replace(fit, left=self._limits[template.name])
             reasons[template.name] = fit
-            if isinstance(fit, Deferred):
+            if isinstance(fit, Postponed):
                 break
             self._refusal_cache[cache_key] = fit
         return NodePoolRefusals(reasons)

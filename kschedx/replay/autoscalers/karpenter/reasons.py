@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable
 from typing import Final
 
 from kschedx.model.api.karpenter import Amounts
-from kschedx.model.api.quantity import milli
+from kschedx.model.api.quantity import to_milli
 from kschedx.model.api.selectors import EXISTS, NodeSelectorRequirement, show_requirement
 from kschedx.model.ecosystem.karpenter import CAPACITY_TYPE, ZONE
 from kschedx.replay.autoscalers.karpenter import room
@@ -18,12 +18,12 @@ from kschedx.replay.autoscalers.karpenter.machines import ParsedInstanceType
 from kschedx.replay.autoscalers.karpenter.planned import Template
 from kschedx.replay.autoscalers.karpenter.refusals import (
     Clashes,
-    Deferred,
     Incompatible,
     LimitReached,
     NodePoolRefusal,
     NoDomain,
     NoInstanceType,
+    Postponed,
     TooManyVolumes,
     UnknownLabel,
     Untolerated,
@@ -37,7 +37,7 @@ _MAX_COUNTS_SHOWN: Final = 3
 _WITHOUT_VALUES: Final[dict[type[NodePoolRefusal], Why]] = {
     TooManyVolumes: Why.TOO_MANY_VOLUMES,
     Clashes: Why.NO_PLACE,
-    Deferred: Why.RESERVATION_HELD,
+    Postponed: Why.RESERVATION_HELD,
 }
 
 
@@ -92,13 +92,13 @@ def _limit(
     """Return the limit of which too little is left even for the smallest type in `machines`."""
     for name, rest in sorted(left.items()):
         smallest = min(instance_type.capacity.get(name, 0) for instance_type in machines)
-        if smallest > rest and not milli(limits[name]):
+        if smallest > rest and not to_milli(limits[name]):
             return Why.LIMIT_OF_ZERO.of(resource=name, limit=str(limits[name]))
         if smallest > rest:
             return why.of(
                 resource=name,
                 limit=str(limits[name]),
-                used=room.format_amount(name, milli(limits[name]) - rest),
+                used=room.format_amount(name, to_milli(limits[name]) - rest),
                 smallest=room.format_amount(name, smallest),
             )
     return Reason(Why.LIMITS)

@@ -115,7 +115,7 @@ class NoInstanceType(NodePoolRefusal):
     """
 
 
-class Deferred(NodePoolRefusal):
+class Postponed(NodePoolRefusal):
     """Karpenter postpones the pod because it cannot get the reserved capacity for it now.
 
     The pod waits for the next provisioning pass. No further NodePool is tried for it.

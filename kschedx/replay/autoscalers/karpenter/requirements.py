@@ -118,7 +118,7 @@ def _within(value: str, low: int | None, high: int | None) -> bool:
 
 
 @lru_cache(maxsize=65536)
-def exactly(key: str, *values: str) -> KarpenterRequirement:
+def exact_requirement(key: str, *values: str) -> KarpenterRequirement:
     """Return a requirement that allows only the given values for the label `key`.
 
     If no values are given, the label must be absent.
@@ -183,14 +183,18 @@ def intersect_requirements(
     return result
 
 
-def of_selector(items: Iterable[NodeSelectorRequirement]) -> dict[str, KarpenterRequirement]:
+def requirements_from_selector(
+    items: Iterable[NodeSelectorRequirement],
+) -> dict[str, KarpenterRequirement]:
     """Convert node selector requirements, intersecting those that have the same key."""
     return intersect_requirements({}, map(requirement_of, items))
 
 
-def of_labels(labels: Mapping[str, str]) -> dict[str, KarpenterRequirement]:
+def requirements_from_labels(labels: Mapping[str, str]) -> dict[str, KarpenterRequirement]:
     """Return requirements that allow exactly these label values."""
-    return intersect_requirements({}, (exactly(key, value) for key, value in labels.items()))
+    return intersect_requirements(
+        {}, (exact_requirement(key, value) for key, value in labels.items())
+    )
 
 
 def of_pod(pod: Pod, *, preferences: bool) -> dict[str, KarpenterRequirement]:
@@ -200,16 +204,18 @@ def of_pod(pod: Pod, *, preferences: bool) -> dict[str, KarpenterRequirement]:
     `preferences` is set, the preferred term with the highest weight is included. The other terms
     are ignored here. Karpenter tries them later if the pod does not fit.
     """
-    result = of_labels(pod.spec.node_selector)
+    result = requirements_from_labels(pod.spec.node_selector)
     affinity = pod.spec.node_affinity
     if affinity is None:
         return result
     if preferences and affinity.preferred:
         heaviest = max(affinity.preferred, key=lambda term: term.weight)
         result = intersect_requirements(
-            result, of_selector(heaviest.preference.match_expressions).values()
+            result, requirements_from_selector(heaviest.preference.match_expressions).values()
         )
     if affinity.required is not None and affinity.required.node_selector_terms:
         first = affinity.required.node_selector_terms[0]
-        result = intersect_requirements(result, of_selector(first.match_expressions).values())
+        result = intersect_requirements(
+            result, requirements_from_selector(first.match_expressions).values()
+        )
     return result

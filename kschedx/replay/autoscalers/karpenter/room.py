@@ -78,4 +78,4 @@ def to_quantity(resource: str, value: int) -> str:
 
     `value` is in thousandths. The result is never rounded down.
     """
-    return quantity.exact(resource, quantity.from_thousandths(resource, value))
+    return quantity.format_exact(resource, quantity.from_thousandths(resource, value))

@@ -12,14 +12,14 @@ from kschedx.model.api.meta import StringMap
 from kschedx.model.api.node import NO_EXECUTE, NO_SCHEDULE, Node, Taint
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU
-from kschedx.model.cluster.accounting import thousandths
+from kschedx.model.cluster.accounting import to_thousandths
 from kschedx.model.ecosystem.karpenter import HOSTNAME, INITIALIZED, REGISTERED
 from kschedx.replay.autoscalers.karpenter import room
 from kschedx.replay.autoscalers.karpenter.requirements import (
     Requirements,
-    exactly,
+    exact_requirement,
     intersect_requirements,
-    of_labels,
+    requirements_from_labels,
 )
 from kschedx.replay.autoscalers.karpenter.room import ResourceAmounts
 
@@ -88,17 +88,17 @@ class StateNode:
     @cached_property
     def requirements(self) -> Requirements:
         """The node's labels as requirements."""
-        return of_labels(self.labels)
+        return requirements_from_labels(self.labels)
 
     @cached_property
     def node_requirements(self) -> Requirements:
         """The labels of its Node as requirements, also before that has registered."""
         assert self.node is not None
-        return self.requirements if self.registered else of_labels(self.node.labels)
+        return self.requirements if self.registered else requirements_from_labels(self.node.labels)
 
     @cached_property
     def requirements_with_host(self) -> Requirements:
-        return intersect_requirements(self.requirements, (exactly(HOSTNAME, self.host),))
+        return intersect_requirements(self.requirements, (exact_requirement(HOSTNAME, self.host),))
 
     @cached_property
     def is_being_deleted(self) -> bool:
@@ -146,9 +146,9 @@ class StateNode:
 
         Until the node is initialized, missing or zero values are taken from its NodeClaim.
         """
-        amounts = thousandths(getattr(self.node.status, which)) if self.node is not None else {}
+        amounts = to_thousandths(getattr(self.node.status, which)) if self.node is not None else {}
         if not self.initialized and self.claim is not None:
-            for name, value in thousandths(getattr(self.claim.status, which)).items():
+            for name, value in to_thousandths(getattr(self.claim.status, which)).items():
                 amounts[name] = amounts.get(name) or value
         return amounts
 

@@ -30,8 +30,8 @@ from kschedx.replay.autoscalers.karpenter.requirements import (
     Requirements,
     anything,
     intersect_requirements,
-    of_labels,
-    of_selector,
+    requirements_from_labels,
+    requirements_from_selector,
 )
 from kschedx.replay.autoscalers.karpenter.state import StateNode
 from kschedx.replay.autoscalers.karpenter.topology_group import (
@@ -290,8 +290,8 @@ class Domains:
         for node_pool, machines in self._pools_with_types:
             template = node_pool.spec.template
             pool_requirements = intersect_requirements(
-                of_selector(template.spec.requirements),
-                of_labels(template.metadata.labels).values(),
+                requirements_from_selector(template.spec.requirements),
+                requirements_from_labels(template.metadata.labels).values(),
             )
             base = {label: pool_requirements[label]} if label in pool_requirements else {}
             offered = {machine.requirements.get(label) for machine in machines}

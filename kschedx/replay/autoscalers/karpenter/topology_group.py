@@ -18,16 +18,16 @@ from kschedx.model.api.meta import LabelSelector
 from kschedx.model.api.node import Taint
 from kschedx.model.api.pod import Pod, Toleration, TopologySpreadConstraint
 from kschedx.model.api.selectors import NOTHING, Selector, SelectorError, parse
-from kschedx.model.cluster.placement import tolerated
+from kschedx.model.cluster.placement import is_tolerated
 from kschedx.model.ecosystem.karpenter import HOSTNAME
 from kschedx.replay.autoscalers.karpenter.compatibility import is_met
 from kschedx.replay.autoscalers.karpenter.requirements import (
     KarpenterRequirement,
     Requirements,
-    exactly,
+    exact_requirement,
     intersect_requirements,
-    of_labels,
-    of_selector,
+    requirements_from_labels,
+    requirements_from_selector,
 )
 from kschedx.replay.autoscalers.karpenter.upstream_messages import AFFINITY, ANTI_AFFINITY, SPREAD
 
@@ -40,7 +40,7 @@ def untolerated_taints(
     taints: Sequence[Taint], tolerations: Sequence[Toleration]
 ) -> tuple[Taint, ...]:
     """Return the taints that the tolerations do not cover, including PreferNoSchedule ones."""
-    return tuple(taint for taint in taints if not tolerated(taint, tolerations, comparing=True))
+    return tuple(taint for taint in taints if not is_tolerated(taint, tolerations, comparing=True))
 
 
 class TopologyNodeFilter(Record):
@@ -86,12 +86,14 @@ def _with_odd_count(items: Iterable[Hashable]) -> frozenset[Hashable]:
 
 def node_filter_of(pod: Pod, constraint: TopologySpreadConstraint) -> TopologyNodeFilter:
     """Return which nodes count for a spread constraint of a pod."""
-    selector = of_labels(pod.spec.node_selector)
+    selector = requirements_from_labels(pod.spec.node_selector)
     affinity = pod.spec.node_affinity
     terms: tuple[Requirements, ...] = (selector,)
     if affinity is not None and affinity.required is not None:
         terms = tuple(
-            intersect_requirements(selector, of_selector(term.match_expressions).values())
+            intersect_requirements(
+                selector, requirements_from_selector(term.match_expressions).values()
+            )
             for term in affinity.required.node_selector_terms
         )
     return TopologyNodeFilter(
@@ -186,17 +188,19 @@ class TopologyGroup:
         """
         if self.label == HOSTNAME and len(of_node.values) == 1:
             (host,) = of_node.values
-            return exactly(self.label, *((host,) if self._allows_host(pod, of_pod, host) else ()))
+            return exact_requirement(
+                self.label, *((host,) if self._allows_host(pod, of_pod, host) else ())
+            )
         if self.kind == SPREAD:
-            return exactly(self.label, *self._emptiest(pod, of_pod, of_node))
+            return exact_requirement(self.label, *self._emptiest(pod, of_pod, of_node))
         if self.kind == ANTI_AFFINITY:
-            return exactly(
+            return exact_requirement(
                 self.label, *(d for d in self.empty if of_node.allows(d) and of_pod.allows(d))
             )
         taken = [d for d, n in self.counts.items() if n and of_pod.allows(d) and of_node.allows(d)]
         if not taken and self._may_be_first(pod, of_pod):
             taken = self._first(of_pod, of_node)
-        return exactly(self.label, *taken)
+        return exact_requirement(self.label, *taken)
 
     def _allows_host(self, pod: Pod, of_pod: KarpenterRequirement, host: str) -> bool:
         """Return whether the rule allows the pod on this host; a new host counts as empty."""

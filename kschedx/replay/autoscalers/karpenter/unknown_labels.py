@@ -21,7 +21,7 @@ from kschedx.replay.autoscalers.karpenter.compatibility import is_met
 from kschedx.replay.autoscalers.karpenter.machines import ParsedInstanceType
 from kschedx.replay.autoscalers.karpenter.own_pools import label_terms
 from kschedx.replay.autoscalers.karpenter.planned import PlannedNode, template_requirements
-from kschedx.replay.autoscalers.karpenter.requirements import Requirements, of_labels
+from kschedx.replay.autoscalers.karpenter.requirements import Requirements, requirements_from_labels
 
 _OF_PLACES: Final = frozenset({REGION, ZONE_ID})
 _MAY_BE_UNKNOWN: Final = (INSTANCE_TYPE_LABELS - CORE) | _OF_PLACES
@@ -48,7 +48,9 @@ def doubtful_label(planned: PlannedNode, nodes: Collection[Node]) -> str:
 
     def is_shown(key: str, among: Iterable[Node]) -> bool:
         labelled = (node.labels[key] for node in among if key in node.labels)
-        return any(is_met(of_labels({key: value}), {key: wanted[key]}) for value in labelled)
+        return any(
+            is_met(requirements_from_labels({key: value}), {key: wanted[key]}) for value in labelled
+        )
 
     def doubts(machine: ParsedInstanceType) -> list[str]:
         alike = of_type.get(machine.name, ())

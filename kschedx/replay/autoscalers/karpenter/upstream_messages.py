@@ -30,7 +30,7 @@ from kschedx.model.ecosystem.karpenter import (
     NODE_POOL,
     RESTRICTED_DOMAINS,
     restricted,
-    well_known,
+    well_known_labels,
 )
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.karpenter.refusals import (
@@ -83,7 +83,7 @@ _BOUND: Final = "pv.kubernetes.io/bind-completed"
 _MAX_VALUES_SHOWN: Final = 5
 _LABEL_HELP: Final = (
     " as it might interfere with the internal provisioning logic; specify a well known label: "
-    f"[{' '.join(sorted(well_known(AWS)))}], "
+    f"[{' '.join(sorted(well_known_labels(AWS)))}], "
     f"or a custom label that does not use a restricted domain: [{' '.join(RESTRICTED_DOMAINS)}]"
 )
 """The long help text that Karpenter appends to its error about a restricted label."""

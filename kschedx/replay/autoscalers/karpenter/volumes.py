@@ -15,9 +15,9 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.karpenter.compatibility import are_compatible
 from kschedx.replay.autoscalers.karpenter.requirements import (
     Requirements,
-    exactly,
+    exact_requirement,
     intersect_requirements,
-    of_selector,
+    requirements_from_selector,
 )
 
 ClaimsByDriver = Mapping[str, frozenset[str]]
@@ -147,7 +147,7 @@ def _claim_topologies(claim: PersistentVolumeClaim, snapshot: Snapshot) -> Itera
         for term in storage_class.allowed_topologies if storage_class is not None else ():
             if term.match_label_expressions:
                 yield intersect_requirements(
-                    {}, (exactly(e.key, *e.values) for e in term.match_label_expressions)
+                    {}, (exact_requirement(e.key, *e.values) for e in term.match_label_expressions)
                 )
         return
     volume = snapshot.get(PersistentVolume, claim.spec.volume_name)
@@ -158,4 +158,4 @@ def _claim_topologies(claim: PersistentVolumeClaim, snapshot: Snapshot) -> Itera
     for required in affinity.required.node_selector_terms:
         kept = [e for e in required.match_expressions if not (of_node and e.key == HOSTNAME)]
         if kept or (of_node and required.match_expressions):
-            yield of_selector(kept)
+            yield requirements_from_selector(kept)

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Self
 
 from kschedx.base.published import Hidden
-from kschedx.model.api.quantity import STORAGE, show_bytes, show_each
+from kschedx.model.api.quantity import STORAGE, format_amounts, show_bytes
 from kschedx.model.api.selectors import NodeSelectorTerm, NodeTerm, show_node_term
 from kschedx.replay.engine.causes.cause import AnyClaimCause, Cause
 
@@ -229,7 +229,7 @@ class StorageExhausted(ClaimCause):
     """The number of CSIStorageCapacity objects that apply to the node."""
 
     def describe(self, claim: str) -> str:
-        need, largest = show_each(STORAGE, self.size_bytes, self.largest_bytes)
+        need, largest = format_amounts(STORAGE, self.size_bytes, self.largest_bytes)
         available = f"at most {largest} can be provisioned for the node"
         if not self.capacities:
             available = "no CSIStorageCapacity applies to the node"

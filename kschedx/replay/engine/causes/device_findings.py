@@ -10,9 +10,9 @@ from typing import ClassVar, Final
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.published import published
 from kschedx.base.record import Record
-from kschedx.base.words import agree, format_count, join_names
+from kschedx.base.words import format_count, inflect, join_names
 from kschedx.model.api.node import Taint
-from kschedx.model.api.quantity import is_quantity, nano
+from kschedx.model.api.quantity import is_quantity, to_nano
 from kschedx.replay.engine.causes.cause import introduced
 
 _QUANTITY: Final = lazy_compile(r"""quantity\(\s*['"]([^'"]+)['"]\s*\)""")
@@ -128,7 +128,7 @@ class NotSelected(DeviceObstacle):
         size.
         """
         for wanted in _QUANTITY.findall(self.part) if is_quantity(value) else ():
-            if is_quantity(wanted) and 0.95 * nano(wanted) <= nano(value) < nano(wanted):
+            if is_quantity(wanted) and 0.95 * to_nano(wanted) <= to_nano(value) < to_nano(wanted):
                 return f", a little less than {wanted}"
         return ""
 
@@ -353,7 +353,7 @@ class RequestFindings(Record):
         parts = list(_obstacles(groups))
         if len(parts) == 1 and not self.free:
             _, one, every = parts[0]
-            return (f"{devices}, {agree(number, one, every)}",)
+            return (f"{devices}, {inflect(number, one, every)}",)
         texts = [f"{count} {text}" for count, text, _ in parts]
         if self.free:
             texts.append(f"{self.free} free")

@@ -1,6 +1,6 @@
 """Causes that keep a pod out of the scheduling queue."""
 
-from kschedx.base.words import agree
+from kschedx.base.words import inflect
 from kschedx.replay.engine.causes.cause import Cause
 
 
@@ -11,7 +11,7 @@ class SchedulingGated(Cause):
     gates: tuple[str, ...]
 
     def sentence(self) -> str:
-        gates = agree(len(self.gates), "gate", "gates")
+        gates = inflect(len(self.gates), "gate", "gates")
         return f"waits for scheduling {gates} {', '.join(self.gates)}"
 
 

@@ -1,12 +1,12 @@
 """Causes that keep a PodGroup pending in a batch scheduler: queue limits and group sizes."""
 
 from kschedx.base.record import Record
-from kschedx.base.words import agree, format_count, join_names
-from kschedx.model.api.quantity import show_each
+from kschedx.base.words import format_count, inflect, join_names
+from kschedx.model.api.quantity import format_amounts
 from kschedx.replay.engine.causes.cause import Cause, CompoundCause, FilterResult
 
 
-class Shortage(Record):
+class QueueShortage(Record):
     """A shortage of one resource in a queue or in the cluster. Amounts of cpu are in millicores."""
 
     resource: str
@@ -17,11 +17,13 @@ class Shortage(Record):
     limit: int
 
     def format_amounts(self) -> tuple[str, str, str]:
-        asked, taken, limit = show_each(self.resource, self.asked, self.taken, self.limit)
+        asked, taken, limit = format_amounts(self.resource, self.asked, self.taken, self.limit)
         return asked, taken, limit
 
 
-def _describe_shortages(shortages: tuple[Shortage, ...], offer: str, who: str) -> tuple[str, str]:
+def _describe_shortages(
+    shortages: tuple[QueueShortage, ...], offer: str, who: str
+) -> tuple[str, str]:
     """Describe shortages, as in "queue q may use 40 cpu and 38 are taken" and "the gang asks 8".
 
     In this example, `offer` is "queue q may use" and `who` is "the gang".
@@ -76,7 +78,7 @@ class QueueFull(CompoundCause):
 
     code = "queue-full"
     queue: str
-    shortages: tuple[Shortage, ...]
+    shortages: tuple[QueueShortage, ...]
 
     def clauses(self) -> tuple[str, ...]:
         return _describe_shortages(self.shortages, f"queue {self.queue} may use", "the gang")
@@ -89,7 +91,7 @@ class ClusterOvercommitted(CompoundCause):
     """
 
     code = "cluster-overcommitted"
-    shortages: tuple[Shortage, ...]
+    shortages: tuple[QueueShortage, ...]
     """The resources that are too scarce in the cluster to admit the PodGroup.
 
     Each has a `limit`, computed as (cluster total * overcommit factor) - amount in use.
@@ -108,7 +110,7 @@ class BeyondDeserved(CompoundCause):
     code = "beyond-deserved"
     default_outcome = FilterResult.UNSCHEDULABLE
     queue: str
-    shortages: tuple[Shortage, ...]
+    shortages: tuple[QueueShortage, ...]
     at_most: bool = False
     """Whether the queue would exceed its hard maximum, rather than only its fair share."""
 
@@ -125,7 +127,7 @@ class ClusterFull(CompoundCause):
 
     code = "cluster-full"
     default_outcome = FilterResult.UNSCHEDULABLE
-    shortages: tuple[Shortage, ...]
+    shortages: tuple[QueueShortage, ...]
     """The resources that are too scarce in the cluster for the pod.
 
     The `limit` of each is the total amount on all nodes.
@@ -154,7 +156,7 @@ class TooFewPods(Cause):
     """Name of the Volcano task that has too few pods; empty if the whole PodGroup has too few."""
 
     def sentence(self) -> str:
-        exist = agree(self.pods, "exists", "exist")
+        exist = inflect(self.pods, "exists", "exist")
         if self.role:
             return (
                 f"task {self.role} needs {format_count(self.needed, 'pod')}, "
@@ -182,7 +184,7 @@ class GroupIncomplete(Cause):
     needed: int
 
     def sentence(self) -> str:
-        have = agree(self.placed, "has", "have")
+        have = inflect(self.placed, "has", "have")
         return f"{self.placed} of the {self.needed} pods that must start together {have} a place"
 
 

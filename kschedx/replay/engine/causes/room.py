@@ -4,7 +4,7 @@ from collections.abc import Hashable
 from typing import Final
 
 from kschedx.base.words import format_count
-from kschedx.model.api.quantity import show_each
+from kschedx.model.api.quantity import format_amounts
 from kschedx.model.api.storage import READ_WRITE_ONCE_POD
 from kschedx.model.cluster.host_ports import EVERY_ADDRESS
 from kschedx.replay.engine.causes.cause import UNRESOLVABLE, UNSCHEDULABLE, Cause, FilterResult
@@ -35,7 +35,7 @@ class InsufficientResource(Cause):
         return UNSCHEDULABLE if self.preemptible else UNRESOLVABLE
 
     def sentence(self) -> str:
-        need, total, free = show_each(
+        need, total, free = format_amounts(
             self.resource, self.requested, self.allocatable, max(0, self.allocatable - self.used)
         )
         return f"needs {need} {self.resource}, {free} of {total} free"

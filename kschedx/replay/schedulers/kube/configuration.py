@@ -12,11 +12,11 @@ from typing import Any, Final, TypeAlias
 
 from kschedx.base.record import Record, field
 from kschedx.base.similar import closest_names
-from kschedx.base.words import agree
+from kschedx.base.words import inflect
 from kschedx.model.ecosystem.schedulers import KubeBased
 from kschedx.replay.schedulers.shared.configuration import (
+    ConfigurationError,
     Extender,
-    UnreadableError,
     as_mapping,
     as_name,
     mappings_in,
@@ -195,7 +195,7 @@ def _integer(value: object, place: str) -> int | None:
     if value is None:
         return None
     if isinstance(value, bool) or not isinstance(value, int):
-        raise UnreadableError(f"{place}: expected a whole number, found {value!r}")
+        raise ConfigurationError(f"{place}: expected a whole number, found {value!r}")
     return value
 
 
@@ -221,7 +221,7 @@ def _profile(item: Mapping[str, Any], place: str, percentage: int | None) -> Pro
     for plugin, where in mappings_in(item.get("pluginConfig"), f"{place}.pluginConfig"):
         name = as_name(plugin.get("name"), where)
         if name in args:
-            raise UnreadableError(f"{where}: plugin {name} is configured twice")
+            raise ConfigurationError(f"{where}: plugin {name} is configured twice")
         args[name] = as_mapping(plugin.get("args"), f"{where}.args")
     of_profile = _integer(item.get("percentageOfNodesToScore"), f"{place}.percentageOfNodesToScore")
     return ProfileSpec(
@@ -258,19 +258,19 @@ def parse_configuration(
     """
     try:
         return _configuration(value)
-    except UnreadableError as error:
+    except ConfigurationError as error:
         raise error.in_file(source, _EXPECTED) from error
 
 
 def _configuration(value: object) -> KubeConfiguration:
     item = as_mapping(value, "top level")
     if item.get("kind") == "Policy":
-        raise UnreadableError(
+        raise ConfigurationError(
             "top level: a Policy, which kube-scheduler reads until 1.22 only",
             hint="--scheduler legacy replays kube-scheduler 1.11 with it",
         )
     if item.get("apiVersion") != API_VERSION or item.get("kind") != KIND:
-        raise UnreadableError(
+        raise ConfigurationError(
             f"top level: found {item.get('kind')!r} of {item.get('apiVersion')!r}"
         )
     _reject_unknown_fields(item)
@@ -280,7 +280,7 @@ def _configuration(value: object) -> KubeConfiguration:
     names = [profile.scheduler_name for profile in profiles]
     for name in names:
         if names.count(name) > 1:
-            raise UnreadableError(f"profiles: schedulerName {name!r} is used twice")
+            raise ConfigurationError(f"profiles: schedulerName {name!r} is used twice")
     entries = mappings_in(item.get("extenders"), "extenders")
     extenders = tuple(_extender(entry, place) for entry, place in entries)
     default = (ProfileSpec(percentage_of_nodes_to_score=percentage),)
@@ -292,6 +292,6 @@ def _reject_unknown_fields(item: Mapping[str, Any]) -> None:
     unknown = list(unknown_fields(item))
     if unknown:
         paths = ", ".join(path for path, _ in unknown)
-        what = agree(len(unknown), "unknown field", "unknown fields")
+        what = inflect(len(unknown), "unknown field", "unknown fields")
         near = ", ".join(name for _, names in unknown for name in names)
-        raise UnreadableError(f"{paths}: {what}", f"near names: {near}" if near else "")
+        raise ConfigurationError(f"{paths}: {what}", f"near names: {near}" if near else "")

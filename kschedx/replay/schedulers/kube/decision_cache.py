@@ -12,7 +12,7 @@ from typing import Final, Self
 
 from kschedx.base.overlay import changed_keys
 from kschedx.base.record import Record, replace
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.model.api.node import Node
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.cluster.node_view import NodeView
@@ -185,7 +185,7 @@ class DecisionCache(Decisions):
     def _decide(self, pod: PodView, cluster: ClusterView, shape: _Shape) -> Decision:
         if pod.is_nominated and is_one_per_node(pod.pod):
             return self._decide_for_nominated_daemon(pod, cluster, shape)
-        charge(Units.POD_DECIDED)
+        charge_work(Units.POD_DECIDED)
         cached = self._update_rejections(pod, cluster, shape)
         rejections = cached or self._rejections_beyond_node(pod, cluster, shape)
         decision = None
@@ -316,7 +316,7 @@ class DecisionCache(Decisions):
         if self.with_ties in rejections.with_preemption and not pod.is_nominated:
             return rejections.with_preemption[self.with_ties]
         outcomes = rejections.outcomes
-        charge(Units.NODE_OR_POD_PASSED * len(outcomes))
+        charge_work(Units.NODE_OR_POD_PASSED * len(outcomes))
         tried = {} if ineligible_cause(pod, cluster, outcomes) else outcomes
         nodes = (
             n for n in map(cluster.nodes.__getitem__, tried) if n.lowest_priority < pod.priority

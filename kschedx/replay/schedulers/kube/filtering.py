@@ -13,7 +13,7 @@ from itertools import takewhile
 from typing import TYPE_CHECKING, Any
 
 from kschedx.base.record import replace
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.model.api.quantity import wrap_int64
 from kschedx.model.cluster.indexes import PodsByNode
 from kschedx.model.cluster.node_view import NodeView
@@ -123,7 +123,7 @@ class Filters(PluginRules):
     def lacks_room_beside(self, other: PodView, node: NodeView) -> bool:
         """Return True if a sum shows that the pod does not fit once `other` is on the node."""
         if lacks := bool(self.shortfalls(node, other.requests)):
-            charge(Units.NODE_FILTERED)
+            charge_work(Units.NODE_FILTERED)
         return lacks
 
     def shortfalls(self, node: NodeView, more: Mapping[str, int]) -> list[tuple[str, int]]:
@@ -160,8 +160,8 @@ class Filters(PluginRules):
         first = self.ignoring_pods()
         labels = {key for plugin, state in first for key in plugin.deciding_labels(state) or ()}
         left, closed = set[str](), list[ClosedNodes]()
-        for node, names in cluster.alike(labels):
-            charge(Units.NODE_OR_POD_PASSED)
+        for node, names in cluster.group_alike_nodes(labels):
+            charge_work(Units.NODE_OR_POD_PASSED)
             if any(tuple(plugin.filter(state, node)) for plugin, state in first):
                 closed.append((node, names))
             else:
@@ -173,7 +173,7 @@ class Filters(PluginRules):
         if self.narrowed_to is not None:
             return self.traces(cluster, every=False)
         names: Collection[str] = self.split_nodes(cluster)[0]
-        charge(Units.NODE_OR_POD_PASSED * len(names))
+        charge_work(Units.NODE_OR_POD_PASSED * len(names))
         if not may_evict:
             names = [name for name in names if not self.shortfalls(cluster.nodes[name], {})]
         ordered = cluster.in_order(names)

@@ -10,7 +10,7 @@ from itertools import filterfalse
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.release import Release
 from kschedx.model.api.scheduling import PREEMPT_NEVER
@@ -20,7 +20,7 @@ from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.engine.attempt import Candidate, Preemption
+from kschedx.replay.engine.attempt import Preemption, PreemptionCandidate
 from kschedx.replay.engine.candidates import (
     COMMON_CRITERIA,
     best_candidates,
@@ -141,7 +141,7 @@ def ineligible_cause(
 
 def dry_run(
     filters: Filters, node: NodeView, budgets: DryRunBudgets
-) -> Candidate | NodeTrace | None:
+) -> PreemptionCandidate | NodeTrace | None:
     """Find the pods to evict from one node so that the pending pod fits there.
 
     Returns a Candidate if eviction helps, and the node's filter results if it does not. Returns
@@ -151,7 +151,7 @@ def dry_run(
     if node.lowest_priority >= filters.pod.priority:
         return None
     view, lower = node.without_lower(filters.pod.priority)
-    charge(Units.POD_REMOVED_IN_DRY_RUN * len(lower))
+    charge_work(Units.POD_REMOVED_IN_DRY_RUN * len(lower))
     states = filters.after(filters.states, node, removed=lower)
     trace = filters.trace_or_failure(states, view, every=True)
     if trace.outcome > FilterResult.NOT_CHECKED:
@@ -182,7 +182,7 @@ def dry_run(
     if violated:  # else they are in order
         victims = by_importance(victims, filters.profile.release)
     broken = {v.key: violated[v.key] for v in victims if v.key in violated}
-    found = Candidate(node.name, tuple(victims), len(broken), tuple(spared), broken)
+    found = PreemptionCandidate(node.name, tuple(victims), len(broken), tuple(spared), broken)
     if not filters.profile.release.since(38) and (equals := _equally_important(victims, spared)):
         # A pod that conflicts all alone, as for a host port, is a victim in any order.
         certain = {v.key for v in by_rule if _conflicts(filters, emptied_states, emptied, v)}
@@ -201,10 +201,10 @@ def _conflicts(filters: Filters, states: States, node: NodeView, other: PodView)
     return filters.outcome(after, node.with_pod(other)) > FilterResult.NOT_CHECKED
 
 
-DryRun = Callable[[Filters, NodeView, DryRunBudgets], Candidate | NodeTrace | None]
+DryRun = Callable[[Filters, NodeView, DryRunBudgets], PreemptionCandidate | NodeTrace | None]
 
 
-def _latest_start(candidate: Candidate) -> float:
+def _latest_start(candidate: PreemptionCandidate) -> float:
     """Return when the first of the highest-priority victims on a candidate node started.
 
     Preemption prefers the node for which this time is latest.
@@ -219,7 +219,7 @@ CRITERIA: Final = (*COMMON_CRITERIA, ("latest start of its most important victim
 """The criteria for choosing a node for preemption, in order. Upstream: pickOneNodeForPreemption."""
 
 
-def _may_outrank(best: Candidate, start: float, filters: Filters, node: NodeView) -> bool:
+def _may_outrank(best: PreemptionCandidate, start: float, filters: Filters, node: NodeView) -> bool:
     """Return False if a dry run on the node certainly gives no better rank than `best` has.
 
     `start` is the `_latest_start` of `best`.
@@ -231,7 +231,7 @@ def _may_outrank(best: Candidate, start: float, filters: Filters, node: NodeView
     pods = node.least_important if node.lowest_priority == highest else ()
     if len(pods) >= count and node.least_important_starts[-count] > start:
         return True
-    charge(Units.NODE_OR_POD_PASSED * len(pods))
+    charge_work(Units.NODE_OR_POD_PASSED * len(pods))
     for name, lack in filters.shortfalls(node, {}):
         sizes = sorted([pod.requests.get(name, 0) for pod in pods], reverse=True)
         if sum(sizes[: count - 1]) < lack:
@@ -266,10 +266,10 @@ def preempt(
         )
     budgets = DryRunBudgets(cluster.snapshot, profile.release)
     potential = cluster.in_order([name for name in outcomes if outcomes[name] is UNSCHEDULABLE])
-    candidates: dict[str, Candidate] = {}
+    candidates: dict[str, PreemptionCandidate] = {}
     still_rejected: dict[str, NodeTrace] = {}
     no_victims: list[str] = []
-    best: Candidate | None = None
+    best: PreemptionCandidate | None = None
     start = 0.0
     for name in potential if with_ties else sorted(potential):
         node = cluster.nodes[name]
@@ -278,7 +278,7 @@ def preempt(
         result = make(filters, node, budgets) if node.lowest_priority < pod.priority else None
         if result is None:
             no_victims.append(name)
-        elif isinstance(result, Candidate):
+        elif isinstance(result, PreemptionCandidate):
             candidates[name] = result
             if not with_ties and (best is None or result.rank > best.rank):
                 best, start = result, _latest_start(result)

@@ -11,7 +11,7 @@ from itertools import chain
 from typing import ClassVar, Final
 
 from kschedx.base.record import replace
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.model.api.release import Release
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.replay.engine.queue import NodeEvent, PodEvent, QueuedPod, Rank, Rejects, Seconds
@@ -128,7 +128,7 @@ class SchedulingQueue(PriorityQueue):
         Upstream: isPodWorthRequeuing.
         """
         release = self.release
-        charge(Units.NODE_OR_POD_PASSED * len(entries))
+        charge_work(Units.NODE_OR_POD_PASSED * len(entries))
         if isinstance(event, NodeEvent):
             return self._requeued_by_node(event, entries)
         registered = REGISTERED[event.change]

@@ -9,12 +9,12 @@ from functools import lru_cache
 from typing import Final
 
 from kschedx.base.overlay import changed_keys
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
-from kschedx.replay.engine.attempt import Candidate
+from kschedx.replay.engine.attempt import PreemptionCandidate
 from kschedx.replay.engine.causes.cause import FilterResult
 from kschedx.replay.engine.decision import Decision, sort_by_count
 from kschedx.replay.engine.traces import NodeTrace
@@ -93,7 +93,7 @@ class Rejections:
             now = self.filters.nominated
             names = [name for name in {**before, **now} if before.get(name) != now.get(name)]
             differing = dict.fromkeys([*differing, *names])
-        charge(Units.NODE_OR_POD_PASSED * len(differing))
+        charge_work(Units.NODE_OR_POD_PASSED * len(differing))
         old, self.nodes = self.nodes, cluster.nodes
         changed = []
         for name in differing:
@@ -229,7 +229,7 @@ class _DryRuns:
             result = dry_run(filters, node, budgets)
             self._known[node.name] = node, held, result
             self._candidates.pop(node.name, None)
-            if isinstance(result, Candidate):
+            if isinstance(result, PreemptionCandidate):
                 pods = (*result.victims, *result.spared)
                 self._candidates[node.name] = {pod.namespace for pod in pods}
         return self._known[node.name][2]
@@ -239,4 +239,4 @@ class _DryRuns:
         return known is not None and known[0] is node and known[1] == nominated.get(node.name, ())
 
 
-_DryRun = Candidate | NodeTrace | None
+_DryRun = PreemptionCandidate | NodeTrace | None

@@ -9,7 +9,7 @@ from collections.abc import Hashable, Mapping, Sequence
 from functools import lru_cache
 from typing import Any, Final
 
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
@@ -41,7 +41,7 @@ def score_nodes(
 
     Raises CycleError if the real scheduler would end the cycle with an error.
     """
-    charge(Units.NODE_SCORED * len(nodes))
+    charge_work(Units.NODE_SCORED * len(nodes))
     prescored = {plugin.name for plugin in profile.pre_score}
     raw: dict[str, Mapping[str, int]] = {}
     weighted: dict[str, Mapping[str, int]] = {}

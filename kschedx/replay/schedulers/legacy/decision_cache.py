@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from kschedx.base.overlay import changed_keys
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView, spec_text
@@ -114,7 +114,7 @@ class _NodeResults:
 
     def refusal(self, cluster: ClusterView) -> Decision:
         """Return the decision for a pod that every node rejects."""
-        charge(Units.NODE_FILTERED * len(cluster.nodes))
+        charge_work(Units.NODE_FILTERED * len(cluster.nodes))
         self._follow_budgets(cluster.snapshot.all(PodDisruptionBudget))
         potential = tuple(filter(self._potential.__contains__, cluster.nodes))
         preemption = preempt(self._predicates, cluster, potential, self._dry_run)

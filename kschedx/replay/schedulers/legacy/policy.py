@@ -73,7 +73,7 @@ from kschedx.replay.schedulers.legacy.priorities.spreading import (
     ServiceAntiAffinity,
     ServiceSpreading,
 )
-from kschedx.replay.schedulers.shared.configuration import Extender, UnreadableError
+from kschedx.replay.schedulers.shared.configuration import ConfigurationError, Extender
 from kschedx.replay.schedulers.shared.utilization import MAX_UTILIZATION, UtilizationShape
 
 PREDICATES: Final[tuple[FilterPlugin, ...]] = (
@@ -191,7 +191,7 @@ def parse_policy(value: object, source: str = "scheduler policy") -> ResolvedPol
         predicates = _predicates(written.predicates)
         priorities = _priorities(written.priorities, written.hard_pod_affinity_symmetric_weight)
         extenders = tuple(_extenders(written.extenders))
-    except UnreadableError as refused:
+    except ConfigurationError as refused:
         raise unusable_policy(source, str(refused), refused.hint) from None
     if ignored := [name for extender in extenders for name in extender.ignored_resources]:
         resources = PodFitsResources(ignored)
@@ -229,7 +229,7 @@ def _with_argument(entry: PredicatePolicy) -> FilterPlugin:
         return ServiceAffinity(affinity.labels)
     if presence is not None and affinity is None:
         return NodeLabelPresence(presence.labels, presence.presence)
-    raise UnreadableError(
+    raise ConfigurationError(
         f"predicate {entry.name}: argument needs either serviceAffinity or labelsPresence"
     )
 
@@ -237,7 +237,7 @@ def _with_argument(entry: PredicatePolicy) -> FilterPlugin:
 def _priorities(written: Sequence[PriorityPolicy] | None, hard_weight: int) -> Priorities:
     """Return the priorities that a policy lists. If a name is repeated, the last entry wins."""
     if not 0 <= hard_weight <= _MAX_HARD_WEIGHT:
-        raise UnreadableError(
+        raise ConfigurationError(
             f"hardPodAffinitySymmetricWeight {hard_weight} is not within 1 to {_MAX_HARD_WEIGHT}"
         )
     if written is None:
@@ -249,14 +249,14 @@ def _priorities(written: Sequence[PriorityPolicy] | None, hard_weight: int) -> P
         chosen = {}
         for index, stated in enumerate(written):
             if stated.weight <= 0:
-                raise UnreadableError(f"priority {stated.name}: the weight must be above 0")
+                raise ConfigurationError(f"priority {stated.name}: the weight must be above 0")
             _check_name(stated.name, f"priorities[{index}]")
             if stated.argument is None and stated.name not in registered:
                 raise _unknown("priority", stated.name, registered)
             priority = _rule_with_argument(stated) if stated.argument else registered[stated.name]
             chosen[stated.name] = WeightedPriority(stated.name, priority, stated.weight)
     if sum(entry.weight for entry in chosen.values()) > MAX_INT64 // MAX_PRIORITY:
-        raise UnreadableError("priorities: the weights are too large")
+        raise ConfigurationError("priorities: the weights are too large")
     affinity = chosen.get(InterPodAffinity.name)
     if hard_weight and affinity is not None and isinstance(affinity.priority, InterPodAffinity):
         chosen[affinity.name] = affinity._replace(priority=InterPodAffinity(hard_weight))
@@ -274,7 +274,7 @@ def _rule_with_argument(entry: PriorityPolicy) -> PriorityFunction:
         if (ratio := argument.requested_to_capacity_ratio_arguments) is not None:
             rules.append(RequestedToCapacityRatio(_shape(entry.name, ratio)))
     if len(rules) != 1:
-        raise UnreadableError(
+        raise ConfigurationError(
             f"priority {entry.name}: argument needs one of serviceAntiAffinity, labelPreference "
             "and requestedToCapacityRatioArguments"
         )
@@ -285,7 +285,7 @@ def _shape(name: str, ratio: RequestedToCapacityRatioArguments) -> UtilizationSh
     points = tuple((point.utilization, point.score) for point in ratio.shape)
     shape = UtilizationShape(points)
     if not shape.valid(MAX_PRIORITY):
-        raise UnreadableError(
+        raise ConfigurationError(
             f"priority {name}: shape: utilization must rise from 0 to {MAX_UTILIZATION}, and score "
             f"lie within 0 to {MAX_PRIORITY}"
         )
@@ -296,14 +296,14 @@ def _extenders(written: Sequence[ExtenderConfig]) -> Iterator[Extender]:
     managed = [resource.name for entry in written for resource in entry.managed_resources]
     for name in managed:
         if not is_extended(name):
-            raise UnreadableError(f"extenders: {name!r} is not an extended resource")
+            raise ConfigurationError(f"extenders: {name!r} is not an extended resource")
         if managed.count(name) > 1:
-            raise UnreadableError(f"extenders: resource {name} is managed twice")
+            raise ConfigurationError(f"extenders: resource {name} is managed twice")
     if sum(bool(entry.bind_verb) for entry in written) > 1:
-        raise UnreadableError("extenders: only one extender can bind pods")
+        raise ConfigurationError("extenders: only one extender can bind pods")
     for entry in written:
         if entry.prioritize_verb and entry.weight <= 0:
-            raise UnreadableError(f"extender {entry.url_prefix}: the weight must be above 0")
+            raise ConfigurationError(f"extender {entry.url_prefix}: the weight must be above 0")
         yield Extender(
             entry.url_prefix,
             filters=bool(entry.filter_verb),
@@ -318,10 +318,10 @@ def _extenders(written: Sequence[ExtenderConfig]) -> Iterator[Extender]:
 def _check_name(name: str, place: str) -> None:
     if not _NAME.fullmatch(name):
         problem = "a name is missing" if not name else f"{name!r} is not a valid name"
-        raise UnreadableError(f"{place}: {problem}")
+        raise ConfigurationError(f"{place}: {problem}")
 
 
-def _unknown(what: str, name: str, known: Iterable[str]) -> UnreadableError:
+def _unknown(what: str, name: str, known: Iterable[str]) -> ConfigurationError:
     near = closest_names(name, list(known))
     hint = f"near names: {', '.join(near)}" if near else ""
-    return UnreadableError(f"kube-scheduler 1.11 has no {what} {name!r}", hint)
+    return ConfigurationError(f"kube-scheduler 1.11 has no {what} {name!r}", hint)

@@ -15,7 +15,7 @@ from kschedx.model.cluster.budgets import by_namespace
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
-from kschedx.replay.engine.attempt import Candidate, Preemption
+from kschedx.replay.engine.attempt import Preemption, PreemptionCandidate
 from kschedx.replay.engine.candidates import (
     COMMON_CRITERIA,
     Criterion,
@@ -78,7 +78,7 @@ class ExhaustedBudgets:
         )
 
 
-DryRun = Candidate | NodeTrace | None
+DryRun = PreemptionCandidate | NodeTrace | None
 
 
 def is_worth_trying(predicates: PredicateRules, trace: NodeTrace) -> bool:
@@ -103,14 +103,14 @@ def preempt(
             not_helpful=not_helpful,
         )
     budgets = ExhaustedBudgets(cluster.snapshot.all(PodDisruptionBudget))
-    candidates: dict[str, Candidate] = {}
+    candidates: dict[str, PreemptionCandidate] = {}
     still_rejected: dict[str, NodeTrace] = {}
     no_victims: list[str] = []
     for name in potential:
         found = run_on(predicates, cluster.nodes[name], budgets)
         if found is None:
             no_victims.append(name)
-        elif isinstance(found, Candidate):
+        elif isinstance(found, PreemptionCandidate):
             candidates[name] = found
         else:
             still_rejected[name] = found
@@ -169,5 +169,5 @@ def dry_run(predicates: PredicateRules, node: NodeView, budgets: ExhaustedBudget
             spared.append(other)
     broken = {pod.key: violated[pod.key] for pod in victims if violated[pod.key]}
     not_checked = unchecked_rules(predicates.trace_with(states, view, every=True))
-    found = Candidate(node.name, tuple(victims), len(broken), tuple(spared), broken)
+    found = PreemptionCandidate(node.name, tuple(victims), len(broken), tuple(spared), broken)
     return with_rank(replace(found, not_checked=not_checked), CRITERIA)

@@ -7,7 +7,7 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record
 
 
-class UnreadableError(Exception):
+class ConfigurationError(Exception):
     """An error in the scheduler configuration. The caller adds the file name."""
 
     def __init__(self, what: str, hint: str = "") -> None:
@@ -25,7 +25,7 @@ def as_mapping(value: object, place: str) -> Mapping[str, Any]:
     if value is None:
         return {}
     if not isinstance(value, Mapping):
-        raise UnreadableError(f"{place}: expected a mapping, found {type(value).__name__}")
+        raise ConfigurationError(f"{place}: expected a mapping, found {type(value).__name__}")
     return value
 
 
@@ -33,7 +33,7 @@ def _as_list(value: object, place: str) -> list[Any]:
     if value is None:
         return []
     if not isinstance(value, list):
-        raise UnreadableError(f"{place}: expected a list, found {type(value).__name__}")
+        raise ConfigurationError(f"{place}: expected a list, found {type(value).__name__}")
     return value
 
 
@@ -46,7 +46,7 @@ def mappings_in(value: object, place: str) -> Iterator[tuple[Mapping[str, Any], 
 def as_name(value: object, place: str) -> str:
     """Return the value at this place, which must be a text that is not empty."""
     if not isinstance(value, str) or not value:
-        raise UnreadableError(f"{place}: a name is missing")
+        raise ConfigurationError(f"{place}: a name is missing")
     return value
 
 

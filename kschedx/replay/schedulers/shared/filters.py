@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.model.api.pod import RBDVolume, Volume
-from kschedx.model.api.selectors import IN, NodeTerm, any_term
+from kschedx.model.api.selectors import IN, NodeTerm, matches_any_term
 from kschedx.model.cluster.host_ports import HostPort, HostPorts
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.placement import RequiredNodeAffinity
@@ -53,7 +53,7 @@ def mismatch(required: RequiredNodeAffinity, node: NodeView) -> Iterator[NodeAff
         for key, value in required.labels
         if labels.get(key) != value
     )
-    if terms is not None and not any_term(terms, node.name, labels):
+    if terms is not None and not matches_any_term(terms, node.name, labels):
         failed += nearest_failure(terms, node)
     yield NodeAffinityMismatch(failed, len(terms or ()))
 

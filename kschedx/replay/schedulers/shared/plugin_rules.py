@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Self
 
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
@@ -42,7 +42,7 @@ class PluginRules(Rules):
 
         `adjusting` names the plugins whose state is updated when a dry run adds or removes pods.
         """
-        charge(Units.RULES_PREPARED)
+        charge_work(Units.RULES_PREPARED)
         chosen, names = tuple(plugins), set(adjusting)
         self.plugins = tuple(plugin for plugin, _ in chosen)
         self.states: States = tuple(state for _, state in chosen)
@@ -69,7 +69,7 @@ class PluginRules(Rules):
         return tuple(changed)
 
     def _verdicts(self, states: States, node: NodeView, *, every: bool) -> list[PluginResult]:
-        charge(Units.NODE_FILTERED)
+        charge_work(Units.NODE_FILTERED)
         verdicts: list[PluginResult] = []
         for index, plugin in enumerate(self.plugins):  # faster than a strict zip
             state = states[index]
@@ -137,7 +137,7 @@ class PluginRules(Rules):
 
     def _traces_by_plugin(self, cluster: ClusterView) -> Traces:
         """Run one plugin after the other on all nodes, once for nodes that it treats alike."""
-        charge(Units.NODE_FILTERED * len(cluster.nodes))
+        charge_work(Units.NODE_FILTERED * len(cluster.nodes))
         builder = TracesBuilder(cluster.nodes, self.not_checked)
         for plugin, state in zip(self.plugins, self.states, strict=True):
             for nodes in plugin.alike_nodes(state, cluster):
@@ -195,7 +195,7 @@ class PluginRules(Rules):
 
         A plugin error counts as a rejection, as it does in upstream's dry runs.
         """
-        charge(Units.NODE_FILTERED)
+        charge_work(Units.NODE_FILTERED)
         outcome = NOT_CHECKED if self.not_checked else FITS
         try:
             for plugin, state in zip(self.plugins, states, strict=True):

@@ -19,7 +19,7 @@ from kschedx.model.api.volcano import ACTIONS, PLUGINS
 from kschedx.model.snapshot.files.convert import BOOLEAN_WORDS
 from kschedx.model.snapshot.volcano_settings import configured_text
 from kschedx.replay.schedulers.shared.configuration import (
-    UnreadableError,
+    ConfigurationError,
     as_mapping,
     as_name,
     mappings_in,
@@ -195,7 +195,7 @@ def parse_configuration(
             data = as_mapping(value.get("data"), "data")
             return parse_text(configured_text(data), source)
         return _configuration(value)
-    except UnreadableError as error:
+    except ConfigurationError as error:
         raise error.in_file(source, _EXPECTED) from error
 
 
@@ -231,7 +231,7 @@ def settings_of(config_map: ConfigMap | None) -> VolcanoConfiguration:
 def _configuration(value: object) -> VolcanoConfiguration:
     item = as_mapping(value, "top level")
     if "apiVersion" in item or "kind" in item:
-        raise UnreadableError(f"this is a {item.get('kind')}, not a configuration of Volcano")
+        raise ConfigurationError(f"this is a {item.get('kind')}, not a configuration of Volcano")
     known = ("actions", "tiers", "configurations", "metrics")
     ignored = [str(key) for key in item if key not in known]
     tiers = []
@@ -252,12 +252,12 @@ def _actions(value: object) -> tuple[str, ...]:
     if not value:
         return ()
     if not isinstance(value, str):
-        raise UnreadableError('actions: expected a text such as "enqueue, allocate, backfill"')
+        raise ConfigurationError('actions: expected a text such as "enqueue, allocate, backfill"')
     names = tuple(name.strip() for name in value.split(","))
     for name in names:
         if name not in ACTIONS:
             near = closest_names(name, ACTIONS, 1)
-            raise UnreadableError(
+            raise ConfigurationError(
                 f"actions: Volcano has no action {name!r}",
                 did_you_mean(near) or f"the actions are {', '.join(ACTIONS)}",
             )
@@ -276,7 +276,7 @@ def _plugin(item: Mapping[str, Any], place: str, ignored: list[str]) -> PluginOp
         if key in by_key and setting is not None:
             on = _boolean(setting)
             if on is None:
-                raise UnreadableError(
+                raise ConfigurationError(
                     f"{place}.{key}: expected true or false, found {setting!r}",
                     "write true or false",
                 )
@@ -292,7 +292,7 @@ def _reject_conflict(tier: Tier, place: str) -> None:
     if "proportion" in names and any(
         plugin.name == "drf" and plugin.enabled(Switch.HIERARCHY) for plugin in tier
     ):
-        raise UnreadableError(
+        raise ConfigurationError(
             f"{place}: drf with enableHierarchy cannot share a tier with proportion",
             "Volcano refuses this and keeps its previous configuration",
         )

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Iterator
 
 from kschedx.base.record import replace
-from kschedx.model.api.quantity import amount
+from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.api.volcano import Queue
 from kschedx.replay.engine.batch import Batch, BatchEviction, Group, GroupMember, QueueState
 from kschedx.replay.engine.causes.cause import Cause, SnapshotLacks
@@ -50,7 +50,9 @@ def _queue_state(
         state=queue.status.state,
         reclaimable=spec.reclaimable,
         parent=spec.parent,
-        capability={name: amount(name, quantity) for name, quantity in spec.capability.items()}
+        capability={
+            name: scheduler_amount(name, quantity) for name, quantity in spec.capability.items()
+        }
         or None,
         guarantee=Resources.of(spec.guarantee.resource).amounts(),
     )

@@ -16,8 +16,8 @@ from kschedx.model.api.quantity import (
     MEMORY,
     PODS,
     Quantity,
-    milli,
-    whole,
+    to_milli,
+    to_whole_units,
 )
 from kschedx.model.cluster.accounting import Amounts
 
@@ -58,13 +58,13 @@ class Resources:
         found = cls()
         for name, quantity in quantities.items():
             if name == CPU:
-                found.cpu = float(milli(quantity))
+                found.cpu = float(to_milli(quantity))
             elif name == MEMORY:
-                found.memory = float(whole(quantity))
+                found.memory = float(to_whole_units(quantity))
             elif name == PODS:
-                found.scalars[PODS] = float(whole(quantity))
+                found.scalars[PODS] = float(to_whole_units(quantity))
             elif is_tracked(name):
-                found.scalars[name] = float(milli(quantity))
+                found.scalars[name] = float(to_milli(quantity))
         return found
 
     @classmethod

@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any, Final
 
 from kschedx.base.words import OnProgress, no_progress
-from kschedx.base.work import Units, charge
+from kschedx.base.work import Units, charge_work
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.volcano import Queue
 from kschedx.model.cluster.views import ClusterView
@@ -58,7 +58,7 @@ class Session(SessionState):
         on_progress: OnProgress = no_progress,
     ) -> None:
         super().__init__(cluster)
-        charge(Units.POD_IN_SESSION * len(cluster.snapshot.all(Pod)))
+        charge_work(Units.POD_IN_SESSION * len(cluster.snapshot.all(Pod)))
         self.configuration = configuration
         self.on_progress = on_progress
         self.fit_errors: dict[str, dict[str, FitErrors]] = {}
@@ -240,7 +240,7 @@ class Session(SessionState):
         return next((verdict for verdict in answers if verdict is not None), None)
 
     def predicate(self, task: Task, node: NodeInfo) -> tuple[PluginResult, ...]:
-        charge(Units.NODE_FILTERED)
+        charge_work(Units.NODE_FILTERED)
         for ask in self._all["predicate"]:
             verdicts: tuple[PluginResult, ...] = ask(task, node)
             if verdicts:
@@ -257,7 +257,7 @@ class Session(SessionState):
         return None if None in scores else sum(scores, 0.0)
 
     def scores(self, task: Task, nodes: Sequence[NodeInfo]) -> dict[str, float]:
-        charge(Units.NODE_OR_POD_PASSED * len(nodes))
+        charge_work(Units.NODE_OR_POD_PASSED * len(nodes))
         alone = partial(self.node_score, task)
         shape = self.shape("node_order", task)
         if shape is None:

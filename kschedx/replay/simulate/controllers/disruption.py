@@ -15,7 +15,7 @@ from kschedx.base.record import replace
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.workload import Scalable
-from kschedx.model.cluster.budgets import BudgetIndex, Health, health
+from kschedx.model.cluster.budgets import BudgetIndex, Health, budget_health
 from kschedx.model.cluster.ownership import Owner, owner_of
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.replay.simulate.live_pod import LivePod
@@ -168,13 +168,13 @@ def _health(
     ready = [live.view for live in pods if live.ready_since is not None]
     healthy = len([pod for pod in ready if not (pod.terminating or pod.name in disrupted)])
     if spec.max_unavailable is None and not isinstance(spec.min_available, str):
-        return health(spec, healthy, len(pods))
+        return budget_health(spec, healthy, len(pods))
     owners = set(map(attrgetter("owner"), pods)) - {None}
     may_lack_scale = budget.status.sync_failed or any(o.kind in WITHOUT_SCALE for o in owners)
     if may_lack_scale and _without_scale(budget, pods, workloads):
         return Health(healthy, 0, 0)  # the controller fails and allows no eviction
     expected = _total_replicas(owners, pods, workloads)
-    return None if expected is None else health(spec, healthy, expected)
+    return None if expected is None else budget_health(spec, healthy, expected)
 
 
 def _without_scale(

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from enum import StrEnum
 
 from kschedx.base.record import Record
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 
 
 class StrategyStep(Record):
@@ -58,7 +58,7 @@ class Basis(StrEnum):
         """Return a sentence for the kinds or features with this basis, unless it is `compared`."""
         if self is Basis.COMPARED or not subjects:
             return ()
-        names = few_names(subjects)
+        names = join_few_names(subjects)
         if self is Basis.ASSUMED:
             return (f"The controller of {names} is unknown, so its behaviour is assumed.",)
         return (f"The simulation of {names} was not tested against the real controller.",)

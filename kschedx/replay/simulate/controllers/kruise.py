@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.base.words import agree, few_names
+from kschedx.base.words import inflect, join_few_names
 from kschedx.model.api.workloads.advanced_statefulset import AdvancedStatefulSet
 from kschedx.model.api.workloads.cloneset import CloneSet
 from kschedx.model.api.workloads.kruise import (
@@ -62,13 +62,13 @@ def hook_wait(world: World, owner: Owner) -> OutsideWait | None:
     names, hooks = _waiting(world, owner)
     if not names:
         return None
-    waits = agree(len(names), "waits for its", "wait for their")
+    waits = inflect(len(names), "waits for its", "wait for their")
     return OutsideWait(
-        f"{few_names(names)} {waits} {hooks} hook",
+        f"{join_few_names(names)} {waits} {hooks} hook",
         f"the {hooks} hook has passed",
         (
             f"Wait for the controller that handles the {hooks} hook, "
-            f"or find out why it does not release {few_names(names)}"
+            f"or find out why it does not release {join_few_names(names)}"
         ),
     )
 
@@ -128,8 +128,8 @@ def assumptions_of(world: World, item: Workload) -> Iterator[str]:
     """Yield what is assumed about OpenKruise's settings, if they matter to the change."""
     if _hooks_of(world, owner := Owner.of(item)) and not world.keeps_waiting:
         names, hooks = _waiting(world, owner)
-        waits = agree(len(names), "is waiting", "are waiting")
-        also = f", although {few_names(names)} {waits} for {hooks}" if names else ""
+        waits = inflect(len(names), "is waiting", "are waiting")
+        also = f", although {join_few_names(names)} {waits} for {hooks}" if names else ""
         yield f"its lifecycle hooks pass at once{also}"
     before = world.initial.store.workloads.get(owner, item)
     old, new = ([c.resources for c in each.template.spec.containers] for each in (before, item))

@@ -14,15 +14,15 @@ from typing import ClassVar, Final, TypeVar, cast
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, replace
-from kschedx.base.words import agree, format_count, join_names
+from kschedx.base.words import format_count, inflect, join_names
 from kschedx.model.api.meta import kind_name
 from kschedx.model.api.pod import Pod, PodSpec, PodStatus, PodTemplate
-from kschedx.model.api.quantity import CPU, MEMORY, milli
+from kschedx.model.api.quantity import CPU, MEMORY, to_milli
 from kschedx.model.api.workloads.named_pod import NamedPod
 from kschedx.model.api.workloads.named_pods import NamedPods
 from kschedx.model.cluster.operated.pod_requests import raised_limits
 from kschedx.model.cluster.ownership import Owner
-from kschedx.model.ecosystem.pod_replacement import UNLISTED, Guard, Replacement, Role, StuckPod
+from kschedx.model.ecosystem.pod_replacement import UNLISTED, Guard, PodReplacement, Role, StuckPod
 from kschedx.replay.simulate.controllers.controller import Controller
 from kschedx.replay.simulate.controllers.facts import OutsideWait
 from kschedx.replay.simulate.controllers.statefulset import StatefulSetController
@@ -50,7 +50,7 @@ class Slot(Record):
 
 
 def replacement_order(
-    pods: Mapping[str, Mapping[str, str]], row: Replacement, choose: Callable[[int], int]
+    pods: Mapping[str, Mapping[str, str]], row: PodReplacement, choose: Callable[[int], int]
 ) -> list[tuple[str, Role]]:
     """Return the names of `pods`, which are given with their labels, in the operator's order.
 
@@ -71,7 +71,7 @@ def replacement_order(
     return order
 
 
-def next_deletions(slots: Sequence[Slot], row: Replacement) -> Iterator[LivePod]:
+def next_deletions(slots: Sequence[Slot], row: PodReplacement) -> Iterator[LivePod]:
     """Yield the outdated pods that the operator deletes now. `slots` are in its order."""
     if row.unready_first:
         unready = (slot for slot in reversed(slots) if slot.down)
@@ -101,7 +101,7 @@ def next_deletions(slots: Sequence[Slot], row: Replacement) -> Iterator[LivePod]
             return
 
 
-def _follows(slot: Slot, other: Slot, row: Replacement) -> bool:
+def _follows(slot: Slot, other: Slot, row: PodReplacement) -> bool:
     """Whether a tier of one pod comes after a tier of the other. Upstream: ECK's Node.DependsOn."""
     ours, theirs = (
         [n for n, labels in enumerate(row.tier_order) if each.tiers.intersection(labels)]
@@ -131,7 +131,7 @@ def creates_allowed(max_surge: int, actual: int, wanted: int) -> int:
     return wanted if max_surge < 0 else max(wanted + max_surge - actual, 0)
 
 
-def _replaces_stuck(live: LivePod, row: Replacement) -> bool:
+def _replaces_stuck(live: LivePod, row: PodReplacement) -> bool:
     return row.stuck is StuckPod.ANY or (row.stuck is StuckPod.UNSCHEDULABLE and not live.node)
 
 
@@ -150,7 +150,7 @@ def _version_of(image: str, default: str = "") -> tuple[int, ...]:
     return tuple(map(int, found[1].split("."))) if found else ()
 
 
-def _version_obstacle(row: Replacement, old: tuple[int, ...], new: tuple[int, ...]) -> str:
+def _version_obstacle(row: PodReplacement, old: tuple[int, ...], new: tuple[int, ...]) -> str:
     """Return what the operator does instead of a rolling update to a version; usually empty."""
     if not old:
         return ""
@@ -181,7 +181,7 @@ def _only_resources_differ(templates: Mapping[str, PodTemplate], pod: NamedPod) 
 def _quality_of_service(spec: PodSpec) -> str:
     """Return the pod's QoS class, which no resize may change."""
     amounts = [
-        (milli(c.resources.requests.get(name, 0)), milli(c.resources.limits.get(name, 0)))
+        (to_milli(c.resources.requests.get(name, 0)), to_milli(c.resources.limits.get(name, 0)))
         for c in (*spec.containers, *spec.init_containers)
         for name in (CPU, MEMORY)
     ]
@@ -290,7 +290,9 @@ class OrderedController(Controller[NamedPods]):
             images[pod.name] = _image_of(old.spec, main), _image_of(pod.template.spec, main)
         return images
 
-    def _kept_by_health(self, row: Replacement, images: Mapping[str, tuple[str, str]]) -> set[str]:
+    def _kept_by_health(
+        self, row: PodReplacement, images: Mapping[str, tuple[str, str]]
+    ) -> set[str]:
         guard = dict(row.bad_health).get(self._health)
         if guard is None or guard in row.guards_off:
             return set()
@@ -508,7 +510,7 @@ class OrderedController(Controller[NamedPods]):
             return ""
         pace = "one pod" if row.max_unavailable <= 1 else f"up to {row.max_unavailable} pods"
         last, count = list(counts.items())[-1]
-        order = f", the {agree(count, last, f'{last}s')} last" if len(counts) > 1 else ""
+        order = f", the {inflect(count, last, f'{last}s')} last" if len(counts) > 1 else ""
         return f"{row.operator} replaces {pace} at a time{order}"
 
     def stated_assumptions(self) -> Iterator[str]:

@@ -38,9 +38,9 @@ from kschedx.model.cluster.claims import (
     MatchFinder,
     bound_to_each_other,
     claim_name,
-    class_of,
     ephemeral_claims,
-    made_for,
+    is_claim_made_for,
+    storage_class_name,
 )
 from kschedx.model.cluster.placement import ZONE
 from kschedx.model.cluster.pod_view import PodView
@@ -78,7 +78,7 @@ def _immediate_volume(
     """
     if snapshot.assumed_nodes:  # such a cluster has a volume for every claim
         return _provision_volume(claim, snapshot)
-    name = class_of(claim)
+    name = storage_class_name(claim)
     storage_class = snapshot.get(StorageClass, name) if name else None
     if claim.spec.volume_name:  # whatever the binding mode is
         others = snapshot.all(PersistentVolume).keys() - {claim.spec.volume_name}
@@ -141,7 +141,7 @@ def _provision_volume(
 ) -> PersistentVolume:
     """Return a new volume for the claim, as the provisioner of its class would create it."""
     name = f"{_PROVISIONED}{claim.namespace}-{claim.name}"
-    storage_class = snapshot.get(StorageClass, class_of(claim))
+    storage_class = snapshot.get(StorageClass, storage_class_name(claim))
     provisioner = storage_class.provisioner if storage_class is not None else ""
     driver = MIGRATED.get(provisioner, provisioner)
     is_known = provisioner in MIGRATED or driver in _csi_drivers(snapshot)
@@ -156,7 +156,7 @@ def _provision_volume(
         spec=PersistentVolumeSpec(
             capacity=claim.spec.resources.requests,
             access_modes=claim.spec.access_modes,
-            storage_class_name=class_of(claim),
+            storage_class_name=storage_class_name(claim),
             volume_mode=claim.spec.volume_mode,
             node_affinity=affinity,
             csi=PersistentCSI(driver, name) if may_attach else None,
@@ -180,7 +180,11 @@ def provisioners_of(pod: Pod, snapshot: Snapshot) -> Iterator[str]:
     for name in filter(None, (claim_name(pod, volume) for volume in pod.spec.volumes)):
         claim = snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{name}")
         is_new = claim and claim.spec.volume_name == f"{_PROVISIONED}{pod.namespace}-{name}"
-        if claim and is_new and (storage_class := snapshot.get(StorageClass, class_of(claim))):
+        if (
+            claim
+            and is_new
+            and (storage_class := snapshot.get(StorageClass, storage_class_name(claim)))
+        ):
             yield storage_class.provisioner
 
 
@@ -204,7 +208,7 @@ def delete_claims(pod: Pod, snapshot: Snapshot, store: ObjectStore) -> Snapshot:
         claim = snapshot.get(PersistentVolumeClaim, key)
         if claim is None:
             continue
-        ephemeral = volume.ephemeral is not None and made_for(claim, pod)
+        ephemeral = volume.ephemeral is not None and is_claim_made_for(claim, pod)
         deleted = claim.metadata.deletion_timestamp is not None
         if ephemeral or (deleted and store.user_of(claim) is None):
             snapshot = snapshot.without_object(PersistentVolumeClaim, key)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.base.words import few_names
+from kschedx.base.words import join_few_names
 from kschedx.output.reports.explanation import Explanation
 from tests.builders import node, pod
 from tests.diagnosis.explain.diagnoses.answers import advice, answer
@@ -59,5 +59,5 @@ def test_a_pod_that_fits_gets_no_step():
 def test_three_names_are_shortened_only_if_they_are_long():
     long = [f"ip-10-0-130-{number}.ec2.internal" for number in (1, 2, 3)]
 
-    assert few_names(long) == f"{long[0]} and 2 more"
-    assert few_names(["wrk-1", "wrk-2", "wrk-3"]) == "wrk-1, wrk-2 and wrk-3"
+    assert join_few_names(long) == f"{long[0]} and 2 more"
+    assert join_few_names(["wrk-1", "wrk-2", "wrk-3"]) == "wrk-1, wrk-2 and wrk-3"

@@ -4,7 +4,7 @@ import pytest
 
 from kschedx.model.api.pod import Pod, Toleration
 from kschedx.model.cluster.mutations.addition import AdditionSource, additions_of, assumptions_on
-from kschedx.model.cluster.mutations.example import Example, workload_of
+from kschedx.model.cluster.mutations.example import Example, example_workload_of
 from kschedx.model.cluster.mutations.mutation import Mutation
 from kschedx.model.cluster.mutations.new_pod import replacement_of
 from tests.case_files import FIXTURES
@@ -219,7 +219,7 @@ def test_replacement_of_an_old_pod_gets_the_sidecar_of_the_newest():
 @pytest.mark.parametrize("dump", sorted((FIXTURES / "real").glob("*.*z*")), ids=lambda p: p.name)
 def test_real_pods_differ_from_their_templates_only_by_what_was_added(dump):
     snapshot = load([str(dump)], release=SERVER)
-    pods = [(workload_of(each, snapshot), each) for each in snapshot.all(Pod).values()]
+    pods = [(example_workload_of(each, snapshot), each) for each in snapshot.all(Pod).values()]
     examples = [Example.of(owner, [each], snapshot) for owner, each in pods if owner]
 
     found = {repr(each.mutation) for each in examples if each and each.mutation}

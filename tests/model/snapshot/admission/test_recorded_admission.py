@@ -13,7 +13,7 @@ import pytest
 
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import QuantityError, milli
+from kschedx.model.api.quantity import QuantityError, to_milli
 from kschedx.model.api.release import Release
 from kschedx.model.cluster.accounting import Accounting
 from kschedx.model.cluster.pod_view import PodView
@@ -59,7 +59,7 @@ def comparable(value: Any, *, under: str = "") -> Any:
 
 def amount(quantity: Any) -> Any:
     try:
-        return milli(quantity) if isinstance(quantity, str | int | float) else quantity
+        return to_milli(quantity) if isinstance(quantity, str | int | float) else quantity
     except QuantityError:
         return quantity
 

@@ -8,7 +8,7 @@ from benchmarks.clusters.objects import pod, pod_spec
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.model.api.metrics import PodMetrics
-from kschedx.model.api.quantity import amount
+from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.snapshot.files.load import read_files
 from kschedx.model.snapshot.files.sources import Document
 from tests.model.snapshot.live.metrics_server import VERSION, idle_cluster, listed, sample
@@ -45,7 +45,12 @@ def read(*texts):
 
 def figures(snapshot):
     return [
-        (key, c.name, amount("cpu", c.usage["cpu"]), amount("memory", c.usage["memory"]) >> 20)
+        (
+            key,
+            c.name,
+            scheduler_amount("cpu", c.usage["cpu"]),
+            scheduler_amount("memory", c.usage["memory"]) >> 20,
+        )
         for key, item in snapshot.all(PodMetrics).items()
         for c in item.containers
     ]

@@ -10,7 +10,7 @@ import pytest
 
 from kschedx.base.errors import KschedxError
 from kschedx.model.snapshot.live import access
-from kschedx.model.snapshot.live.access import Access, ClusterOptions
+from kschedx.model.snapshot.live.access import ClusterAccess, ClusterOptions
 from kschedx.model.snapshot.live.kubeconfig import Overrides, User
 from tests.model.snapshot.live.plugins import API, answer
 from tests.model.snapshot.live.tls_server import (
@@ -23,7 +23,7 @@ from tests.model.snapshot.live.tls_server import (
 TRUSTED = {"certificate-authority": str(CERTIFICATE)}
 
 
-def ask(chosen: Access) -> None:
+def ask(chosen: ClusterAccess) -> None:
     cluster = chosen.connect()
     try:
         cluster.get("/version")
@@ -35,7 +35,7 @@ def test_reconnect_uses_new_credentials_but_keeps_context_and_server(tmp_path: P
     path = tmp_path / "config"
     with tls_server(empty_lists) as (first, requests), tls_server(empty_lists) as (other, others):
         write_kubeconfig(path, {"server": first, **TRUSTED}, {"token": "old"})
-        chosen = Access(ClusterOptions(kubeconfig=str(path)))
+        chosen = ClusterAccess(ClusterOptions(kubeconfig=str(path)))
         ask(chosen)
         config = json.loads(path.read_text())
         config["users"][0]["user"]["token"] = "renewed"
@@ -56,7 +56,7 @@ def test_a_plugin_runs_again_only_after_its_token_is_rejected(tmp_path: Path) ->
     statuses = [200, 401, 200, 200]
     with tls_server(lambda handler: handler.answer(statuses.pop(), b"{}")) as (address, _):
         path = write_kubeconfig(tmp_path / "config", {"server": address, **TRUSTED}, user)
-        chosen = Access(ClusterOptions(kubeconfig=str(path)))
+        chosen = ClusterAccess(ClusterOptions(kubeconfig=str(path)))
         ask(chosen)
         ask(chosen)
         assert (tmp_path / "runs").read_text() == "\n"
@@ -83,7 +83,7 @@ def test_rejected_credentials_get_a_matching_hint(
     with tls_server(lambda handler: handler.answer(401, b"{}")) as (address, _):
         path = write_kubeconfig(tmp_path / "config", {"server": address, **TRUSTED}, user)
         with pytest.raises(KschedxError) as caught:
-            ask(Access(ClusterOptions(kubeconfig=str(path))))
+            ask(ClusterAccess(ClusterOptions(kubeconfig=str(path))))
 
     assert (caught.value.code, caught.value.hint) == ("not-authenticated", hint)
 
@@ -101,7 +101,7 @@ def test_service_account_is_used_in_a_pod_without_a_context(
     with tls_server(empty_lists) as (address, requests):
         monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1")
         monkeypatch.setenv("KUBERNETES_SERVICE_PORT", address.rpartition(":")[2])
-        chosen = Access(ClusterOptions(overrides=Overrides(user=User(as_="guest"))))
+        chosen = ClusterAccess(ClusterOptions(overrides=Overrides(user=User(as_="guest"))))
         ask(chosen)
 
     headers = requests[0].headers
@@ -141,10 +141,10 @@ def test_context_without_a_namespace_gets_that_of_the_pod(
     monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1")
     monkeypatch.setenv("KUBERNETES_SERVICE_PORT", "1")
 
-    assert Access(options).target.namespace == expected
+    assert ClusterAccess(options).target.namespace == expected
 
     monkeypatch.delenv("KUBERNETES_SERVICE_HOST")
-    assert Access(options).target.namespace == (in_context or "default")
+    assert ClusterAccess(options).target.namespace == (in_context or "default")
 
 
 def test_only_a_context_may_name_a_user_that_is_not_defined(tmp_path: Path) -> None:
@@ -152,9 +152,13 @@ def test_only_a_context_may_name_a_user_that_is_not_defined(tmp_path: Path) -> N
         path = write_kubeconfig(tmp_path / "config", {"server": address, **TRUSTED}, {})
         path.write_text(json.dumps(json.loads(path.read_text()) | {"users": []}))
         for overrides in (Overrides(), Overrides(user=User(token="t"))):
-            ask(Access(ClusterOptions(kubeconfig=str(path), overrides=overrides)))
+            ask(ClusterAccess(ClusterOptions(kubeconfig=str(path), overrides=overrides)))
         with pytest.raises(KschedxError, match="there is no user 'u'"):
-            ask(Access(ClusterOptions(kubeconfig=str(path), overrides=Overrides(user_name="u"))))
+            ask(
+                ClusterAccess(
+                    ClusterOptions(kubeconfig=str(path), overrides=Overrides(user_name="u"))
+                )
+            )
 
     assert [request.headers["Authorization"] for request in requests] == [None, "Bearer t"]
 
@@ -172,4 +176,4 @@ def test_connecting_needs_no_feature_that_windows_lacks(
     user = {"exec": {"apiVersion": API, "command": "cat", "args": [str(printed)]}}
     path = write_kubeconfig(tmp_path / "config", {"server": "https://127.0.0.1:1"}, user)
 
-    assert Access(ClusterOptions(kubeconfig=str(path))).connect().shown == "context test"
+    assert ClusterAccess(ClusterOptions(kubeconfig=str(path))).connect().shown == "context test"

@@ -16,8 +16,8 @@ import pytest
 from kschedx.base.errors import KschedxError
 from kschedx.model.snapshot.files.parts import PART_BYTES
 from kschedx.model.snapshot.live import client
-from kschedx.model.snapshot.live.access import Access, ClusterOptions, context_names
-from kschedx.model.snapshot.live.client import Cluster, NoAnswerError
+from kschedx.model.snapshot.live.access import ClusterAccess, ClusterOptions, context_names
+from kschedx.model.snapshot.live.client import ClusterConnection, NoAnswerError
 from tests.model.snapshot.live.tls_server import (
     CERTIFICATE,
     Handler,
@@ -27,8 +27,8 @@ from tests.model.snapshot.live.tls_server import (
 )
 
 
-def connect(options: ClusterOptions | None = None) -> Cluster:
-    return Access(options or ClusterOptions()).connect()
+def connect(options: ClusterOptions | None = None) -> ClusterConnection:
+    return ClusterAccess(options or ClusterOptions()).connect()
 
 
 def kubeconfig(folder: Path, *, server: str = "https://127.0.0.1:1", name: str = "config") -> Path:

@@ -14,10 +14,10 @@ from kschedx.cli.kubectl_options import KubectlOptions, overrides_of
 from kschedx.model.snapshot.live.credentials import Login
 from kschedx.model.snapshot.live.kubeconfig import (
     AuthProvider,
+    ClusterEntry,
     EnvironmentVariable,
     ExecConfig,
     ResolvedContext,
-    Server,
     User,
 )
 from tests.model.snapshot.live.plugins import API, answer
@@ -25,7 +25,7 @@ from tests.model.snapshot.live.plugins import API, answer
 
 def login(user: User) -> Login:
     return Login(
-        ResolvedContext("prod", "default", Server(server="https://a"), user, "context prod")
+        ResolvedContext("prod", "default", ClusterEntry(server="https://a"), user, "context prod")
     )
 
 
@@ -184,7 +184,9 @@ def test_option_for_kuberc_beats_the_variable(
 ) -> None:
     kuberc, user = tmp_path / "kuberc", plugin(answer(token="t"))
     kuberc.write_text("kind: Preference\ncredentialPluginPolicy: DenyAll")
-    target = ResolvedContext("prod", "default", Server(server="https://a"), user, "context prod")
+    target = ResolvedContext(
+        "prod", "default", ClusterEntry(server="https://a"), user, "context prod"
+    )
     monkeypatch.setenv("KUBERC", "off")
 
     assert Login(target).credentials().authorization == "Bearer t"

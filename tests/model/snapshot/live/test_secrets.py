@@ -15,7 +15,7 @@ from kschedx.cli.main import run
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.snapshot.live import lister
 from kschedx.model.snapshot.live.credentials import Credentials
-from kschedx.model.snapshot.live.kubeconfig import ResolvedContext, Server, User
+from kschedx.model.snapshot.live.kubeconfig import ClusterEntry, ResolvedContext, User
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.model.snapshot.live.tls_server import CERTIFICATE, Handler, tls_server, write_kubeconfig
 
@@ -159,7 +159,7 @@ def test_a_broken_file_is_not_quoted(
 
 def test_a_repr_holds_no_secret() -> None:
     user = User(token=SECRET, password=SECRET)
-    server = Server(server=f"https://me:{SECRET}@host", proxy_url=f"http://me:{SECRET}@proxy")
+    server = ClusterEntry(server=f"https://me:{SECRET}@host", proxy_url=f"http://me:{SECRET}@proxy")
     workload = (Deployment, "default/web")
     for value in (
         ResolvedContext("prod", "default", server, user, "context prod"),

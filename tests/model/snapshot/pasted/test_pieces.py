@@ -574,7 +574,9 @@ def test_status_gives_the_phase_or_leaves_it_unknown(status, restarts, phase):
 
     (pod,) = snapshot.all(Pod).values()
 
-    assert (None if "status.phase" in snapshot.unknown_of(pod) else pod.status.phase) == phase
+    assert (
+        None if "status.phase" in snapshot.unknown_fields_of(pod) else pod.status.phase
+    ) == phase
 
 
 @pytest.mark.parametrize(("cells", "name"), [("gold", None), ("3par  <unset>", "3par")])

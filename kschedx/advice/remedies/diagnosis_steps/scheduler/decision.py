@@ -30,7 +30,7 @@ from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_s
 from kschedx.advice.remedies.new_nodes.manual import with_first_node_group, with_profile
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import capitalized, few_names, format_count
+from kschedx.base.words import capitalized, format_count, join_few_names
 from kschedx.diagnosis.explain.diagnoses.scheduler.decision import (
     decision,
     event_rows,
@@ -67,7 +67,7 @@ from kschedx.diagnosis.explain.reported.recorded import quoted_reason
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.event import Event
 from kschedx.model.api.pod import MIRROR, Pod
-from kschedx.model.api.quantity import amount
+from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.cluster.events import events_of
 from kschedx.model.cluster.kube_gangs import gang_of
 from kschedx.model.cluster.node_kinds import is_serverless
@@ -180,7 +180,7 @@ def _check_scheduler(evidence: Evidence) -> ManualStep:
 
 def kinds_not_read_steps(found: KindsNotRead, evidence: Evidence) -> Iterator[ManualStep]:
     if found.forbidden:
-        names = few_names(found.kinds)
+        names = join_few_names(found.kinds)
         yield ManualStep(
             f"Ask for the right to list {names} objects, if you lack it",
             result="kschedx can check the pod",
@@ -238,7 +238,7 @@ def gated_steps(found: Gated, evidence: Evidence) -> Iterator[ManualStep]:
             f"Read what {gate.holder} waits for", command, look_for="conditions and events"
         )
     else:
-        who = gate.holder if gate else f"the controller of {few_names(found.holders)}"
+        who = gate.holder if gate else f"the controller of {join_few_names(found.holders)}"
         yield find_pods_step(f"Check that {who} runs, and read its log")
 
 
@@ -332,7 +332,7 @@ def _off_the_host(pod: Pod, restrictions: Sequence[str]) -> Iterator[PodEdit]:
 
 def _beyond_fargate(evidence: Evidence) -> dict[str, int]:
     """Return the most that Fargate has of each resource of which the pod requests more."""
-    most = {name: amount(name, quantity) for name, quantity in FARGATE_MOST.items()}
+    most = {name: scheduler_amount(name, quantity) for name, quantity in FARGATE_MOST.items()}
     requests = evidence.attempt.pod.spec_requests
     return {name: most[name] for name in most if requests.get(name, 0) > most[name]}
 

@@ -46,8 +46,10 @@ def _advice(found: NotReplayed, evidence: Evidence) -> list[ManualStep]:
     shown, usual = shown_state(evidence), list(usual_steps(evidence))
     if shown is None:
         pod, snapshot = evidence.pod, evidence.snapshot
-        is_bare = snapshot.unknown_of(pod) and not (found.reasons or events_of(snapshot, pod))
-        is_cut = not snapshot.unknown_of(pod).isdisjoint((unknown.EVENTS, unknown.OWNERS))
+        is_bare = snapshot.unknown_fields_of(pod) and not (
+            found.reasons or events_of(snapshot, pod)
+        )
+        is_cut = not snapshot.unknown_fields_of(pod).isdisjoint((unknown.EVENTS, unknown.OWNERS))
         return [events_step(evidence, "Add the pod's events")] if is_bare and is_cut else usual
     steps = list(shown_steps(shown, evidence))
     return steps if shown.reason else [*steps, *usual[:1]]
@@ -100,7 +102,7 @@ def shown_steps(state: ShownState, evidence: Evidence) -> Iterator[ManualStep]:
                 look_for="another name than default-scheduler",
             )
         case StateKind.NODE_NOT_READY:
-            lacks = evidence.snapshot.unknown_of(evidence.cluster.nodes[node].node)
+            lacks = evidence.snapshot.unknown_fields_of(evidence.cluster.nodes[node].node)
             check = checks.node_state(node) if unknown.TAINTS in lacks else checks.kubelet_log(node)
             yield ManualStep(
                 f"Check the kubelet, the container runtime and the network plugin of {node}",

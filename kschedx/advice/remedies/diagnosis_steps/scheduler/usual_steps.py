@@ -100,7 +100,7 @@ def _step(reason: str, recorded: RecordedMessage, evidence: Evidence) -> ManualS
 def _command(words: list[str], evidence: Evidence) -> str:
     """Return the command that shows more; empty if the input has its output."""
     snapshot, pod, kind = evidence.snapshot, evidence.pod, find_kind("".join(words[1:2]))
-    has_nodes = snapshot.all(Node) and unknown.TAINTS not in snapshot.unknown_in(Node)
+    has_nodes = snapshot.all(Node) and unknown.TAINTS not in snapshot.unknown_fields_in(Node)
     if kind is None or (kind.type is Node and has_nodes):
         return ""
     is_guessed = pod.key == f"default/{unknown.UNNAMED}"

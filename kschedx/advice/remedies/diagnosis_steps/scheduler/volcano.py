@@ -9,7 +9,7 @@ from kschedx.advice.kubectl.diffs import new_object
 from kschedx.advice.remedies.diagnosis_steps.common_steps import advise_waiting, find_pods_step
 from kschedx.advice.remedies.diagnosis_steps.proposals import lead_steps
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.base.words import agree
+from kschedx.base.words import inflect
 from kschedx.diagnosis.explain.diagnoses.scheduler.volcano import GangWaits
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.gangs import GroupExplanation, GroupState
@@ -47,7 +47,7 @@ def gang_step(group: GroupExplanation) -> ManualStep | None:
             f"Move or delete {group.name_pods(group.evicted)}",
             (
                 Row(Label.HARM, "stops what runs there"),
-                Row(Label.ASK, f"the owner of {agree(len(group.evicted), 'that pod', 'them')}"),
+                Row(Label.ASK, f"the owner of {inflect(len(group.evicted), 'that pod', 'them')}"),
             ),
             delete_command(group.evicted),
             until="until the owner has agreed",

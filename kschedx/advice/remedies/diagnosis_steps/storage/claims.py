@@ -10,7 +10,7 @@ from kschedx.advice.kubectl import checks
 from kschedx.advice.remedies.diagnosis_steps.common_steps import with_command
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.base.words import agree, format_count
+from kschedx.base.words import format_count, inflect
 from kschedx.diagnosis.explain.diagnoses.storage.claims import (
     GETS_VOLUME,
     ClaimDiagnosis,
@@ -87,4 +87,4 @@ def _replicas_row(evidence: Evidence) -> Row:
     if not ready:
         return Row(Label.HARM, f"no other pod of {workload} is Ready")
     others = format_count(ready, "other pod")
-    return Row(Label.NOTE, f"{others} of {workload} {agree(ready, 'is', 'are')} Ready")
+    return Row(Label.NOTE, f"{others} of {workload} {inflect(ready, 'is', 'are')} Ready")

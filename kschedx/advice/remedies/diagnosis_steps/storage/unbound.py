@@ -22,13 +22,13 @@ from kschedx.advice.remedies.diagnosis_steps.storage.claims import (
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.similar import near_names, nearest_first
-from kschedx.base.words import capitalized, few_names, noun_and_names
+from kschedx.base.words import capitalized, join_few_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.nodes.labels import correction_of, unmet_labels
 from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import label_values
 from kschedx.diagnosis.explain.diagnoses.storage.claims import (
     GETS_VOLUME,
     claims_of,
-    decisive,
+    decisive_volume_problems,
     is_from_template,
     wanted_volume,
 )
@@ -65,8 +65,13 @@ from kschedx.model.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.model.cluster.claims import affinity_of, class_of, reaches, volume_class
-from kschedx.model.cluster.names import domain_word
+from kschedx.model.cluster.claims import (
+    satisfies_volume_affinity,
+    storage_class_name,
+    volume_class,
+    volume_node_affinity,
+)
+from kschedx.model.cluster.names import topology_word
 from kschedx.model.cluster.needs import NeedKind
 from kschedx.model.cluster.placement import HOSTNAME
 from kschedx.model.cluster.printed_commands import create_command, kubectl
@@ -212,7 +217,7 @@ class ClassTopologyProposer(Proposer):
         item = evidence.snapshot.get(StorageClass, self.diagnosis.storage_class)
         terms = item.allowed_topologies if item is not None else ()
         for rule in (rule for term in terms for rule in term.match_label_expressions):
-            found, noun = label_values(rule.key, evidence), domain_word(rule.key)
+            found, noun = label_values(rule.key, evidence), topology_word(rule.key)
             if not found.isdisjoint(rule.values):
                 continue
             for wrong in rule.values:
@@ -222,7 +227,7 @@ class ClassTopologyProposer(Proposer):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if any(self.edits(evidence)):
             return
-        excluded = decisive(evidence, TopologyNotAllowed).values()
+        excluded = decisive_volume_problems(evidence, TopologyNotAllowed).values()
         pairs = (label.partition("=") for label in next(iter(excluded)).has)
         rules = [{"key": key, "values": [value]} for key, _, value in pairs if value]
         term = {"matchLabelExpressions": rules or [{"key": "LABEL", "values": ["VALUE"]}]}
@@ -284,7 +289,7 @@ class NoMatchingVolumeProposer(ClassProposer):
             claim.name
             for _, claim in claims_of(evidence.pod, snapshot)
             if key_of(claim) != self.diagnosis.claim
-            and class_of(claim) == self.diagnosis.storage_class
+            and storage_class_name(claim) == self.diagnosis.storage_class
             and not claim.spec.volume_name
             and not free_volume(claim, snapshot)
         ]
@@ -306,13 +311,15 @@ def almost_matching(claim: PersistentVolumeClaim, evidence: Evidence) -> Persist
     for volume, found in nearest_volumes(claim, snapshot):
         if claim.spec.volume_name not in ("", volume.name) or volume.status.phase == "Bound":
             continue
-        terms = affinity_of(volume)
-        if len(found) != 1 or not any(reaches(terms, node.labels) for node in usable):
+        terms = volume_node_affinity(volume)
+        if len(found) != 1 or not any(
+            satisfies_volume_affinity(terms, node.labels) for node in usable
+        ):
             continue
         competitors = (other for other in waiting if other.spec.volume_name in ("", volume.name))
         if any(not mismatch(competitor, volume) for competitor in competitors):
             continue
-        is_of_other_class = volume_class(volume) != class_of(claim)
+        is_of_other_class = volume_class(volume) != storage_class_name(claim)
         if labels_to_add(claim, volume) or volume.status.phase == "Released" or is_of_other_class:
             return volume
     return None
@@ -343,7 +350,7 @@ def use_existing_volume(claim: PersistentVolumeClaim, evidence: Evidence) -> Ite
     volume = almost_matching(claim, evidence)
     if volume is not None and volume.status.phase == "Released":
         yield release_volume(volume)
-    elif volume is not None and (name := volume_class(volume)) != class_of(claim):
+    elif volume is not None and (name := volume_class(volume)) != storage_class_name(claim):
         value = name or '""'
         action = f"Recreate the claim with storageClassName {value}, to use volume {volume.name}"
         edit = replace(ProvideClaim.of(key_of(claim), name, evidence.cluster), volume=volume.name)
@@ -377,9 +384,9 @@ def nodes_lacking_only_a_volume(evidence: Evidence) -> list[str]:
 
 def create_volume(claim: PersistentVolumeClaim, nodes: Sequence[str] = ()) -> ManualStep:
     """Return the advice to create a matching PersistentVolume by hand, on one of these nodes."""
-    where = f", on {few_names(nodes, 'or')}" if nodes else ""
+    where = f", on {join_few_names(nodes, 'or')}" if nodes else ""
     fields = {
-        "storageClassName": class_of(claim),
+        "storageClassName": storage_class_name(claim),
         "capacity": {"storage": claim.spec.resources.requests.get("storage", "SIZE")},
         "accessModes": list(claim.spec.access_modes) or ["ACCESS_MODE"],
         "volumeMode": claim.spec.volume_mode == "Block" and "Block",
@@ -498,7 +505,7 @@ class ProvisioningFailedProposer(ClaimProposer):
             notes = (REMOVAL_LOSES_DATA,) if meaning is Meaning.QUOTA else ()
             zone = zone_without_node(failure, evidence)
             diff = (
-                _zone_diff(class_of(self.diagnosis.item(evidence)), zone, evidence)
+                _zone_diff(storage_class_name(self.diagnosis.item(evidence)), zone, evidence)
                 if zone
                 else None
             )

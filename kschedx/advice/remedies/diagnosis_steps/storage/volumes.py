@@ -23,12 +23,12 @@ from kschedx.advice.remedies.diagnosis_steps.storage.claims import (
 )
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import agree, few_names, format_count, join_names, noun_and_names
+from kschedx.base.words import format_count, inflect, join_few_names, join_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.neighbours.scope import pods_named
-from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import meant_node
+from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import likely_intended_node
 from kschedx.diagnosis.explain.diagnoses.storage.claims import (
     GETS_VOLUME,
-    decisive,
+    decisive_volume_problems,
     other_groups,
     out_of_reach,
 )
@@ -53,13 +53,13 @@ from kschedx.diagnosis.explain.diagnoses.storage.unreachable import (
     VolumeUnreachable,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.rejections.funnel import Stage
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Node
-from kschedx.model.api.quantity import STORAGE, exact, show_bytes
+from kschedx.model.api.quantity import STORAGE, format_exact, show_bytes
 from kschedx.model.cluster.dead_nodes import dead_zones
-from kschedx.model.cluster.new_nodes import lasting_taints
+from kschedx.model.cluster.new_nodes import permanent_taints
 from kschedx.model.cluster.ownership import rollable_owner, template_owner
 from kschedx.model.cluster.placement import HOSTNAME, ZONE, untolerated_taints
 from kschedx.model.cluster.printed_commands import kubectl
@@ -101,7 +101,7 @@ class VolumeOnNodeProposer(Proposer):
             node, cause = group.nodes[0], group.cause
             if is_down(group):
                 yield _repair_step(group.nodes[:1])
-            elif isinstance(cause, InsufficientResource) and group.stage is Stage.CAPACITY:
+            elif isinstance(cause, InsufficientResource) and group.stage is FunnelStage.CAPACITY:
                 missing = evidence.unit(cause.resource).amount(cause.short_by(), needed=True)
                 action = f"Enlarge {node} by {missing}, and keep its disk"
                 yield ManualStep(
@@ -146,7 +146,7 @@ class VolumeNodeGoneProposer(ClaimProposer):
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         found = self.diagnosis
         if found.may_be_misnamed(evidence) and (
-            meant := meant_node(found.nodes[0], evidence.cluster)
+            meant := likely_intended_node(found.nodes[0], evidence.cluster)
         ):
             yield (CorrectVolumeNode(found.volume, found.nodes[0], meant),)
 
@@ -155,9 +155,9 @@ class VolumeNodeGoneProposer(ClaimProposer):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         found = self.diagnosis
-        names, result = few_names(found.nodes, "or"), "the pod can reach its volume"
+        names, result = join_few_names(found.nodes, "or"), "the pod can reach its volume"
         if found.may_be_misnamed(evidence):
-            meant = meant_node(found.nodes[0], evidence.cluster)
+            meant = likely_intended_node(found.nodes[0], evidence.cluster)
             node = meant or "a real node"
             yield ManualStep(
                 f"Recreate PersistentVolume {found.volume} and its claim "
@@ -197,7 +197,7 @@ class VolumeUnreachableProposer(ClaimProposer):
         found = self.diagnosis
         if found.unlabelled and found.label != HOSTNAME:
             yield reading_step(
-                f"Check that the storage driver runs on {few_names(found.unlabelled)}",
+                f"Check that the storage driver runs on {join_few_names(found.unlabelled)}",
                 kubectl("describe", "csinode", found.unlabelled[0]),
                 look_for="the driver, which sets the label when it registers",
             )
@@ -248,7 +248,8 @@ class VolumesApartProposer(Proposer):
         claims = noun_and_names("claim", others)
         yield ManualStep(
             (
-                f"Copy the data of {claims} to {agree(len(others), 'a new volume', 'new volumes')} "
+                f"Copy the data of {claims} to "
+                f"{inflect(len(others), 'a new volume', 'new volumes')} "
                 f"{place}"
             ),
             (
@@ -302,7 +303,7 @@ class VolumeElsewhereProposer(ClaimProposer):
         user = found.pods(evidence)[0]
         owner = template_owner(user, evidence.snapshot)
         labels = owner.selector.match_labels if owner and owner.selector else user.labels
-        taints = untolerated_taints(lasting_taints(node.node), evidence.pod.spec.tolerations)
+        taints = untolerated_taints(permanent_taints(node.node), evidence.pod.spec.tolerations)
         if labels:
             beside = RunBeside(tuple(sorted(labels.items())), evidence.workload_of(user))
             yield beside, *map(AddToleration, taints)
@@ -405,7 +406,9 @@ class CapacityNotPublishedProposer(ClaimProposer):
 
 def driver_not_on_node_steps(found: DriverNotOnNode, evidence: Evidence) -> Iterator[ManualStep]:
     causes = evidence.causes.by_node
-    node = min(decisive(evidence, DriverNotInstalled), key=lambda name: len(causes[name]))
+    node = min(
+        decisive_volume_problems(evidence, DriverNotInstalled), key=lambda name: len(causes[name])
+    )
     yield ManualStep(
         f"Get the pod of {found.drivers[0]} running on {node}",
         (Row(Label.NOTE, "its DaemonSet must select the node and tolerate its taints"),),
@@ -433,8 +436,8 @@ def storage_full_steps(found: StorageFull, evidence: Evidence) -> Iterator[Manua
         diff = field_diff(
             f"PersistentVolumeClaim {evidence.name(found.claim)}",
             "spec.resources.requests.storage",
-            exact(STORAGE, found.wanted_bytes),
-            exact(STORAGE, found.largest_bytes),
+            format_exact(STORAGE, found.wanted_bytes),
+            format_exact(STORAGE, found.largest_bytes),
         )
         yield ManualStep(
             action,

@@ -16,7 +16,7 @@ from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import save_s
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
-from kschedx.base.words import few_names, join_names, noun_and_names
+from kschedx.base.words import join_few_names, join_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.workloads.denials import (
     Denied,
     PolicyDenies,
@@ -51,7 +51,7 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.core import Service
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import CPU, exact
+from kschedx.model.api.quantity import CPU, format_exact
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.events import Reported
 from kschedx.model.cluster.named_objects import NO_SERVICE_ACCOUNT, names_in
@@ -72,7 +72,7 @@ from kschedx.model.cluster.webhooks import (
     webhooks_named,
     webhooks_of_service,
 )
-from kschedx.model.cluster.workload_progress import living
+from kschedx.model.cluster.workload_progress import active_pods
 from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.ecosystem.injectors import INJECTOR_OF, REQUESTS, amount_annotation
 from kschedx.model.snapshot.admission.pod_security import ENFORCE
@@ -130,11 +130,13 @@ def refusal_ended_steps(found: RefusalEnded, evidence: Evidence) -> Iterator[Man
         return
     # Any update of the object that creates the pods ends its controller's backoff.
     makers = replica_sets_of(snapshot, item) if item.uses_replica_sets else (item,)
-    short = (each for each in makers if len(living(pods_of(snapshot, each))) < each.desired_pods)
+    short = (
+        each for each in makers if len(active_pods(pods_of(snapshot, each))) < each.desired_pods
+    )
     if names := [f"{each.kind_name.lower()}/{each.name}" for each in short]:
         mark = f"retried-at={evidence.cluster.calendar.start:%Y%m%dT%H%M%S}"
         yield ManualStep(
-            f"Annotate {few_names(names)}, so that the controller tries again now",
+            f"Annotate {join_few_names(names)}, so that the controller tries again now",
             command=kubectl("annotate", *names, "-n", item.namespace, "--overwrite", mark),
             result="the controller creates the missing pods, without a new rollout",
         )
@@ -261,7 +263,7 @@ class QuotaExceededProposer(RefusedProposer):
         refusal = self.diagnosis.refusal(evidence)
         before, after = {}, {"FULL_RESOURCE": "HIGHER_LIMIT"}
         if isinstance(refusal, QuotaRefusal) and refusal.need and not refusal.injected:
-            hard = exact(counted_resource(refusal.resource), refusal.hard)
+            hard = format_exact(counted_resource(refusal.resource), refusal.hard)
             before, after = {refusal.resource: hard}, {refusal.resource: "HIGHER_LIMIT"}
         elif isinstance(refusal, QuotaRefusal) or demands(evidence):
             return step

@@ -14,7 +14,7 @@ from kschedx.advice.remedies.diagnosis_steps.common_steps import (
 )
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import agree
+from kschedx.base.words import inflect
 from kschedx.diagnosis.explain.diagnoses.kubelet.not_pending import OnDeadNode
 from kschedx.diagnosis.explain.diagnoses.workloads.dead_nodes import HeldByDeadNode, PodsOnDeadNode
 from kschedx.diagnosis.explain.diagnoses.workloads.states import (
@@ -115,7 +115,7 @@ def controller_silent_steps(found: ControllerSilent, evidence: Evidence) -> Iter
 
 def jobs_pile_up_steps(found: JobsPileUp, evidence: Evidence) -> Iterator[ManualStep]:
     if subject_of(evidence).state.pending:
-        jobs = agree(len(found.jobs), "the Job that waits", "the Jobs that wait")
+        jobs = inflect(len(found.jobs), "the Job that waits", "the Jobs that wait")
         command = kubectl("delete", "job", *found.jobs, "-n", evidence.pod.namespace)
         yield ManualStep(
             f"Delete {jobs}, if you change the template",
@@ -141,7 +141,7 @@ def _stop_old_pod_first(new: Pod, evidence: Evidence) -> Iterator[ManualStep]:
 
     Several replicas would show that the app can share the claim.
     """
-    item, pods = subject_of(evidence).item, progress.living(subject_of(evidence).pods)
+    item, pods = subject_of(evidence).item, progress.active_pods(subject_of(evidence).pods)
     if not (isinstance(item, Deployment) and item.desired_pods == 1):
         return
     held = {claim for pod in pods if pod.ready for claim in writable_claims(pod.spec)}
@@ -197,7 +197,7 @@ def wants_no_pods_steps(found: WantsNoPods, evidence: Evidence) -> Iterator[Manu
 
 
 def no_pending_pod_steps(found: NoPendingPod, evidence: Evidence) -> Iterator[ManualStep]:
-    item, pods = subject_of(evidence).item, progress.living(subject_of(evidence).pods)
+    item, pods = subject_of(evidence).item, progress.active_pods(subject_of(evidence).pods)
     node = item.name if isinstance(item, Node) else next((p.spec.node_name for p in pods), "")
     waiting = sorted(evidence.cluster.waiting.items()) if isinstance(item, Node) else ()
     may_use = (

@@ -23,7 +23,7 @@ from kschedx.model.ecosystem.operator_budgets import (
     SCRATCH_VOLUMES,
     UNSIMULATED,
     BudgetRules,
-    Switch,
+    BudgetSwitch,
 )
 from kschedx.model.ecosystem.operators import OWNER_KINDS, REPLICAS
 from kschedx.model.snapshot.custom_resources import CustomResource
@@ -258,7 +258,7 @@ class Operators:
         return any(changes)
 
 
-def _is_on(switch: Switch, stored: CustomResource | None) -> bool:
+def _is_on(switch: BudgetSwitch, stored: CustomResource | None) -> bool:
     if stored is None or (switch.unless and stored.value(switch.unless) is False):
         return False
     return all(stored.value(path) is value for path, value in switch.fields.items())

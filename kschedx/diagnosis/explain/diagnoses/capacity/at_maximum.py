@@ -10,16 +10,16 @@ from kschedx.diagnosis.explain.autoscaling.refusal import held_back_clause, pool
 from kschedx.diagnosis.explain.autoscaling.report import ScaleUpReport
 from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
     LacksRoom,
-    about_nodes,
+    describe_nodes_without_room,
     lacking_nodes,
     shortage_of,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.remark import Remark, amount_fact, remark
+from kschedx.diagnosis.explain.remark import Remark, amount_fact, make_remark
 from kschedx.diagnosis.explain.resources.rows import room_rows
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import CPU, PODS, show_each
+from kschedx.model.api.quantity import CPU, PODS, format_amounts
 from kschedx.model.cluster.needs import Need, NeedKind
 from kschedx.model.cluster.node_kinds import has_addresses_for
 from kschedx.model.cluster.ownership import is_one_per_node
@@ -103,7 +103,7 @@ class NoPodSlot(LacksRoom):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         shortage = evidence.shortage
-        if shortage is None or shortage.resource != PODS or not shortage.common:
+        if shortage is None or shortage.resource != PODS or not shortage.short_everywhere:
             return None
         node = evidence.cluster.nodes[shortage.closest]
         limit = node.allocatable.get(PODS, 0)
@@ -119,8 +119,8 @@ class NoPodSlot(LacksRoom):
             total = node.allocatable.get(CPU, 0)
             free = total - node.requested.get(CPU, 0)
             if free > 0:
-                left, in_all = show_each(CPU, free, total)
-                yield remark(
+                left, in_all = format_amounts(CPU, free, total)
+                yield make_remark(
                     "slots-not-usage",
                     f"{name} runs its maximum of {full.allocatable} pods, "
                     f"although {left} of its {in_all} cpu are not requested",
@@ -132,10 +132,12 @@ class NoPodSlot(LacksRoom):
                 return
 
     def lack(self, evidence: Evidence) -> str:
-        return about_nodes(evidence, "has no free pod slot", "have no free pod slot")
+        return describe_nodes_without_room(
+            evidence, "has no free pod slot", "have no free pod slot"
+        )
 
     def shared_reason(self, evidence: Evidence) -> str:
-        return f"the nodes{evidence.scope} run their maximum number of pods"
+        return f"the nodes{evidence.node_scope_text} run their maximum number of pods"
 
     def resource_rows(self, evidence: Evidence) -> Iterator[Row]:
         shortage = shortage_of(evidence)
@@ -192,14 +194,14 @@ class AutoscalerHeldBack(LacksRoom):
 
     def lack(self, evidence: Evidence) -> str:
         if shortage_of(evidence).too_small:
-            return about_nodes(evidence, "is too small", "are too small")
+            return describe_nodes_without_room(evidence, "is too small", "are too small")
         return lacking_nodes(evidence)
 
     def why_no_new_node(self, evidence: Evidence) -> str:
         return held_back_clause(scale_up_of(evidence), evidence)
 
     def shared_reason(self, evidence: Evidence) -> str:
-        pools = evidence.target_pools.name(shortage_of(evidence).nodes)
+        pools = evidence.target_pools.describe_nodes(shortage_of(evidence).nodes)
         nodes = f"no node of {pools}" if pools else "no usable node"
         fault = pool_fault(scale_up_of(evidence))
         return f"{nodes} has room, and {self.why_no_new_node(evidence)}{fault and f' ({fault})'}"

@@ -5,8 +5,8 @@ from collections.abc import Iterator
 from kschedx.base.words import join_names
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.leads.actors import ActorState
-from kschedx.diagnosis.explain.remark import Remark, remark
-from kschedx.model.api.quantity import amount
+from kschedx.diagnosis.explain.remark import Remark, make_remark
+from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.cluster.accounting import is_extended
 from kschedx.model.cluster.daemon_pods import why_excluded
 from kschedx.model.cluster.needs import Need, NeedKind
@@ -38,7 +38,7 @@ def missing_plugin(need: Need, evidence: Evidence) -> Iterator[Remark]:
     if excluded and len(need.nodes) < len(evidence.cluster.nodes):
         return  # usually it is meant for some nodes only
     problem = "its node selector or tolerations exclude" if excluded else "it has no Ready pod on"
-    yield remark(
+    yield make_remark(
         "device-plugin-missing",
         (
             f"check whether DaemonSet {key_of(item)} should report {need.name}: "
@@ -53,10 +53,10 @@ def missing_plugin(need: Need, evidence: Evidence) -> Iterator[Remark]:
 
 def _unhealthy(node: NodeView, resource: str) -> Iterator[Remark]:
     """Yield a remark if the kubelet reports only some of the node's devices as healthy."""
-    total = amount(resource, node.node.status.capacity.get(resource, 0))
+    total = scheduler_amount(resource, node.node.status.capacity.get(resource, 0))
     healthy = node.allocatable.get(resource, 0)
     if 0 < healthy < total:
-        yield remark(
+        yield make_remark(
             "unhealthy-devices",
             (
                 f"{node.name} has {total} {resource}, "

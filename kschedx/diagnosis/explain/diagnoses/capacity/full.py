@@ -4,10 +4,10 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Self
 
-from kschedx.base.words import MAX_NAMES_LISTED, agree, few_names, format_count, join_names
+from kschedx.base.words import MAX_NAMES_LISTED, format_count, inflect, join_few_names, join_names
 from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
     LacksRoom,
-    about_nodes,
+    describe_nodes_without_room,
     lacking_nodes,
     shortage_of,
     too_little,
@@ -17,7 +17,7 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import PreemptionVerdict
 from kschedx.diagnosis.explain.forecasts.outlook import is_worth_waiting
 from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods, why_not_tried
-from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.explain.resources.requests import Source, request_origins
 from kschedx.diagnosis.explain.resources.room import reserving_pods
 from kschedx.diagnosis.explain.resources.rows import needs_rows, room_rows
@@ -26,7 +26,7 @@ from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.api.quantity import CPU, MEMORY, PODS, exact, show
+from kschedx.model.api.quantity import CPU, MEMORY, PODS, format_exact, show
 from kschedx.model.api.scheduling import PREEMPT_NEVER, PriorityClass
 from kschedx.model.cluster.accounting import is_extended
 from kschedx.model.cluster.needs import NeedKind
@@ -84,13 +84,13 @@ class RoomReserved(LacksRoom):
         ]
         if others:
             room = ", ".join(f"{show(name, n)} {name}" for name, n in pod.spec_requests.items())
-            yield remark(
+            yield make_remark(
                 "room-held-by-nomination",
                 f"{room or 'a pod slot'} on {node.name} is reserved for this pod, "
                 f"and not available to {join_names([other.key for other in others])}",
                 node.node,
                 *(other.pod for other in others),
-                held={name: exact(name, value) for name, value in pod.spec_requests.items()},
+                held={name: format_exact(name, value) for name, value in pod.spec_requests.items()},
                 waiting_pod_count=len(others),
             )
 
@@ -101,7 +101,7 @@ class RoomReserved(LacksRoom):
         free = evidence.unit(self.resource).amount(
             evidence.cluster.nodes[self.node].free(self.resource)
         )
-        pods = agree(len(self.pods), "a nominated pod", f"{len(self.pods)} nominated pods")
+        pods = inflect(len(self.pods), "a nominated pod", f"{len(self.pods)} nominated pods")
         yield from needs_rows([self.resource], evidence)
         text = f"{free} on {self.node}, held for {pods} of the same or a higher priority"
         yield Row(Label.FREE, text, is_replayed=True)
@@ -175,8 +175,8 @@ class DaemonNodeFull(LacksRoom):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield from super().rows(evidence)
         if nodes := self._other_full_nodes(evidence):
-            lack = agree(len(nodes), "also lacks", "also lack")
-            text = f"{few_names(nodes)} {lack} room for such a pod, even without the old one"
+            lack = inflect(len(nodes), "also lacks", "also lack")
+            text = f"{join_few_names(nodes)} {lack} room for such a pod, even without the old one"
             yield Row(Label.NODES, text)
 
     def _other_full_nodes(self, evidence: Evidence) -> list[str]:
@@ -213,7 +213,7 @@ class ResourceUsedUp(LacksRoom):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         shortage = evidence.shortage
-        if shortage is None or not shortage.common or not is_extended(shortage.resource):
+        if shortage is None or not shortage.short_everywhere or not is_extended(shortage.resource):
             return None
         resource = shortage.resource
         return cls(resource, shortage.need(resource), shortage.most_free(resource))
@@ -237,11 +237,14 @@ class ResourceUsedUp(LacksRoom):
         lack, size = f"{self._free(evidence)}{model}", shortage.allocatable(self.resource)
         if len(shortage.nodes) == 1 and size > 1 and not self.most_free:
             lack = f"none of its {evidence.unit(self.resource).amount(size)}{model} free"
-        return about_nodes(evidence, f"has {lack}", f"have {lack}")
+        return describe_nodes_without_room(evidence, f"has {lack}", f"have {lack}")
 
     def shared_reason(self, evidence: Evidence) -> str:
         model = self._model(evidence)
-        return f"the nodes{'' if model else evidence.scope} have {self._free(evidence)}{model}"
+        return (
+            f"the nodes{'' if model else evidence.node_scope_text} "
+            f"have {self._free(evidence)}{model}"
+        )
 
     def resource_rows(self, evidence: Evidence) -> Iterator[Row]:
         shortage = shortage_of(evidence)
@@ -326,7 +329,10 @@ class NodesFull(LacksRoom):
 
     def shared_reason(self, evidence: Evidence) -> str:
         # Without the amount, all workloads that wait in a full pool share one row.
-        lack = f"the nodes{evidence.scope} have {too_little(shortage_of(evidence), evidence)}"
+        lack = (
+            f"the nodes{evidence.node_scope_text} have "
+            f"{too_little(shortage_of(evidence), evidence)}"
+        )
         return ", and ".join(filter(None, (lack, self.why_no_new_node(evidence))))
 
     def resource_rows(self, evidence: Evidence) -> Iterator[Row]:
@@ -375,7 +381,7 @@ def _victims(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
     chosen = preemption.candidates[preemption.nominated[0]]
     if chosen.equivalent_pods:
         names = [pod.key for pod in chosen.equivalent_pods]
-        yield remark(
+        yield make_remark(
             "victims-are-open",
             f"{join_names(names)} may be evicted instead: equal priority and start time",
             *(pod.pod for pod in chosen.equivalent_pods),
@@ -390,7 +396,7 @@ def _victims(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
         "preemption tries to respect disruption budgets but may violate them; "
         f"{allowed} (status.disruptionsAllowed, which may lag behind when many pods are evicted)"
     )
-    yield remark(
+    yield make_remark(
         "budgets-by-status",
         message,
         *budgets.values(),
@@ -422,7 +428,7 @@ def _equal_priority(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
     nodes = [cluster.nodes[name] for name in names]
     priorities = [pod.priority for node in nodes for pod in node.pods]
     if priorities and min(priorities) == pod_priority:
-        yield remark(
+        yield make_remark(
             "victims-of-equal-priority",
             f"no pod on {join_names(names)} has a lower priority than this one ({pod_priority}); "
             "preemption does not evict pods of equal priority",
@@ -439,7 +445,7 @@ def _never_preempts(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
         return
     priority_class = cluster.snapshot.get(PriorityClass, spec.priority_class_name)
     if priority_class is not None and priority_class.preemption_policy == PREEMPT_NEVER:
-        yield remark(
+        yield make_remark(
             "never-preempts",
             f"PriorityClass {priority_class.name} has preemptionPolicy Never: the pod is scheduled "
             "before pods of lower priority but does not evict them",

@@ -2,13 +2,13 @@
 
 from collections.abc import Iterable, Iterator
 
-from kschedx.base.words import agree, all_nodes, few_names
+from kschedx.base.words import format_all_nodes, inflect, join_few_names
 from kschedx.diagnosis.explain.autoscaling.refusal import refusal_clause
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.diagnosis.explain.diagnoses.storage.claims import Place
+from kschedx.diagnosis.explain.diagnoses.storage.claims import VolumeLocation
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.rejections.funnel import Stage
-from kschedx.diagnosis.explain.rejections.funnel_rows import obstacle
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
+from kschedx.diagnosis.explain.rejections.funnel_rows import describe_obstacle
 from kschedx.diagnosis.explain.rejections.node_rows import (
     named_or_counted,
     node_rows,
@@ -28,47 +28,49 @@ def shortage_of(evidence: Evidence) -> Shortage:
     return evidence.shortage
 
 
-def about_nodes(evidence: Evidence, singular: str, plural: str) -> str:
+def describe_nodes_without_room(evidence: Evidence, singular: str, plural: str) -> str:
     """Say which nodes lack room, such as "all 3 nodes are too small"."""
     shortage = shortage_of(evidence)
-    count, predicate = len(shortage.nodes), agree(len(shortage.nodes), singular, plural)
+    count, predicate = len(shortage.nodes), inflect(len(shortage.nodes), singular, plural)
     if others := shortage.others:
-        rest = agree(sum(len(group.nodes) for group in others), others[0].nodes[0], "the others")
-        why = obstacle(others, evidence) if _verdict_covers_others(evidence) else ""
+        rest = inflect(sum(len(group.nodes) for group in others), others[0].nodes[0], "the others")
+        why = describe_obstacle(others, evidence) if _verdict_covers_others(evidence) else ""
         nodes = named_or_counted(shortage.nodes, evidence)
         if why:
             return f"{nodes} {predicate}, and {named_or_counted(others[0].nodes, evidence)} {why}"
         return f"{nodes} {predicate}, and it cannot use {rest}"
-    if evidence.scope and count == 1:
-        is_tied = any(group.stage is Stage.VOLUMES for group in evidence.funnel.groups)
-        scope = " that it may use with its volume" if is_tied else evidence.scope
+    if evidence.node_scope_text and count == 1:
+        is_tied = any(group.stage is FunnelStage.VOLUMES for group in evidence.funnel.groups)
+        scope = " that it may use with its volume" if is_tied else evidence.node_scope_text
         return f"{shortage.nodes[0]}, the only node{scope}, {predicate}"
-    if evidence.scope:
-        return f"the nodes{evidence.scope} {predicate}"
-    return f"{all_nodes(count)} {predicate}"
+    if evidence.node_scope_text:
+        return f"the nodes{evidence.node_scope_text} {predicate}"
+    return f"{format_all_nodes(count)} {predicate}"
 
 
 def _verdict_covers_others(evidence: Evidence) -> bool:
     """Return whether the verdict says why the pod cannot use the nodes that do not lack room."""
-    return evidence.scale_up is None and bool(obstacle(shortage_of(evidence).others, evidence))
+    return evidence.scale_up is None and bool(
+        describe_obstacle(shortage_of(evidence).others, evidence)
+    )
 
 
 def too_little(shortage: Shortage, evidence: Evidence) -> str:
     """Return what the nodes lack, such as "too little free cpu" or "no free pod slot"."""
-    if shortage.common == (PODS,):
+    if shortage.short_everywhere == (PODS,):
         return "no free pod slot"
-    names = shortage.common or shortage.resources
-    if shortage.common and is_extended(shortage.resource):
+    names = shortage.short_everywhere or shortage.resources
+    if shortage.short_everywhere and is_extended(shortage.resource):
         names = (shortage.resource,)  # whoever holds the GPUs holds the cpu beside them too
     nouns = ["pod slots" if name == PODS else evidence.unit(name).noun for name in names]
     few = "few" if all(name == PODS or evidence.unit(name).is_gpu for name in names) else "little"
-    return f"too {few} free {few_names(nouns, 'and' if shortage.common else 'or')}"
+    return f"too {few} free {join_few_names(nouns, 'and' if shortage.short_everywhere else 'or')}"
 
 
 def lacking_nodes(evidence: Evidence) -> str:
     """Say which nodes lack what, such as "all 3 nodes have too little free cpu"."""
     lack = too_little(shortage_of(evidence), evidence)
-    return about_nodes(evidence, f"has {lack}", f"have {lack}")
+    return describe_nodes_without_room(evidence, f"has {lack}", f"have {lack}")
 
 
 class LacksRoom(Diagnosis):
@@ -109,7 +111,9 @@ class LacksRoom(Diagnosis):
         yield from self.resource_rows(evidence)
         yield from _volume_rows(evidence)
         shortage = shortage_of(evidence)
-        covered = evidence.funnel.left_nodes if _verdict_covers_others(evidence) else shortage.nodes
+        covered = (
+            evidence.funnel.remaining_nodes if _verdict_covers_others(evidence) else shortage.nodes
+        )
         yield from node_rows(evidence, covered)
         if len(evidence.left) > 1:  # or else `common_rows` would repeat the verdict
             yield from (row.as_detail() for row in rejection_rows(covered, evidence))
@@ -134,7 +138,7 @@ def _volume_rows(evidence: Evidence) -> Iterator[Row]:
     causes: list[VolumeOutOfReach | VolumeInOtherZone]
     causes = [*examples(VolumeOutOfReach), *examples(VolumeInOtherZone)]
     for cause in causes[:1]:
-        place = Place.of(cause, evidence.snapshot)
+        place = VolumeLocation.of(cause, evidence.snapshot)
         yield Row(Label.NEEDS, f"to run {place}, where its volume is")
 
 

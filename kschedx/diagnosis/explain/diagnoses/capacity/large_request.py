@@ -5,16 +5,16 @@ from functools import partial
 from typing import Final, Self
 
 from kschedx.base.record import Record, replace
-from kschedx.base.words import agree, join_names
+from kschedx.base.words import inflect, join_names
 from kschedx.diagnosis.explain.autoscaling.refusal import refusal_clause
 from kschedx.diagnosis.explain.blame import gets_further, with_previous_revision, without_raise
 from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
     LacksRoom,
-    about_nodes,
+    describe_nodes_without_room,
     shortage_of,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.remark import Causes, Remark, amount_fact, remark
+from kschedx.diagnosis.explain.remark import Causes, Remark, amount_fact, make_remark
 from kschedx.diagnosis.explain.resources.requests import (
     RequestOrigin,
     earlier_request,
@@ -26,7 +26,7 @@ from kschedx.diagnosis.explain.resources.shortage import Shortage
 from kschedx.diagnosis.explain.second_cause import Repair, repair_by
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Container, Pod, PodSpec
-from kschedx.model.api.quantity import CPU, MEMORY, PODS, amount, exact, show
+from kschedx.model.api.quantity import CPU, MEMORY, PODS, format_exact, scheduler_amount, show
 from kschedx.model.api.vertical_autoscaler import VpaUpdates
 from kschedx.model.cluster.operators import followers_of
 from kschedx.model.cluster.ownership import (
@@ -64,11 +64,16 @@ class MeantRequest(Record):
     def corrected(self, evidence: Evidence, container: Container) -> Container:
         """Return a container of the pod as it would be with the amount that was meant."""
         followers = followers_of(evidence.pod, self.container, evidence.snapshot)
-        current, meant = container.resources, {self.resource: exact(self.resource, self.after)}
-        is_wrong = amount(self.resource, current.requests.get(self.resource, 0)) == self.before
+        current, meant = (
+            container.resources,
+            {self.resource: format_exact(self.resource, self.after)},
+        )
+        is_wrong = (
+            scheduler_amount(self.resource, current.requests.get(self.resource, 0)) == self.before
+        )
         if not is_wrong or container.name not in (self.container, *followers):
             return container
-        if amount(self.resource, current.limits.get(self.resource, 0)) == self.before:
+        if scheduler_amount(self.resource, current.limits.get(self.resource, 0)) == self.before:
             current = replace(current, limits={**current.limits, **meant})
         return replace(
             container, resources=replace(current, requests={**current.requests, **meant})
@@ -104,7 +109,7 @@ class PodTooLarge(LacksRoom):
         yield from _requests(evidence.attempt.pod, evidence.causes)
         workload = evidence.template_owner if evidence.causes.by_node else None
         if workload is not None and workload.paused:
-            yield remark(
+            yield make_remark(
                 "deployment-paused",
                 f"{workload.kind} {workload.name} is paused: a change of its template reaches no "
                 "pod until its rollout is resumed",
@@ -115,18 +120,31 @@ class PodTooLarge(LacksRoom):
     def lack(self, evidence: Evidence) -> str:
         shortage = shortage_of(evidence)
         if shortage.others or not shortage.exceeds_all(self.resource):
-            return about_nodes(evidence, "is too small for it", "are too small for it")
-        names = [name for name in shortage.common if name != PODS and shortage.exceeds_all(name)]
+            return describe_nodes_without_room(
+                evidence, "is too small for it", "are too small for it"
+            )
+        names = [
+            name
+            for name in shortage.short_everywhere
+            if name != PODS and shortage.exceeds_all(name)
+        ]
         nouns = [evidence.unit(name).noun_for(1) for name in names]
         if self._is_due_to_revision(names, evidence):
             more = join_names([evidence.unit(name).noun for name in names])
-            return f"the new revision requests more {more} than any node{evidence.scope} can offer"
+            return (
+                f"the new revision requests more {more} than "
+                f"any node{evidence.node_scope_text} can offer"
+            )
         is_one_amount = names == [self.resource] and self.requested > self.largest
         if is_one_amount and not refusal_clause(evidence):  # with that, the verdict is too long
             size, less = evidence.unit(self.resource).amount(self.largest), "less than it requests"
-            return about_nodes(evidence, f"has {size}, {less}", f"have at most {size} each, {less}")
-        request = f"its {join_names(nouns)} {agree(len(nouns), 'request', 'requests')}"
-        return about_nodes(evidence, f"is too small for {request}", f"are too small for {request}")
+            return describe_nodes_without_room(
+                evidence, f"has {size}, {less}", f"have at most {size} each, {less}"
+            )
+        request = f"its {join_names(nouns)} {inflect(len(nouns), 'request', 'requests')}"
+        return describe_nodes_without_room(
+            evidence, f"is too small for {request}", f"are too small for {request}"
+        )
 
     def _is_due_to_revision(self, resources: Sequence[str], evidence: Evidence) -> bool:
         has_grown = all(_growth(name, evidence) > 0 for name in resources)
@@ -152,7 +170,7 @@ class PodTooLarge(LacksRoom):
     def resource_rows(self, evidence: Evidence) -> Iterator[Row]:
         shortage = shortage_of(evidence)
         yield from room_rows(evidence)
-        if shortage.common == (self.resource,):
+        if shortage.short_everywhere == (self.resource,):
             free = shortage.most_free(self.resource)
             if 0 < free < self.usable * _CLEARLY_LESS:
                 now = evidence.unit(self.resource).amount(free)
@@ -160,7 +178,7 @@ class PodTooLarge(LacksRoom):
                 yield Row(Label.FREE, text, is_replayed=True)
         if (proven := self.proven_request(evidence)) is not None:
             whose = f" for container {proven.container}" if evidence.pod.spec.containers[1:] else ""
-            text = f"{proven.as_in} {exact(self.resource, proven.after)}{whose}"
+            text = f"{proven.as_in} {format_exact(self.resource, proven.after)}{whose}"
             before = earlier_request(evidence.attempt.pod, self.resource, evidence.cluster)
             yield Row(Label.FOUND, text, is_detail=bool(before))  # Needs has the earlier request
 
@@ -183,7 +201,7 @@ class PodTooLarge(LacksRoom):
         sets = sorted(
             replica_sets_of(snapshot, workload), key=lambda s: s.metadata.creation_timestamp or ""
         )
-        others = agree(len(running), "its other pod requests", "its other pods request")
+        others = inflect(len(running), "its other pod requests", "its other pods request")
         specs = [(sibling.spec, others) for sibling in running]
         specs += [(old.template.spec, "an older revision requests") for old in reversed(sets)]
         by_container = self._by_container(pod.spec)
@@ -203,7 +221,11 @@ class PodTooLarge(LacksRoom):
         if (first := self._wrong_unit(evidence)) is None:
             return []
         shortage = shortage_of(evidence)
-        others = (self.of(shortage, other) for other in shortage.common if other != self.resource)
+        others = (
+            self.of(shortage, other)
+            for other in shortage.short_everywhere
+            if other != self.resource
+        )
         return [first, *filter(None, (other._wrong_unit(evidence) for other in others))]
 
     def _wrong_unit(self, evidence: Evidence) -> MeantRequest | None:
@@ -211,7 +233,9 @@ class PodTooLarge(LacksRoom):
         if self.resource not in (CPU, MEMORY):
             return None
         for container in evidence.pod.spec.containers:
-            before = amount(self.resource, container.resources.requests.get(self.resource, 0))
+            before = scheduler_amount(
+                self.resource, container.resources.requests.get(self.resource, 0)
+            )
             if before < _MIN_FACTOR_FOR_MISTAKE * self.largest:
                 continue
             step = 1024 if self.resource == MEMORY and before % (1 << 30) == 0 else 1000
@@ -234,7 +258,9 @@ class PodTooLarge(LacksRoom):
 
     def _by_container(self, spec: PodSpec) -> dict[str, int]:
         return {
-            each.name: amount(self.resource, each.resources.requests.get(self.resource, 0))
+            each.name: scheduler_amount(
+                self.resource, each.resources.requests.get(self.resource, 0)
+            )
             for each in spec.containers
         }
 
@@ -252,7 +278,7 @@ def _requests(pod: PodView, causes: Causes) -> Iterator[Remark]:
     autoscaler, names = updates.autoscaler, [each.name for each in pod.pod.spec.containers]
     for resource in sorted(short):
         if any(updates.has_set(pod.pod, name, resource) for name in names):
-            yield remark(
+            yield make_remark(
                 "set-by-autoscaler",
                 f"maxAllowed in VerticalPodAutoscaler {autoscaler} limits what its pods request",
                 autoscaler=autoscaler,
@@ -260,7 +286,7 @@ def _requests(pod: PodView, causes: Causes) -> Iterator[Remark]:
             )
         request = resource_request(pod, resource)
         if request.init_container:
-            yield remark(
+            yield make_remark(
                 "init-step-decides",
                 f"init container {request.init_container} decides the {resource} request: it needs "
                 "more than the containers that run after it",
@@ -282,7 +308,7 @@ def _init_order(pod: PodView, resource: str, amount: int) -> Iterator[Remark]:
     less = PodView.of(reordered, pod.accounting).spec_requests.get(resource, 0)
     if less < amount:
         first, then = [step.name for step in steps], [sidecar.name for sidecar in sidecars]
-        yield remark(
+        yield make_remark(
             "init-order",
             f"with {join_names(first)} before {join_names(then)} the pod would request only "
             f"{show(resource, less)} {resource}",
@@ -317,7 +343,7 @@ class RequestRaised(LacksRoom):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         shortage = evidence.shortage
-        if shortage is None or shortage.others or not shortage.common:
+        if shortage is None or shortage.others or not shortage.short_everywhere:
             return None
         resource = shortage.resource
         if resource not in KUBELET_RESOURCES or not shortage.allocatable(resource):
@@ -344,7 +370,7 @@ class RequestRaised(LacksRoom):
     def lack(self, evidence: Evidence) -> str:
         limit = "size" if shortage_of(evidence).exceeds_all(self.resource) else "free room"
         raises = f"{self.origin_of_request(evidence).actor} raises its {self.resource} request"
-        return f"{raises} beyond the {limit} of any node{evidence.scope}"
+        return f"{raises} beyond the {limit} of any node{evidence.node_scope_text}"
 
     def shared_reason(self, evidence: Evidence) -> str:
         return (

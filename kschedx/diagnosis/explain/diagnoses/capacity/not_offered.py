@@ -4,12 +4,12 @@ from collections.abc import Iterator
 from typing import Final, Self
 
 from kschedx.base.record import replace
-from kschedx.base.similar import closest_names, meant_name
-from kschedx.base.words import agree, few_names, join_names
+from kschedx.base.similar import closest_names, likely_intended_name
+from kschedx.base.words import inflect, join_few_names, join_names
 from kschedx.diagnosis.explain.diagnoses.capacity.device_plugins import plugin_remarks
 from kschedx.diagnosis.explain.diagnoses.capacity.lacks_room import (
     LacksRoom,
-    about_nodes,
+    describe_nodes_without_room,
     shortage_of,
 )
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
@@ -17,11 +17,11 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, is_worth_waiting
 from kschedx.diagnosis.explain.leads.actors import Actor, ActorState
 from kschedx.diagnosis.explain.meant_values import MeantValue
-from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.explain.resources.rows import KUBELET_RESOURCES, needs_row
 from kschedx.diagnosis.explain.second_cause import Repair
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.api.quantity import PODS, amount, exact
+from kschedx.model.api.quantity import PODS, format_exact, scheduler_amount
 from kschedx.model.cluster.accounting import is_extended
 from kschedx.model.cluster.needs import Need, NeedKind
 from kschedx.model.cluster.node_view import NodeView
@@ -52,7 +52,7 @@ class DevicesUnhealthy(Diagnosis):
         for name, cause in short:
             if len(evidence.causes.by_node[name]) == 1:
                 status = evidence.cluster.nodes[name].node.status
-                capacity = amount(cause.resource, status.capacity.get(cause.resource, 0))
+                capacity = scheduler_amount(cause.resource, status.capacity.get(cause.resource, 0))
                 if cause.used + cause.requested <= capacity:
                     return cls(cause.resource, name, capacity, cause.allocatable)
         return None
@@ -115,7 +115,7 @@ class ResourceMissing(LacksRoom):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         shortage = evidence.shortage
-        if shortage is None or not shortage.common or shortage.resource == PODS:
+        if shortage is None or not shortage.short_everywhere or shortage.resource == PODS:
             return None
         resource = shortage.resource
         if shortage.allocatable(resource):
@@ -126,7 +126,7 @@ class ResourceMissing(LacksRoom):
         known = known_actor(NeedKind.RESOURCE, resource)
         alike = (n for n in offered if known.shares_devices_with(known_actor(NeedKind.RESOURCE, n)))
         related = [name for name in alike if name.startswith(family)]
-        similar = meant_name(resource, offered) or "".join(
+        similar = likely_intended_name(resource, offered) or "".join(
             (closest_names(resource, related, 1) or related)[:1]
         )
         if not is_extended(resource):
@@ -168,8 +168,8 @@ class ResourceMissing(LacksRoom):
             if resource in KUBELET_RESOURCES and resource not in node.node.status.allocatable:
                 silent.setdefault(resource, []).append(node)
         for resource, nodes in silent.items():
-            kubelets = agree(len(nodes), "its kubelet does", "their kubelets do")
-            yield remark(
+            kubelets = inflect(len(nodes), "its kubelet does", "their kubelets do")
+            yield make_remark(
                 "resource-not-reported",
                 f"{join_names([node.name for node in nodes])}: {resource} is missing in "
                 f"status.allocatable, because {kubelets} not report it, not because it is used up",
@@ -180,8 +180,10 @@ class ResourceMissing(LacksRoom):
 
     def lack(self, evidence: Evidence) -> str:
         if shortage_of(evidence).others:
-            return about_nodes(evidence, f"has no {self.resource}", f"have no {self.resource}")
-        allowed = evidence.scope if evidence.funnel.excluded else ""
+            return describe_nodes_without_room(
+                evidence, f"has no {self.resource}", f"have no {self.resource}"
+            )
+        allowed = evidence.node_scope_text if evidence.funnel.excluded else ""
         return f"no node{allowed} has {self.resource}"
 
     def resource_rows(self, evidence: Evidence) -> Iterator[Row]:
@@ -189,7 +191,7 @@ class ResourceMissing(LacksRoom):
         if self.similar:
             yield Row(Label.FOUND, self.similar)
         elif self.resource in KUBELET_RESOURCES:
-            nodes = few_names(shortage_of(evidence).nodes)
+            nodes = join_few_names(shortage_of(evidence).nodes)
             yield Row(Label.FOUND, f"no {self.resource} in status.allocatable of {nodes}")
         elif is_extended(self.resource) and not is_worth_waiting(evidence):
             yield from self._plugin_rows(evidence)
@@ -197,7 +199,7 @@ class ResourceMissing(LacksRoom):
     def _plugin_rows(self, evidence: Evidence) -> Iterator[Row]:
         actor = self.actor(evidence)
         if self.hardware:
-            nodes = few_names(self.hardware)
+            nodes = join_few_names(self.hardware)
             yield Row(Label.FOUND, f"the hardware on {nodes}, going by labels, taints or status")
         if actor.state is ActorState.READY:
             pod = f"the device plugin's pod {evidence.name(self.plugin)} on {actor.node}"
@@ -219,7 +221,9 @@ class ResourceMissing(LacksRoom):
     def repair(self, evidence: Evidence) -> Repair | None:
         if self.similar or not self.hardware:
             return super().repair(evidence)
-        need = exact(self.resource, shortage_of(evidence).need(self.resource))
+        need = format_exact(self.resource, shortage_of(evidence).need(self.resource))
         nodes = (evidence.cluster.nodes[name].node for name in self.hardware)
         offering = tuple(node.with_capacity(self.resource, need) for node in nodes)
-        return Repair(f"even with {self.resource} on {few_names(self.hardware)}", nodes=offering)
+        return Repair(
+            f"even with {self.resource} on {join_few_names(self.hardware)}", nodes=offering
+        )

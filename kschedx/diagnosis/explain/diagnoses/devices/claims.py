@@ -4,12 +4,17 @@ from collections.abc import Iterator
 from typing import Final, Self
 
 from kschedx.base.similar import closest_names, nearest_first
-from kschedx.base.words import few_names, noun_and_names
+from kschedx.base.words import join_few_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.scheduler.decision import early_causes, if_tried
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, controller_need, waits_until
-from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.explain.forecasts.outlook import (
+    STAYS,
+    Outlook,
+    controller_need,
+    waiting_outlook,
+)
+from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.devices import DeviceClass, ResourceClaim, ResourceClaimTemplate
 from kschedx.model.cluster.device_claims import device_claim_name
@@ -56,7 +61,7 @@ class DeviceClaimNotCreated(Diagnosis):
             state = f"does not exist in namespace {namespace}{hint}"
             if found.exists is False:
                 message = f"ResourceClaimTemplate {found.template} {state}"
-                yield remark(
+                yield make_remark(
                     "claim-template", message, namespace=namespace, template=found.template
                 )
 
@@ -73,7 +78,7 @@ class DeviceClaimNotCreated(Diagnosis):
         yield from if_tried(evidence, "with the claim")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return STAYS if self.exists is False else waits_until("its claim is created")
+        return STAYS if self.exists is False else waiting_outlook("its claim is created")
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         key = f"{evidence.pod.namespace}/{self.template}"
@@ -109,7 +114,7 @@ class DeviceClassMissing(Diagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         where = f"request {self.request} of claim {evidence.name(self.claim)}"
         yield Row(Label.NEEDS, f"that class for {where}")
-        yield Row(Label.FOUND, few_names(self.classes) or "no DeviceClass at all")
+        yield Row(Label.FOUND, join_few_names(self.classes) or "no DeviceClass at all")
 
     def outlook(self, evidence: Evidence) -> Outlook:
         return STAYS
@@ -181,7 +186,7 @@ class DevicesOutOfReach(Diagnosis):
         return None if cause is None else cls(cause.claim, cause.where, cause.pods)
 
     def reason(self, evidence: Evidence) -> str:
-        claim, where = evidence.name(self.claim), few_names(self.where, "or")
+        claim, where = evidence.name(self.claim), join_few_names(self.where, "or")
         return f"its claim {claim} has its devices on {where}, which it cannot use"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
@@ -191,8 +196,8 @@ class DevicesOutOfReach(Diagnosis):
 
     def outlook(self, evidence: Evidence) -> Outlook:
         if self.pods:
-            return waits_until("no other pod uses the claim")
-        return waits_until("the scheduler has freed these devices, which no pod uses")
+            return waiting_outlook("no other pod uses the claim")
+        return waiting_outlook("the scheduler has freed these devices, which no pod uses")
 
 
 OF_DRIVER: Final = (devices.PoolBlocksAll.code, devices.DeviceNotReady.code)
@@ -266,14 +271,14 @@ class DeviceClaimFull(Diagnosis):
         for key, claim in _full_claims(evidence).items():
             users = len(claim.status.reserved_for)
             message = f"claim {key} is used by {users} pods, the maximum: binding will fail"
-            yield remark("device-claim-full", message, claim, claim=key, pod_count=users)
+            yield make_remark("device-claim-full", message, claim, claim=key, pod_count=users)
 
     def reason(self, evidence: Evidence) -> str:
         claim = evidence.name(self.claim)
         return f"its claim {claim} is already used by {_MAX_PODS_PER_CLAIM} pods, the maximum"
 
     def outlook(self, evidence: Evidence) -> Outlook:
-        return waits_until("one of these pods ends")
+        return waiting_outlook("one of these pods ends")
 
 
 def _full_claims(evidence: Evidence) -> dict[str, ResourceClaim]:

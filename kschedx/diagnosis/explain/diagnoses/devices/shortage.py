@@ -5,11 +5,11 @@ from typing import Final, Self
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.diagnosis.explain.diagnoses.capacity.device_plugins import missing_plugin
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waits_until
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.explain.remark import Remark
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.devices import DeviceClass
@@ -164,9 +164,11 @@ class NoDevicesPublished(Diagnosis):
             node, pool = min(pools, key=lambda item: item[1].empty)
             yield Row(Label.FOUND, f"{node} has {pool.text()}")
         elif others:
-            yield Row(Label.FOUND, f"devices on {few_names(others)}, but none of that class")
+            yield Row(Label.FOUND, f"devices on {join_few_names(others)}, but none of that class")
         else:
-            yield Row(Label.FOUND, f"no driver has published devices on {few_names(list(causes))}")
+            yield Row(
+                Label.FOUND, f"no driver has published devices on {join_few_names(list(causes))}"
+            )
         yield from _claim_rows(evidence)
 
     def needs(self, evidence: Evidence) -> Iterable[Need]:
@@ -222,12 +224,14 @@ class DevicesInUse(Diagnosis):
         free = f"{self.free or 'none'} of {format_count(self.matching, 'suitable device')}"
         yield Row(Label.FREE, f"{free} {device_shortage(evidence).place}", is_replayed=True)
         if self.holders:
-            yield Row(Label.USED_BY, few_names(self.holders))
+            yield Row(Label.USED_BY, join_few_names(self.holders))
         yield from _claim_rows(evidence)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         outlook = super().outlook(evidence)
-        return waits_until("other claims release these devices") if outlook == STAYS else outlook
+        return (
+            waiting_outlook("other claims release these devices") if outlook == STAYS else outlook
+        )
 
 
 def _holders(shortage: DeviceShortage, evidence: Evidence) -> Iterator[str]:
@@ -297,20 +301,20 @@ class UnsuitableDevices(Diagnosis):
         obstacle = main_obstacle(shortage)
         same = [g for g in shortage.groups if g.obstacle and g.obstacle.code == self.obstacle]
         count = sum(len(group.devices) for group in same)
-        which = f"{count} of them" if count < self.devices else agree(count, "it", "all")
+        which = f"{count} of them" if count < self.devices else inflect(count, "it", "all")
         yield from _claim_rows(evidence)
         yield _found(f"{format_count(self.devices, 'such device')} {shortage.place}")
         if isinstance(obstacle, NotSelected):
             yield Row(
-                Label.FOUND, f'{which} {agree(count, "fails", "fail")} "{obstacle.condition}"'
+                Label.FOUND, f'{which} {inflect(count, "fails", "fail")} "{obstacle.condition}"'
             )
             if values := obstacle.describe_values():
-                yield _found(f"{agree(count, 'its', 'their')} {values}")
+                yield _found(f"{inflect(count, 'its', 'their')} {values}")
         elif isinstance(obstacle, FeatureOff):
             yield _found(f"the scheduler ignores {which}")
         elif isinstance(obstacle, Tainted):
             taint = Taint(obstacle.key, obstacle.value, obstacle.effect)
-            yield _found(f"{which} {agree(count, 'has', 'have')} the taint {taint}")
+            yield _found(f"{which} {inflect(count, 'has', 'have')} the taint {taint}")
             yield Row(Label.NEEDS, "a toleration in its claim, as those of the pod do not count")
         elif obstacle is not None:
             yield _found(f"{count} of them {obstacle.text()}")

@@ -14,11 +14,11 @@ from kschedx.diagnosis.explain.diagnoses.kubelet.placed import (
 )
 from kschedx.diagnosis.explain.diagnoses.nodes.labels import required_expressions
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waits_until
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Container, Pod
-from kschedx.model.api.quantity import MEMORY, amount
+from kschedx.model.api.quantity import MEMORY, scheduler_amount
 from kschedx.model.cluster.events import Reported, latest_event
 from kschedx.model.cluster.health import fault_of
 from kschedx.model.cluster.needs import Need, NeedKind
@@ -29,7 +29,7 @@ from kschedx.model.ecosystem.kubelet import (
     RUNTIME_FAILURES,
     TINY_MEMORY_LIMIT,
     VOLUME_EVENTS,
-    meant_memory,
+    likely_intended_memory,
 )
 from kschedx.model.ecosystem.start_failures import (
     LASTING,
@@ -98,7 +98,7 @@ class ImageNotPulled(PlacedDiagnosis):
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         if symptom_of(evidence).meaning is Meaning.RATE_LIMITED:
-            return waits_until("the registry allows another pull")
+            return waiting_outlook("the registry allows another pull")
         return super().outlook(evidence)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
@@ -205,7 +205,7 @@ class MissingConfiguration(PlacedDiagnosis):
         if reported is None or reported.reason not in _REASONS:
             return None
         phrase = reported.phrase(*_MEANINGS)
-        if phrase is None or progress.normal:
+        if phrase is None or progress.is_starting_normally:
             return None
         key, name = ("", "", *phrase.names)[-2:]
         if "/" in name and not key:
@@ -242,7 +242,7 @@ class MissingConfiguration(PlacedDiagnosis):
     def outlook(self, evidence: Evidence) -> Outlook | None:
         if symptom_of(evidence).is_stale(evidence.cluster.calendar):
             return None
-        return waits_until(f"that {'key' if self.lacks_key else self.kind} exists")
+        return waiting_outlook(f"that {'key' if self.lacks_key else self.kind} exists")
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         if "/" not in self.name:
@@ -271,7 +271,11 @@ class MemoryLimitTooLow(PlacedDiagnosis):
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
         failure = progress.symptom
-        if failure is None or failure.reason not in RUNTIME_FAILURES or progress.normal:
+        if (
+            failure is None
+            or failure.reason not in RUNTIME_FAILURES
+            or progress.is_starting_normally
+        ):
             return None
         meanings = {phrase.meaning for phrase in failure.phrases}
         blamed = Meaning.MEMORY_LIMIT in meanings
@@ -282,7 +286,7 @@ class MemoryLimitTooLow(PlacedDiagnosis):
             return None
         lowest = min(limited, key=_bytes)
         limit = str(lowest.resources.limits[MEMORY])
-        if not (meanings or meant_memory(limit)):
+        if not (meanings or likely_intended_memory(limit)):
             return None  # an unknown error says nothing against a limit that may be meant
         return cls(evidence.pod.spec.node_name, lowest.name, limit)
 
@@ -292,7 +296,7 @@ class MemoryLimitTooLow(PlacedDiagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield reported_row(evidence)
-        if meant := meant_memory(self.limit):
+        if meant := likely_intended_memory(self.limit):
             yield Row(Label.WHY, f"for memory, {meant.explanation}")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
@@ -300,7 +304,7 @@ class MemoryLimitTooLow(PlacedDiagnosis):
 
 
 def _bytes(container: Container) -> int:
-    return amount(MEMORY, container.resources.limits.get(MEMORY, 0))
+    return scheduler_amount(MEMORY, container.resources.limits.get(MEMORY, 0))
 
 
 def _limited(pod: Pod, failing: Container | None) -> tuple[Container, ...]:
@@ -333,7 +337,11 @@ class InitContainerUnfinished(PlacedDiagnosis):
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
         container, error, pod = progress.container, progress.error, evidence.pod
-        if progress.normal or container is None or container not in pod.spec.init_containers:
+        if (
+            progress.is_starting_normally
+            or container is None
+            or container not in pod.spec.init_containers
+        ):
             return None
         if error is not None and error.reason != "CrashLoopBackOff":
             return None

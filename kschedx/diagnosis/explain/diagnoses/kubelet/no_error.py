@@ -11,10 +11,10 @@ from kschedx.diagnosis.explain.diagnoses.kubelet.placed import (
     reported_row,
     time_on_node_rows,
 )
-from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import meant_node
+from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import likely_intended_node
 from kschedx.diagnosis.explain.diagnoses.nodes.state import condition_of
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waits_until
+from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waiting_outlook
 from kschedx.diagnosis.explain.meant_values import MeantValue
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.event import Event
@@ -33,7 +33,7 @@ _REASONS: Final = {
 }
 _TAINTS: Final = {"Unknown": UNREACHABLE, "False": NOT_READY}
 _READY_AGAIN: Final = "the node has become Ready again since it got the pod"
-_PULLED: Final = waits_until("its image is pulled")
+_PULLED: Final = waiting_outlook("its image is pulled")
 
 
 class OwnNodeDown(PlacedDiagnosis):
@@ -51,7 +51,9 @@ class OwnNodeDown(PlacedDiagnosis):
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
         # A kubelet that is not Ready still reports, and its pod may be the missing network plugin.
         explained = progress.container is not None or progress.setback is not None
-        not_ready = progress.node_ready == "False" and not explained and not progress.normal
+        not_ready = (
+            progress.node_ready == "False" and not explained and not progress.is_starting_normally
+        )
         if progress.node_down or not_ready:
             node, owner = evidence.pod.spec.node_name, evidence.template_owner
             pinned = owner is not None and owner.template.spec.node_name == node
@@ -86,9 +88,9 @@ class OwnNodeDown(PlacedDiagnosis):
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         if self.ready == "Gone":
-            return waits_until("a node of that name joins the cluster") if self.pinned else None
+            return waiting_outlook("a node of that name joins the cluster") if self.pinned else None
         stays = self.pinned or self._is_never_evicted(evidence)
-        return waits_until("that node is Ready again") if stays else None
+        return waiting_outlook("that node is Ready again") if stays else None
 
     def _is_never_evicted(self, evidence: Evidence) -> bool:
         return self.ready != "Gone" and any(
@@ -100,7 +102,9 @@ class OwnNodeDown(PlacedDiagnosis):
 
     def meant_values(self, evidence: Evidence) -> Iterator[MeantValue]:
         is_missing = self.pinned and self.ready == "Gone"
-        if is_missing and (meant := meant_node(self.node, evidence.cluster, by_label=False)):
+        if is_missing and (
+            meant := likely_intended_node(self.node, evidence.cluster, by_label=False)
+        ):
             yield MeantValue("nodeName", self.node, meant)
 
 
@@ -112,7 +116,7 @@ class Starting(PlacedDiagnosis):
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
-        return cls(evidence.pod.spec.node_name) if progress.normal else None
+        return cls(evidence.pod.spec.node_name) if progress.is_starting_normally else None
 
     def reason(self, evidence: Evidence) -> str:
         return "it is starting" if progress_of(evidence).exact else "it reports no error so far"
@@ -131,9 +135,11 @@ class Starting(PlacedDiagnosis):
     def outlook(self, evidence: Evidence) -> Outlook | None:
         progress = progress_of(evidence)
         if progress.container is not None:
-            return waits_until(f"its init container {progress.container.name} is done")
+            return waiting_outlook(f"its init container {progress.container.name} is done")
         return (
-            _PULLED if progress.pulling else waits_until("the kubelet has started its containers")
+            _PULLED
+            if progress.pulling
+            else waiting_outlook("the kubelet has started its containers")
         )
 
 

@@ -3,10 +3,10 @@
 from collections.abc import Iterable, Iterator
 from typing import Final, Self
 
-from kschedx.base.words import agree, noun_and_names
+from kschedx.base.words import inflect, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waits_until
+from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waiting_outlook
 from kschedx.diagnosis.explain.leads.waits import finalizer_needs
 from kschedx.diagnosis.explain.reported.placement import is_rejected, rejection_reason
 from kschedx.diagnosis.rows.row import Label, Row
@@ -142,9 +142,9 @@ class BeingDeleted(Diagnosis):
     def outlook(self, evidence: Evidence) -> Outlook | None:
         if self.finalizers:
             names, count = noun_and_names("finalizer", self.finalizers), len(self.finalizers)
-            return waits_until(f"its {names} {agree(count, 'is', 'are')} removed")
+            return waiting_outlook(f"its {names} {inflect(count, 'is', 'are')} removed")
         is_due = (evidence.seconds_since(self.deadline) or 0) > CONTROLLER_SECONDS
-        return None if self.node or is_due else waits_until("Kubernetes has removed it")
+        return None if self.node or is_due else waiting_outlook("Kubernetes has removed it")
 
 
 def _placed_state(pod: Pod) -> str:

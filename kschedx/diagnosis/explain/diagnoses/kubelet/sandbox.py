@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterator
 from typing import Final, Self
 
-from kschedx.base.words import few_names, format_count, noun_and_names
+from kschedx.base.words import format_count, join_few_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.kubelet.placed import (
     PlacedDiagnosis,
     failure_clause,
@@ -13,7 +13,7 @@ from kschedx.diagnosis.explain.diagnoses.kubelet.placed import (
     symptom_of,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waits_until
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.claims import bound_volumes, claim_name
 from kschedx.model.cluster.events import Reported
@@ -33,7 +33,11 @@ from kschedx.model.ecosystem.start_failures import (
 def _setback(progress: StartProgress, reasons: Collection[str]) -> Reported | None:
     """Return the event that holds the pod up, if it has one of these reasons and lasts."""
     event = progress.setback
-    return None if event is None or event.reason not in reasons or progress.normal else event
+    return (
+        None
+        if event is None or event.reason not in reasons or progress.is_starting_normally
+        else event
+    )
 
 
 class VolumeNotMounted(PlacedDiagnosis):
@@ -50,13 +54,16 @@ class VolumeNotMounted(PlacedDiagnosis):
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
         event = _setback(progress, VOLUME_EVENTS)
-        if event is None and (progress.normal or not progress.repeated):
+        if event is None and (progress.is_starting_normally or not progress.repeated):
             return None
         return cls(evidence.pod.spec.node_name, event.reason if event else "", phrase_of(event))
 
     def reason(self, evidence: Evidence) -> str:
         if repeated := progress_of(evidence).repeated:
-            return f"its volumes {few_names(repeated.volumes)} use the same claim {repeated.claim}"
+            return (
+                f"its volumes {join_few_names(repeated.volumes)} "
+                f"use the same claim {repeated.claim}"
+            )
         verb = "attached" if self.event == "FailedAttachVolume" else "mounted"
         names = unmounted_volumes(symptom_of(evidence))
         which = f"its {noun_and_names('volume', names)}" if names else "one of its volumes"
@@ -141,7 +148,7 @@ class NoIpAddress(PlacedDiagnosis):
         yield reported_row(evidence)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return waits_until("an address is free")
+        return waiting_outlook("an address is free")
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         yield self.need(NeedKind.NETWORK, "")

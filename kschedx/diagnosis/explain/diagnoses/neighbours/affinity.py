@@ -4,29 +4,29 @@ from collections.abc import Iterator
 from typing import Self
 
 from kschedx.base.published import Hidden
-from kschedx.base.similar import meant_name
-from kschedx.base.words import agree, as_sentence, few_names, join_names
+from kschedx.base.similar import likely_intended_name
+from kschedx.base.words import as_sentence, inflect, join_few_names, join_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.neighbours.scope import (
     alone_on,
-    domain_noun,
     groups_of,
     matches,
     on_all_available,
     owners,
     pods_named,
     selector_of,
+    topology_noun,
     with_labels,
     workload_rows,
 )
 from kschedx.diagnosis.explain.diagnoses.nodes.labels import correction_of, unmet_labels
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waits_until
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
 from kschedx.diagnosis.explain.meant_values import MeantValue
-from kschedx.diagnosis.explain.rejections.funnel_rows import obstacle
+from kschedx.diagnosis.explain.rejections.funnel_rows import describe_obstacle
 from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted, rows_beside_obstacle
-from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.cluster.node_kinds import has_addresses_for
 from kschedx.model.cluster.node_view import NodeView
@@ -70,8 +70,8 @@ class PartnerPending(Diagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         names = self.workloads(evidence)
-        are = agree(len(names), "is", "are")
-        return f"it must run next to {few_names(names, 'or')}, which {are} Pending too"
+        are = inflect(len(names), "is", "are")
+        return f"it must run next to {join_few_names(names, 'or')}, which {are} Pending too"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield _needs_row(self.topology_key, self.selector, evidence)
@@ -82,13 +82,17 @@ class PartnerPending(Diagnosis):
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         found = super().outlook(evidence)
-        return waits_until("such a pod has a node") if found == STAYS and not self.mutual else found
+        return (
+            waiting_outlook("such a pod has a node")
+            if found == STAYS and not self.mutual
+            else found
+        )
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         cluster, rejected = evidence.cluster, evidence.causes.on_nodes(NoPodToBeNear)
         if waiting := cluster.waiting_partners(evidence.attempt.pod) if rejected else ():
-            yield remark(
+            yield make_remark(
                 "partner-waits",
                 f"{kschedx('why', waiting[0])} explains why that pod has no node",
                 *(cluster.waiting[key].pod for key in waiting),
@@ -144,7 +148,7 @@ class NoPartner(Diagnosis):
 
 
 def _needs_row(topology_key: str, selector: str, evidence: Evidence) -> Row:
-    domain, labels = domain_noun(topology_key), _with_labels(selector, evidence)
+    domain, labels = topology_noun(topology_key), _with_labels(selector, evidence)
     return Row(Label.NEEDS, f"the same {domain} as a pod {labels} (pod affinity)")
 
 
@@ -179,7 +183,7 @@ def misspelling(evidence: Evidence) -> MeantValue | None:
     near = pod.spec.affinity and pod.spec.affinity.pod_affinity
     for term in near.required if near else ():
         for name in term.namespaces:
-            pairs.append(("namespace", name, meant_name(name, namespaces - {name})))
+            pairs.append(("namespace", name, likely_intended_name(name, namespaces - {name})))
         there = [
             neighbour
             for neighbour in placed
@@ -187,7 +191,9 @@ def misspelling(evidence: Evidence) -> MeantValue | None:
         ]
         for unmet in unmet_labels(term.label_selector, {}):
             if meant := correction_of(unmet, there):
-                wrong = meant_name(meant.value, unmet.values) if meant.value else unmet.key
+                wrong = (
+                    likely_intended_name(meant.value, unmet.values) if meant.value else unmet.key
+                )
                 pairs.append(("label", wrong, meant.value or meant.key))
     place = r"podAffinity/required\w+/\d+/(labelSelector|namespaces)/.*"
     typos = (
@@ -245,16 +251,16 @@ class PartnerMisplaced(Diagnosis):
         return cls(key, cause.selector, keys, nodes, tuple(alone), remedy, limited)
 
     def reason(self, evidence: Evidence) -> str:
-        why = obstacle(groups_of(self.nodes, evidence), evidence)
+        why = describe_obstacle(groups_of(self.nodes, evidence), evidence)
         if self.topology_key == HOSTNAME:
             return (
-                f"its pod affinity ties it to {few_names(self.nodes, 'or')}, "
+                f"its pod affinity ties it to {join_few_names(self.nodes, 'or')}, "
                 f"which {why or 'cannot take it'}"
             )
         labels = (evidence.cluster.nodes[node].labels[self.topology_key] for node in self.nodes)
-        domains = f"{domain_noun(self.topology_key)} {few_names(sorted(set(labels)), 'or')}"
+        domains = f"{topology_noun(self.topology_key)} {join_few_names(sorted(set(labels)), 'or')}"
         if why:
-            nodes = agree(len(self.nodes), "only node", "nodes")
+            nodes = inflect(len(self.nodes), "only node", "nodes")
             return f"its pod affinity ties it to {domains}, whose {nodes} {why}"
         return f"its pod affinity ties it to {domains}, where no node can take it"
 
@@ -283,7 +289,7 @@ class PartnerMisplaced(Diagnosis):
                 f"{' (being deleted)' if other.terminating else ''}"
                 for other in others
             ]
-            yield remark(
+            yield make_remark(
                 "not-the-first-of-its-kind",
                 (
                     "the pod matches its own affinity rule, "

@@ -5,15 +5,14 @@ from typing import Self
 
 from kschedx.base.words import (
     MAX_NAMES_LISTED,
-    agree,
-    few_names,
     format_count,
+    inflect,
+    join_few_names,
     join_names,
 )
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.neighbours.scope import (
     avoided,
-    domain_noun,
     every,
     is_bare,
     is_sibling,
@@ -25,11 +24,12 @@ from kschedx.diagnosis.explain.diagnoses.neighbours.scope import (
     pods_named,
     selector_of,
     source_of_ports,
+    topology_noun,
     with_labels,
     workload_rows,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.selectors import Selector
 from kschedx.model.api.workloads.workload import ROLLOUT_HASH_LABEL
@@ -64,14 +64,16 @@ class MoreReplicasThanDomains(Diagnosis):
         return cls(keys.pop(), tuple(pod.key for pod in pods))
 
     def reason(self, evidence: Evidence) -> str:
-        word, taken = domain_noun(self.topology_key), every(evidence, self.topology_key)
+        word, taken = topology_noun(self.topology_key), every(evidence, self.topology_key)
         return f"its anti-affinity allows one replica per {word}, and {taken} has one"
 
     def shared_reason(self, evidence: Evidence) -> str:
-        return f"it has more replicas than {domain_noun(self.topology_key)}s for its anti-affinity"
+        return (
+            f"it has more replicas than {topology_noun(self.topology_key)}s for its anti-affinity"
+        )
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        word, owner = domain_noun(self.topology_key), evidence.template_owner
+        word, owner = topology_noun(self.topology_key), evidence.template_owner
         pods = pods_named(self.pods, evidence)
         if owner is None or owner.one_per_node or owner.replicas <= len(pods):
             yield Row(Label.NEEDS, f"a {word} without another of its pods (anti-affinity)")
@@ -158,7 +160,9 @@ class KeptApart(Diagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         for key, selector in self._rules(evidence):
             labels = with_labels(selector_of(selector, evidence.attempt.pod))
-            yield Row(Label.NEEDS, f"a {domain_noun(key)} that has no pod {labels} (anti-affinity)")
+            yield Row(
+                Label.NEEDS, f"a {topology_noun(key)} that has no pod {labels} (anti-affinity)"
+            )
         yield from workload_rows(pods_named(self.pods, evidence), evidence, self.topology_key)
 
 
@@ -200,7 +204,7 @@ class Repelled(Diagnosis):
         return f"running pods have an anti-affinity to {avoided(self._selector(evidence))}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        pods, word = pods_named(self.pods, evidence), domain_noun(self.topology_key)
+        pods, word = pods_named(self.pods, evidence), topology_noun(self.topology_key)
         labels = with_labels(self._selector(evidence))
         yield Row(Label.NEEDS, f"a {word} where no pod has an anti-affinity to pods {labels}")
         yield from workload_rows(pods, evidence, self.topology_key)
@@ -230,7 +234,7 @@ def _other_namespace(pod: PodView, cause: RepelledByPod, cluster: ClusterView) -
                 scope = f"namespace {pod.namespace}"
             elif term.namespace_selector.empty:
                 scope = "all namespaces (namespaceSelector {})"
-            yield remark(
+            yield make_remark(
                 "repels-across-namespaces",
                 f"{cause.pod} is in another namespace, but its anti-affinity applies to {scope}",
                 other.pod,
@@ -273,7 +277,7 @@ class HostPortInUse(Diagnosis):
 
     @property
     def _port(self) -> str:
-        return f"host port {few_names([str(port) for port in self.ports], 'or')}"
+        return f"host port {join_few_names([str(port) for port in self.ports], 'or')}"
 
     def service(self, evidence: Evidence) -> str:
         """Return the Service for which k3s generated all pods that hold the port; empty if none."""
@@ -287,7 +291,7 @@ class HostPortInUse(Diagnosis):
     def reason(self, evidence: Evidence) -> str:
         who = f"{self._holder(evidence)} holds" if len(self.workloads) == 1 else "other pods hold"
         if self.own_replicas:
-            who = agree(len(self.holders), "another replica holds", "other replicas hold")
+            who = inflect(len(self.holders), "another replica holds", "other replicas hold")
         nodes = list(evidence.funnel.causes(HostPortTaken))
         where = nodes[0] if is_one_per_node(evidence.pod) else every(evidence)
         return f"{who} its {self._port} on {where}"
@@ -308,7 +312,7 @@ class HostPortInUse(Diagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         causes = evidence.funnel.causes(HostPortTaken).values()
-        ports = few_names(sorted({cause.describe_port() for cause in causes}))
+        ports = join_few_names(sorted({cause.describe_port() for cause in causes}))
         yield Row(Label.NEEDS, f"{ports}{source_of_ports(evidence)}")
         pods = pods_named(self.holders, evidence)
         if self.service(evidence):

@@ -3,16 +3,16 @@
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, TypeVar
 
-from kschedx.base.words import agree, format_count, noun_and_names
+from kschedx.base.words import format_count, inflect, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.nodes.state import unavailable_nodes
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.rejections.funnel import NodeGroup, Stage, only_nodes
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, RejectionGroup, only_nodes
 from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import DOES_NOT_EXIST, EXISTS, IN, NOTHING, Selector
 from kschedx.model.cluster.affinity import AffinityTerm
-from kschedx.model.cluster.names import domain_word
+from kschedx.model.cluster.names import topology_word
 from kschedx.model.cluster.ownership import top_controller_of
 from kschedx.model.cluster.placement import HOSTNAME
 from kschedx.model.cluster.pod_view import PodView
@@ -36,7 +36,7 @@ def on_all_available(
     It is also empty if the pod would fit a cordoned or unhealthy node. That node's state is then
     the better explanation.
     """
-    groups = [group for group in evidence.left if group.stage is not Stage.STATE]
+    groups = [group for group in evidence.left if group.stage is not FunnelStage.STATE]
     if not groups or not all(isinstance(g.cause, (kind, also or kind)) for g in groups):
         return {}
     return {} if unavailable_nodes(evidence) else evidence.funnel.causes(kind, groups)
@@ -44,21 +44,21 @@ def on_all_available(
 
 def every(evidence: Evidence, topology_key: str = HOSTNAME) -> str:
     """Return a phrase for all the nodes or zones that the pod may use."""
-    funnel, word = evidence.funnel, domain_noun(topology_key)
-    unavailable = [group for group in funnel.left if group.stage is Stage.STATE]
+    funnel, word = evidence.funnel, topology_noun(topology_key)
+    unavailable = [group for group in funnel.left if group.stage is FunnelStage.STATE]
     nodes = [node for group in funnel.left if group not in unavailable for node in group.nodes]
     domains = {evidence.cluster.nodes[node].labels.get(topology_key, node) for node in nodes}
-    which = agree(len(domains), "the only", "every")
+    which = inflect(len(domains), "the only", "every")
     if unavailable or funnel.unavailable:
         word = f"available {word}"
     if topology_key == HOSTNAME:
-        return f"{which} {word}{evidence.scope}"
+        return f"{which} {word}{evidence.node_scope_text}"
     return f"{which} {word}{' that it may use' if funnel.excluded else ''}"
 
 
-def domain_noun(topology_key: str) -> str:
+def topology_noun(topology_key: str) -> str:
     """Return a noun for one domain of a topology key, such as "zone" or "rack domain"."""
-    word = domain_word(topology_key)
+    word = topology_word(topology_key)
     return f"{topology_key} domain" if word == topology_key else word
 
 
@@ -73,7 +73,7 @@ def alone_on(kind: type[C], evidence: Evidence) -> dict[str, C]:
     return {node: cause for node, cause in found.items() if node in nodes}
 
 
-def groups_of(nodes: Iterable[str], evidence: Evidence) -> list[NodeGroup]:
+def groups_of(nodes: Iterable[str], evidence: Evidence) -> list[RejectionGroup]:
     """Return these nodes, grouped by the main cause for which each rejects the pod."""
     return only_nodes(evidence.funnel.groups, nodes)
 
@@ -109,9 +109,9 @@ def location(nodes: Iterable[str], evidence: Evidence, topology_key: str = HOSTN
     if topology_key != HOSTNAME:
         views = filter(None, map(evidence.cluster.nodes.get, names))
         if domains := sorted({v.labels[topology_key] for v in views if topology_key in v.labels}):
-            return f"in {noun_and_names(domain_noun(topology_key), domains)}"
-    if names[2:] and {*funnel.left_nodes, *funnel.unavailable} == set(names):
-        return f"on each of the {len(names)} nodes{evidence.scope}"
+            return f"in {noun_and_names(topology_noun(topology_key), domains)}"
+    if names[2:] and {*funnel.remaining_nodes, *funnel.unavailable} == set(names):
+        return f"on each of the {len(names)} nodes{evidence.node_scope_text}"
     return f"on {named_or_counted(names, evidence)}"
 
 

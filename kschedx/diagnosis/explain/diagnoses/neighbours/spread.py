@@ -4,33 +4,33 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Final, Self
 
-from kschedx.base.similar import meant_name
+from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import (
-    agree,
-    few_names,
     format_count,
     format_range,
+    inflect,
+    join_few_names,
     join_names,
     noun_and_names,
 )
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.neighbours.scope import (
     alone_on,
-    domain_noun,
     groups_of,
     is_sibling,
+    topology_noun,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.meant_values import MeantValue
 from kschedx.diagnosis.explain.rejections.blockers import is_cordon, is_cordon_taint
-from kschedx.diagnosis.explain.rejections.funnel import NodeGroup, Stage
-from kschedx.diagnosis.explain.rejections.funnel_rows import cordon_clause, obstacle
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, RejectionGroup
+from kschedx.diagnosis.explain.rejections.funnel_rows import cordon_clause, describe_obstacle
 from kschedx.diagnosis.explain.rejections.node_rows import (
     named_or_counted,
     rejection_rows,
     rows_beside_obstacle,
 )
-from kschedx.diagnosis.explain.remark import Causes, Remark, remark
+from kschedx.diagnosis.explain.remark import Causes, Remark, make_remark
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import UNSCHEDULABLE
 from kschedx.model.api.pod import Pod, TopologySpreadConstraint
@@ -68,7 +68,7 @@ class TopologyLabelMissing(Diagnosis):
         if not left:
             return None
         # Nodes that only this label excludes say more than tainted nodes that have it.
-        groups = evidence.funnel.groups if left[0].stage is Stage.TAINTS else left
+        groups = evidence.funnel.groups if left[0].stage is FunnelStage.TAINTS else left
         for group in groups:
             cause = group.cause
             if isinstance(cause, SpreadLabelMissing | AffinityLabelMissing):
@@ -86,7 +86,7 @@ class TopologyLabelMissing(Diagnosis):
     def meant(self, evidence: Evidence) -> str:
         keys = sorted({key for node in evidence.cluster.nodes.values() for key in node.labels})
         successor = RENAMED_LABELS.get(self.topology_key, "")
-        meant = successor if successor in keys else meant_name(self.topology_key, keys)
+        meant = successor if successor in keys else likely_intended_name(self.topology_key, keys)
         return meant if self.nowhere(evidence) else ""
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
@@ -140,7 +140,7 @@ def emptiest_domain(
     message = (
         f"{join_names([node.name for node in nodes])} cannot take the pod "
         f"({join_names([cause.subject() for cause in others[0] if not is_cordon_taint(cause)])}) "
-        f"but {agree(len(nodes), 'counts', 'count')} as the domain with the fewest matching pods "
+        f"but {inflect(len(nodes), 'counts', 'count')} as the domain with the fewest matching pods "
         f"({skew.minimum}), so no domain may have more than {maximum}"
     )
     if tainted and "Ignore" in policies:
@@ -149,7 +149,7 @@ def emptiest_domain(
         message += f"; it lacks taint {UNSCHEDULABLE.key}, so nodeTaintsPolicy cannot exclude it"
     if cordoned:
         message += "; this ends once the node is uncordoned or deleted"
-    yield remark(
+    yield make_remark(
         "minimum-held-by-closed-node",
         message,
         *(node.node for node in nodes),
@@ -195,7 +195,7 @@ def pods_by_domain(pod: PodView, cluster: ClusterView, key: str) -> Iterator[Rem
     for domain, total in domains.items():
         parts = ", ".join(f"{n} of {revision}" for revision, n in revisions[domain].items())
         counts.append(f"{domain} {total.total()}{f' ({parts})' if parts else ''}")
-    yield remark(
+    yield make_remark(
         "spread-counts",
         f"matching pods by {key}: {', '.join(counts)}",
         topology_key=key,
@@ -226,12 +226,12 @@ class TooFewDomains(Diagnosis):
         return None
 
     def reason(self, evidence: Evidence) -> str:
-        wanted = format_count(self.min_domains, domain_noun(self.topology_key))
-        exist = f"{agree(self.domain_count, 'is', 'are')} only {self.domain_count}"
+        wanted = format_count(self.min_domains, topology_noun(self.topology_key))
+        exist = f"{inflect(self.domain_count, 'is', 'are')} only {self.domain_count}"
         return f"its spread rule asks for {wanted}, and there {exist}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        word, most = domain_noun(self.topology_key), format_count(self.max_skew, "pod")
+        word, most = topology_noun(self.topology_key), format_count(self.max_skew, "pod")
         wanted = f"{format_count(self.min_domains, word)} (minDomains)"
         yield Row(Label.NEEDS, f"{wanted}, to have more than {most} (maxSkew) in a {word}")
         skews = evidence.funnel.causes(SkewTooLarge).values()
@@ -244,7 +244,7 @@ class TooFewDomains(Diagnosis):
         skews = {cause.topology_key: cause for cause in evidence.causes.examples(SkewTooLarge)}
         for key, skew in skews.items():
             if skew.domains < skew.min_domains:
-                yield remark(
+                yield make_remark(
                     "too-few-domains",
                     f"the nodes have {format_count(skew.domains, 'domain')} of {key}, but "
                     f"minDomains is {skew.min_domains}, so the minimum counts as 0; a node in "
@@ -306,19 +306,19 @@ class SpreadBlocked(Diagnosis):
         """Return the allowed domains in words, such as "cp-1" or "zone b"."""
         if self._by_node:
             return named_or_counted(self.nodes, evidence)
-        return noun_and_names(domain_noun(self.topology_key), self.domains)
+        return noun_and_names(topology_noun(self.topology_key), self.domains)
 
     def reason(self, evidence: Evidence) -> str:
-        why = obstacle(groups_of(self.nodes, evidence), evidence)
+        why = describe_obstacle(groups_of(self.nodes, evidence), evidence)
         if not (why or self._by_node) and (cordons := cordon_clause(self.nodes, evidence)):
             return f"its spread rule only allows {self._places(evidence)}, where {cordons}"
         why = why or "cannot take it"
-        which = agree(len(self.nodes), f"whose only node {self.nodes[0]}", "whose nodes")
+        which = inflect(len(self.nodes), f"whose only node {self.nodes[0]}", "whose nodes")
         which = "which" if self._by_node else which
         return f"its spread rule only allows {self._places(evidence)}, {which} {why}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        word = domain_noun(self.topology_key)
+        word = topology_noun(self.topology_key)
         yield Row(Label.NEEDS, f"an even spread of its pods over {word}s (maxSkew {self.max_skew})")
         yield self._counts_row(evidence)
         if old := _old_pods(evidence):
@@ -333,7 +333,7 @@ class SpreadBlocked(Diagnosis):
         elif self.domains[1:] and self.minimum:
             pods = f"{pods} each"
         others = format_range(self.others[0], self.others[-1])
-        at, word = "on" if self._by_node else "in", domain_noun(self.topology_key)
+        at, word = "on" if self._by_node else "in", topology_noun(self.topology_key)
         places = self._places(evidence)
         return Row(Label.FOUND, f"{pods} {at} {places}, and {others} {at} each other {word}")
 
@@ -349,16 +349,16 @@ class SpreadBlocked(Diagnosis):
             yield from pods_by_domain(pod, cluster, key)
 
 
-def _rows_on_room(group: NodeGroup, evidence: Evidence) -> Iterator[Row]:
+def _rows_on_room(group: RejectionGroup, evidence: Evidence) -> Iterator[Row]:
     """Yield what the allowed nodes all lack as well, if another spread rule rejects them."""
     causes = (evidence.causes.by_node[node] for node in group.nodes)
     short = ({c.resource for c in each if isinstance(c, InsufficientResource)} for each in causes)
     if isinstance(group.cause, SkewTooLarge) and (resources := sorted(set.intersection(*short))):
         nodes, have = (
             named_or_counted(group.nodes, evidence),
-            agree(len(group.nodes), "has", "have"),
+            inflect(len(group.nodes), "has", "have"),
         )
-        yield Row(Label.NODES, f"{nodes} also {have} too little free {few_names(resources)}")
+        yield Row(Label.NODES, f"{nodes} also {have} too little free {join_few_names(resources)}")
 
 
 def empty_tainted_nodes(skew: SkewTooLarge, evidence: Evidence) -> tuple[str, ...]:
@@ -368,7 +368,7 @@ def empty_tainted_nodes(skew: SkewTooLarge, evidence: Evidence) -> tuple[str, ..
     skews = (cause for _, cause in evidence.causes.on_nodes(SkewTooLarge))
     refused = {each.domain for each in skews if each.topology_key == skew.topology_key}
     nodes = _allowed_nodes(skew, refused, evidence)
-    return nodes if all(g.stage is Stage.TAINTS for g in groups_of(nodes, evidence)) else ()
+    return nodes if all(g.stage is FunnelStage.TAINTS for g in groups_of(nodes, evidence)) else ()
 
 
 def _allowed_nodes(skew: SkewTooLarge, refused: set[str], evidence: Evidence) -> tuple[str, ...]:

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Self
 
-from kschedx.base.words import agree
+from kschedx.base.words import inflect
 from kschedx.diagnosis.explain.blame import gets_further, without_selector
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.foreign_rules import (
@@ -22,12 +22,12 @@ from kschedx.diagnosis.explain.diagnoses.nodes.labels import (
     who_fails,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.rejections.funnel_rows import requirement_words
+from kschedx.diagnosis.explain.rejections.funnel_rows import describe_requirement
 from kschedx.diagnosis.explain.rejections.node_rows import rejection_rows
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.scheduling import RuntimeClass
-from kschedx.model.cluster.ownership import controllers
+from kschedx.model.cluster.ownership import controller_chain
 from kschedx.model.cluster.template_differences import NODE_RULES
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.replay.engine.causes.placement import FailedRequirement
@@ -57,7 +57,9 @@ class AddedNodeRule(Diagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         causes = mismatches(evidence)
-        owner = next(iter(controllers(evidence.pod, evidence.snapshot)), None) if causes else None
+        owner = (
+            next(iter(controller_chain(evidence.pod, evidence.snapshot)), None) if causes else None
+        )
         everywhere = unmet_everywhere(causes) if causes else []
         suspects = everywhere or {r.key: r for r in _sole_obstacles(evidence).values()}.values()
         for unmet in suspects:
@@ -78,7 +80,9 @@ class AddedNodeRule(Diagnosis):
             if everywhere or gets_further(without_selector(unmet.key), evidence):
                 is_open = in_selector(unmet, evidence.pod.spec) and not annotation
                 default = is_open and not runtime_class and gets_openshift_default(evidence)
-                return cls(requirement_words(unmet), unmet.key, annotation, runtime_class, default)
+                return cls(
+                    describe_requirement(unmet), unmet.key, annotation, runtime_class, default
+                )
         return None
 
     def _source(self, evidence: Evidence) -> str:
@@ -89,7 +93,7 @@ class AddedNodeRule(Diagnosis):
     def reason(self, evidence: Evidence) -> str:
         which = who_fails(evidence)
         if nodes := self.selected_nodes(evidence):
-            which = agree(len(nodes), f"which its node {nodes[0]} fails", "which its nodes fail")
+            which = inflect(len(nodes), f"which its node {nodes[0]} fails", "which its nodes fail")
         return f"{self._source(evidence)} adds the rule {self.requirement}, {which}"
 
     def selected_nodes(self, evidence: Evidence) -> list[str]:
@@ -159,16 +163,16 @@ class OutdatedNodeRule(Diagnosis):
         reference = pod.metadata.controller
         if not causes or reference is None or evidence.planned:  # a new pod has no old rules
             return None
-        owner = next(iter(controllers(pod, evidence.snapshot)), None)
+        owner = next(iter(controller_chain(pod, evidence.snapshot)), None)
         for unmet in unmet_everywhere(causes):
             generated = evidence.template_differences.generated
             if not requires(unmet, pod.spec) or any(rule.key == unmet.key for rule in generated):
                 continue
             if owner is not None:
                 if owner.may_have_changed_since(pod) and not requires(unmet, owner.template.spec):
-                    return cls(requirement_words(unmet), by_template=True)
+                    return cls(describe_requirement(unmet), by_template=True)
             elif reference.kind not in WORKLOADS_BY_NAME and _siblings_lack(unmet, evidence):
-                return cls(requirement_words(unmet), by_template=False)
+                return cls(describe_requirement(unmet), by_template=False)
         return None
 
     def reason(self, evidence: Evidence) -> str:
@@ -237,7 +241,7 @@ class OutdatedRevision(Diagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield Row(Label.FOUND, f"a newer template in {evidence.own_workload}, which fits a node")
-        yield from rejection_rows(evidence.funnel.left_nodes, evidence)
+        yield from rejection_rows(evidence.funnel.remaining_nodes, evidence)
         owner = evidence.template_owner
         if self.partition:
             text = f"pods below partition {self.partition} keep their revision, even if deleted"

@@ -5,18 +5,21 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Final, Self
 
 from kschedx.base.record import Record
-from kschedx.base.similar import closest_names, meant_name, nearest_first
-from kschedx.base.words import agree, few_names, join_all, join_names
+from kschedx.base.similar import closest_names, likely_intended_name, nearest_first
+from kschedx.base.words import inflect, join_all, join_few_names, join_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import meant_node
+from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import likely_intended_node
 from kschedx.diagnosis.explain.diagnoses.scheduler.decision import recorded_origin
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waits_until
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.explain.meant_values import MeantLabel, MeantValue
-from kschedx.diagnosis.explain.rejections.funnel import Stage, without_nodes
-from kschedx.diagnosis.explain.rejections.funnel_rows import phrase, requirement_words
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, without_nodes
+from kschedx.diagnosis.explain.rejections.funnel_rows import (
+    describe_rejection,
+    describe_requirement,
+)
 from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted
-from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.explain.reported.recorded import quoted_reason
 from kschedx.diagnosis.explain.second_cause import Repair, repair_by
 from kschedx.diagnosis.explain.situation import Situation
@@ -68,7 +71,7 @@ def unmet_everywhere(causes: dict[str, NodeAffinityMismatch]) -> list[FailedRequ
 
 def who_fails(evidence: Evidence) -> str:
     """Return "which no node meets", or a narrower clause if the pod is tied to certain nodes."""
-    nodes = evidence.funnel.left_nodes
+    nodes = evidence.funnel.remaining_nodes
     if not evidence.funnel.excluded:
         return "which no node meets"
     return f"which {f'its node {nodes[0]} fails' if len(nodes) == 1 else 'its nodes fail'}"
@@ -100,14 +103,14 @@ def rule_row(requirements: Iterable[FailedRequirement], spec: PodSpec) -> Row:
     by_field: dict[str, list[str]] = {}
     for each in requirements:
         field = "nodeSelector" if in_selector(each, spec) else "node affinity"
-        by_field.setdefault(field, []).append(requirement_words(each))
+        by_field.setdefault(field, []).append(describe_requirement(each))
     rules = [f"{join_names(words)} ({field})" for field, words in by_field.items()]
     return Row(Label.NEEDS, join_all(rules))
 
 
 def value_rows(rule: FailedRequirement, evidence: Evidence) -> Iterator[Row]:
     """Yield the values that the closest nodes have for a rule's label, the nearest first."""
-    labels = {name: evidence.cluster.nodes[name].labels for name in evidence.funnel.left_nodes}
+    labels = {name: evidence.cluster.nodes[name].labels for name in evidence.funnel.remaining_nodes}
     found = {name: each[rule.key] or '""' for name, each in labels.items() if rule.key in each}
     if found:
         values = join_names(nearest_first("".join(rule.values[:1]), set(found.values())), "or")
@@ -125,7 +128,7 @@ def rows_on_label(key: str, evidence: Evidence) -> Iterator[Row]:
         yield from value_rows(rule, evidence)
 
 
-class Correction(Record):
+class LabelCorrection(Record):
     """A suggested replacement for a misspelled or outdated label in a selector."""
 
     key: str
@@ -136,7 +139,7 @@ class Correction(Record):
 
 def correction_of(
     requirement: FailedRequirement, among: Iterable[NodeView | Pod | PersistentVolume]
-) -> Correction | None:
+) -> LabelCorrection | None:
     """Return the label of these objects that an unmet requirement probably meant, if any."""
     key, values = requirement.key, requirement.values
     if requirement.operator not in ("In", "Exists"):
@@ -145,13 +148,13 @@ def correction_of(
     if found := sorted(value for label, value in labels if label == key):
         if not values or set(values) & set(found):
             return None  # some node has the label, so it is no typo
-        meant = filter(None, (meant_name(wanted, found) for wanted in values))
-        return next((Correction(key, value) for value in meant), None)
+        meant = filter(None, (likely_intended_name(wanted, found) for wanted in values))
+        return next((LabelCorrection(key, value) for value in meant), None)
     keys = sorted({label for label, value in labels if not values or value in values})
     if RENAMED_LABELS.get(key) in keys:
-        return Correction(RENAMED_LABELS[key], None, renamed=True)
-    similar = meant_name(key, keys)
-    return Correction(similar, None) if similar else None
+        return LabelCorrection(RENAMED_LABELS[key], None, renamed=True)
+    similar = likely_intended_name(key, keys)
+    return LabelCorrection(similar, None) if similar else None
 
 
 def unmet_labels(
@@ -200,7 +203,7 @@ class InvalidComparison(Diagnosis):
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         waits = evidence.replayed and not evidence.pod.spec.node_name
         for key, operator, value in _invalid_comparisons(evidence.pod) if waits else ():
-            yield remark(
+            yield make_remark(
                 "value-not-an-integer",
                 f"the pod's rule {key} {operator} {value} matches no node: {operator} compares "
                 f"integers, and {value} is not an integer",
@@ -217,7 +220,7 @@ class InvalidComparison(Diagnosis):
             and parse_integer(each.found) is None
         }
         for name, key, operator, label in sorted(failed):
-            yield remark(
+            yield make_remark(
                 "label-not-an-integer",
                 f"{name}: label {key}={label} is not an integer, so {operator} never matches",
                 evidence.cluster.nodes[name].node,
@@ -255,14 +258,14 @@ class NoMatchingNode(Diagnosis):
             return cls((), "") if evidence.gap else None
         tainted = {node for node, _ in evidence.causes.on_nodes(UntoleratedTaint)}
         closest = min(causes, key=lambda node: (len(causes[node].failed), node in tainted))
-        return cls(tuple(map(requirement_words, unmet_requirements(evidence))), closest)
+        return cls(tuple(map(describe_requirement, unmet_requirements(evidence))), closest)
 
     def reason(self, evidence: Evidence) -> str:
         if evidence.gap:
             return "its scheduler reports that no node matches its node affinity"
-        unmet, nodes = unmet_requirements(evidence), evidence.funnel.left_nodes
-        allowed = evidence.scope if evidence.funnel.excluded else ""
-        if any(group.stage is Stage.VOLUMES for group in evidence.funnel.excluded):
+        unmet, nodes = unmet_requirements(evidence), evidence.funnel.remaining_nodes
+        allowed = evidence.node_scope_text if evidence.funnel.excluded else ""
+        if any(group.stage is FunnelStage.VOLUMES for group in evidence.funnel.excluded):
             zone, *others = {evidence.cluster.nodes[n].labels.get(ZONE, "") for n in nodes} or {""}
             place = f" in zone {zone}" if zone and not others else ""
             allowed = f"{place} that can reach its volume"
@@ -279,7 +282,7 @@ class NoMatchingNode(Diagnosis):
         causes = mismatches(evidence)
         match _all_failed(causes.values()):
             case [one, other] if causes[self.closest].alternatives <= 1:
-                return f"both {requirement_words(one)} and {requirement_words(other)}"
+                return f"both {describe_requirement(one)} and {describe_requirement(other)}"
         return "all of its rules for node labels"
 
     def shared_reason(self, evidence: Evidence) -> str:
@@ -343,9 +346,9 @@ def _found_rows(unmet: FailedRequirement, evidence: Evidence) -> Iterator[Row]:
         successor = ", which has replaced that label," if meant.renamed else ""
         yield Row(Label.FOUND, f"{meant.key}{successor} on {where}")
     for group in without_nodes(evidence.funnel.excluded, evidence.nodes_failing(unmet))[:1]:
-        if group.stage is not Stage.PINNED:
-            meets = agree(len(group.nodes), "meets", "meet")
-            text = f"{meets} the rule, but {phrase(group, evidence)}"
+        if group.stage is not FunnelStage.PINNED:
+            meets = inflect(len(group.nodes), "meets", "meet")
+            text = f"{meets} the rule, but {describe_rejection(group, evidence)}"
             yield Row(Label.NODES, f"{named_or_counted(group.nodes, evidence)} {text}")
 
 
@@ -372,8 +375,8 @@ def unmet_requirements(evidence: Evidence) -> list[FailedRequirement]:
 def _meets(rule: FailedRequirement, has: str = "has", meets: str = "meets") -> str:
     """Return words such as "has the label disk=ssd" or "meets its rule cores > 8"."""
     if rule.operator in ("In", "Exists"):
-        return f"{has} the label {requirement_words(rule)}"
-    return f"{meets} its rule {requirement_words(rule)}"
+        return f"{has} the label {describe_requirement(rule)}"
+    return f"{meets} its rule {describe_requirement(rule)}"
 
 
 def _no_node(unmet: Iterable[FailedRequirement], evidence: Evidence) -> str:
@@ -391,9 +394,9 @@ def _similar_key(key: str, cluster: ClusterView) -> Iterator[Remark]:
     for similar in closest_names(key, sorted(keys), 1):
         nodes = [node for node in cluster.nodes.values() if similar in node.labels]
         names = join_names([node.name for node in nodes])
-        yield remark(
+        yield make_remark(
             "label-key-unknown",
-            f"no node has label {key}, but {names} {agree(len(nodes), 'has', 'have')} {similar}",
+            f"no node has label {key}, but {names} {inflect(len(nodes), 'has', 'have')} {similar}",
             *(node.node for node in nodes),
             key=key,
             nearest_key=similar,
@@ -414,7 +417,7 @@ class NoNodes(Diagnosis):
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         found = super().outlook(evidence)
-        return waits_until("a node joins the cluster") if found == STAYS else found
+        return waiting_outlook("a node joins the cluster") if found == STAYS else found
 
 
 _NODE_PLACES: Final = r"nodeSelector/kubernetes.io~1hostname|nodeSelectorTerms/.*/values/\d+"
@@ -454,8 +457,8 @@ class NamedNodeMissing(Diagnosis):
         return None
 
     def reason(self, evidence: Evidence) -> str:
-        exist = agree(len(self.names), "does not exist", "do not exist")
-        return f"it may only run on node {few_names(self.names, 'or')}, which {exist}"
+        exist = inflect(len(self.names), "does not exist", "do not exist")
+        return f"it may only run on node {join_few_names(self.names, 'or')}, which {exist}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if self.left_over:
@@ -463,14 +466,14 @@ class NamedNodeMissing(Diagnosis):
             yield Row(Label.WHY, f"{kind.partition('.')[0]} {name} made the pod for that node")
             return
         rule = f"the label {HOSTNAME}" if self.by_label else "metadata.name in its node affinity"
-        yield Row(Label.NEEDS, f"{few_names(self.names, 'or')}, by {rule}").as_detail()
+        yield Row(Label.NEEDS, f"{join_few_names(self.names, 'or')}, by {rule}").as_detail()
         yield Row(Label.FOUND, join_names(nearest_first(self.names[0], evidence.cluster.nodes)))
 
     def meant_values(self, evidence: Evidence) -> Iterator[MeantValue]:
         if self.left_over:
             return
         for name in self.names:
-            if meant := meant_node(name, evidence.cluster, by_label=self.by_label):
+            if meant := likely_intended_node(name, evidence.cluster, by_label=self.by_label):
                 yield MeantValue("node", name, meant, _NODE_PLACES)
 
 

@@ -1,6 +1,6 @@
 """The names of nodes and the values of labels that a pod may have meant."""
 
-from kschedx.base.similar import meant_name
+from kschedx.base.similar import likely_intended_name
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.pod import Pod
@@ -9,7 +9,7 @@ from kschedx.model.cluster.views import ClusterView
 from kschedx.model.ecosystem.karpenter import NODE_POOL
 
 
-def meant_node(name: str, cluster: ClusterView, *, by_label: bool = True) -> str:
+def likely_intended_node(name: str, cluster: ClusterView, *, by_label: bool = True) -> str:
     """Return the hostname or the name of the node that `name` misspells; empty if there is none.
 
     One of the two may lack the domain. Clouds end a pool's names in random letters, so a name that
@@ -26,7 +26,7 @@ def meant_node(name: str, cluster: ClusterView, *, by_label: bool = True) -> str
         return same_host[0]
     members = {other for other in names if pool and other.rpartition("-")[0] == pool}
     is_generated = len(members) > 1 and any(map(str.isdigit, "".join(members)))
-    return meant_name(name, set(names) - members if is_generated else names)
+    return likely_intended_name(name, set(names) - members if is_generated else names)
 
 
 def label_values(key: str, evidence: Evidence) -> set[str]:

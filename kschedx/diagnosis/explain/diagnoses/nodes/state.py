@@ -4,13 +4,13 @@ import enum
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from kschedx.base.words import agree, all_nodes, few_names
+from kschedx.base.words import format_all_nodes, inflect, join_few_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.diagnosis.explain.diagnoses.storage.claims import Place, place_row
+from kschedx.diagnosis.explain.diagnoses.storage.claims import VolumeLocation, place_row
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waits_until
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.explain.rejections.blockers import is_cordon
-from kschedx.diagnosis.explain.rejections.funnel import Stage, only_nodes, stage_of
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, only_nodes, stage_of
 from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted, node_rows
 from kschedx.diagnosis.explain.resources.rows import use_rows
 from kschedx.diagnosis.explain.situation import Situation
@@ -23,9 +23,9 @@ from kschedx.replay.engine.causes.placement import UntoleratedTaint
 
 def all_left(evidence: Evidence) -> str:
     """Describe the pod's usable nodes, as in "all 3 nodes" or "both nodes that it may use"."""
-    nodes = evidence.funnel.left_nodes
+    nodes = evidence.funnel.remaining_nodes
     name = f", {nodes[0]}," if len(nodes) == 1 else ""
-    return f"{all_nodes(len(nodes))}{evidence.scope}{name}"
+    return f"{format_all_nodes(len(nodes))}{evidence.node_scope_text}{name}"
 
 
 def clause_on(nodes: Sequence[str], words: str, evidence: Evidence) -> str:
@@ -34,12 +34,12 @@ def clause_on(nodes: Sequence[str], words: str, evidence: Evidence) -> str:
     The other nodes are not counted here. The Nodes rows do that.
     """
     funnel = evidence.funnel
-    usable = {*funnel.left_nodes, *funnel.unavailable}
+    usable = {*funnel.remaining_nodes, *funnel.unavailable}
     others = only_nodes(funnel.groups, usable.difference(nodes))
     if not others:
         return f"{all_left(evidence)} {words}"
-    is_full = all(group.stage is Stage.CAPACITY for group in others)
-    rest = f"no other node{evidence.scope} {'has room' if is_full else 'can take it'}"
+    is_full = all(group.stage is FunnelStage.CAPACITY for group in others)
+    rest = f"no other node{evidence.node_scope_text} {'has room' if is_full else 'can take it'}"
     return f"{named_or_counted(nodes, evidence)} {words}, and {rest}"
 
 
@@ -63,8 +63,8 @@ def unavailable_nodes(evidence: Evidence) -> list[str]:
     may use is unavailable, they all count, even those that the pod would not fit.
     """
     left = evidence.left
-    nodes = [node for group in left if group.stage is Stage.STATE for node in group.nodes]
-    if all(group.stage is Stage.STATE for group in left):
+    nodes = [node for group in left if group.stage is FunnelStage.STATE for node in group.nodes]
+    if all(group.stage is FunnelStage.STATE for group in left):
         return nodes
     return [] if evidence.situation in _SOLVES_ITSELF else nodes
 
@@ -115,11 +115,11 @@ class NodeStateDiagnosis(Diagnosis):
     @property
     def names(self) -> str:
         """The names of the nodes as a short text, such as "n1 and n2"."""
-        return few_names(self.nodes)
+        return join_few_names(self.nodes)
 
     def agree(self, singular: str, plural: str) -> str:
         """Return `singular` if the diagnosis is about one node, and otherwise `plural`."""
-        return agree(len(self.nodes), singular, plural)
+        return inflect(len(self.nodes), singular, plural)
 
     def node_state(self, evidence: Evidence) -> str:
         """Return what the nodes are, such as "cordoned"."""
@@ -139,7 +139,7 @@ class NodeStateDiagnosis(Diagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if cause := next(iter(evidence.causes.all(VolumeOutOfReach)), None):
-            yield place_row(Place.of(cause, evidence.snapshot), cause.claim, evidence)
+            yield place_row(VolumeLocation.of(cause, evidence.snapshot), cause.claim, evidence)
         yield from self.state_rows(evidence)
         yield from node_rows(evidence, covered=self.nodes)
         yield from use_rows(evidence)
@@ -148,14 +148,14 @@ class NodeStateDiagnosis(Diagnosis):
         found, event = super().outlook(evidence), self.recovery(evidence)
         is_enough = any(
             node in evidence.what_if.recoverable
-            or max(map(stage_of, evidence.causes.by_node[node])) is Stage.STATE
+            or max(map(stage_of, evidence.causes.by_node[node])) is FunnelStage.STATE
             for node in self.nodes
         )
-        return waits_until(event) if found == STAYS and event and is_enough else found
+        return waiting_outlook(event) if found == STAYS and event and is_enough else found
 
     @property
     def any_node(self) -> str:
         """The subject of an event on any of the nodes: "n1 or n2", or "one of the 5 nodes"."""
         if self.nodes[2:]:
             return f"one of the {len(self.nodes)} nodes"
-        return few_names(self.nodes, "or")
+        return join_few_names(self.nodes, "or")

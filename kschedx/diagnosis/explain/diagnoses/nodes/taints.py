@@ -4,18 +4,18 @@ from collections.abc import Iterator
 from itertools import islice, product
 from typing import Final, Self
 
-from kschedx.base.similar import meant_name
-from kschedx.base.words import agree, few_names, format_count, join_names
+from kschedx.base.similar import likely_intended_name
+from kschedx.base.words import format_count, inflect, join_few_names, join_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.nodes.labels import rule_row
 from kschedx.diagnosis.explain.diagnoses.nodes.state import all_left
 from kschedx.diagnosis.explain.diagnoses.scheduler.other_schedulers import unsupported_by_fargate
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.meant_values import MeantTaint, MeantValue
-from kschedx.diagnosis.explain.rejections.funnel import NodeGroup, Stage
-from kschedx.diagnosis.explain.rejections.funnel_rows import requirement_words
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, RejectionGroup
+from kschedx.diagnosis.explain.rejections.funnel_rows import describe_requirement
 from kschedx.diagnosis.explain.rejections.node_rows import excluded_rows, named_or_counted
-from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.explain.resources.rows import needs_row
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Taint
@@ -45,7 +45,7 @@ def tainted_nodes(evidence: Evidence) -> dict[Taint, list[NodeView]]:
     return {taint: [nodes[n] for n in traces.nodes_in(alike)] for taint, alike in groups.items()}
 
 
-def left_by_taint(evidence: Evidence) -> list[tuple[Taint, NodeGroup]]:
+def left_by_taint(evidence: Evidence) -> list[tuple[Taint, RejectionGroup]]:
     """Return the taints that keep the pod off otherwise suitable nodes, as (taint, nodes) pairs.
 
     The list is empty unless every such node has a permanent taint. Taints that reserve nodes, such
@@ -54,7 +54,7 @@ def left_by_taint(evidence: Evidence) -> list[tuple[Taint, NodeGroup]]:
     pairs = [
         (Taint(group.cause.key, group.cause.value, group.cause.effect), group)
         for group in evidence.left
-        if group.stage is Stage.TAINTS and isinstance(group.cause, UntoleratedTaint)
+        if group.stage is FunnelStage.TAINTS and isinstance(group.cause, UntoleratedTaint)
     ]
     return sorted(pairs, key=lambda pair: bool(_reserved_for(pair[0])))
 
@@ -84,11 +84,11 @@ def _taint_rows(evidence: Evidence, which: str = "") -> Iterator[Row]:
         yield Row(Label.WHY, miss[1])
 
 
-def _has_one_taint(group: NodeGroup) -> bool:
+def _has_one_taint(group: RejectionGroup) -> bool:
     return len({cause.subject() for cause in group.causes.values()}) == 1
 
 
-def _purpose(taint: Taint, group: NodeGroup) -> str:
+def _purpose(taint: Taint, group: RejectionGroup) -> str:
     """Return words such as " (reserved for system pods)"; empty if they would add nothing."""
     purpose = purpose_of(taint.key, taint.value) if _has_one_taint(group) else None
     if purpose is None or taint.key in CONTROL_PLANE or purpose.kind == taint.value:
@@ -131,7 +131,7 @@ def near_tolerations(evidence: Evidence) -> Iterator[tuple[Taint, int, str]]:
     for (taint, _), (index, toleration) in pairs:
         if toleration.key == taint.key:
             yield taint, index, "effect" if toleration.effect not in ("", taint.effect) else "value"
-        elif meant_name(toleration.key, [taint.key]):
+        elif likely_intended_name(toleration.key, [taint.key]):
             yield taint, index, "key"
 
 
@@ -192,7 +192,9 @@ class ControlPlaneOnly(Diagnosis):
         pairs = () if evidence.funnel.excluded else left_by_taint(evidence)
         if not pairs or any(taint.key not in CONTROL_PLANE for taint, _ in pairs):
             return None
-        return cls(evidence.funnel.left_nodes, str(pairs[0][0]), is_openshift(evidence.snapshot))
+        return cls(
+            evidence.funnel.remaining_nodes, str(pairs[0][0]), is_openshift(evidence.snapshot)
+        )
 
     def reason(self, evidence: Evidence) -> str:
         if len(self.nodes) == 1:
@@ -238,16 +240,18 @@ class SelectedNodesTainted(Diagnosis):
                 ):
                     return cls(_DEVICES, by_label=False, taints=taints)
                 case NodeAffinityMismatch(failed=(first, *_), alternatives=0 | 1):
-                    return cls(requirement_words(first), by_label=True, taints=taints)
+                    return cls(describe_requirement(first), by_label=True, taints=taints)
         return None
 
     def reason(self, evidence: Evidence) -> str:
-        count = len(evidence.funnel.left_nodes)
-        nodes = agree(count, "the only node", "the nodes")
+        count = len(evidence.funnel.remaining_nodes)
+        nodes = inflect(count, "the only node", "the nodes")
         which = "that it selects" if self.by_label else f"with {self.wanted}"
-        if self.by_label and (pools := evidence.target_pools.name(evidence.funnel.left_nodes)):
+        if self.by_label and (
+            pools := evidence.target_pools.describe_nodes(evidence.funnel.remaining_nodes)
+        ):
             which = f"of {pools}"
-        return f"{nodes} {which} {agree(count, 'has', 'have')} {_untolerated(evidence)}"
+        return f"{nodes} {which} {inflect(count, 'has', 'have')} {_untolerated(evidence)}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         causes = (group.cause for group in reversed(evidence.funnel.excluded))
@@ -263,7 +267,7 @@ class SelectedNodesTainted(Diagnosis):
             yield needs_row(self.wanted, evidence)
         taints = [str(taint) if _has_one_taint(group) else taint.key for taint, group in pairs]
         # For a single taint, the verdict and the Found row have said this.
-        text = f"a toleration for {few_names(taints, 'or')}"
+        text = f"a toleration for {join_few_names(taints, 'or')}"
         yield Row(Label.NEEDS, text, is_detail=len(taints) == 1)
         yield from _taint_rows(evidence, which)
 
@@ -292,19 +296,21 @@ class AllTainted(Diagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         pairs = left_by_taint(evidence)
-        if not pairs or any(group.stage is Stage.HARDWARE for group in evidence.funnel.excluded):
+        if not pairs or any(
+            group.stage is FunnelStage.HARDWARE for group in evidence.funnel.excluded
+        ):
             return None
         return cls(tuple(str(taint) for taint, _ in pairs))
 
     def reason(self, evidence: Evidence) -> str:
-        which = f"every node{evidence.scope}"
-        if len(evidence.funnel.left_nodes) == 1:
+        which = f"every node{evidence.node_scope_text}"
+        if len(evidence.funnel.remaining_nodes) == 1:
             which = all_left(evidence)
         return f"{which} has {_untolerated(evidence)}"
 
     def shared_reason(self, evidence: Evidence) -> str:
         keys = dict.fromkeys(taint.key for taint, _ in left_by_taint(evidence))
-        return f"it does not tolerate the taint {few_names(list(keys), 'or')}"
+        return f"it does not tolerate the taint {join_few_names(list(keys), 'or')}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield from _taint_rows(evidence)
@@ -322,7 +328,7 @@ class AllTainted(Diagnosis):
             }
             if effects := sorted(tolerated - {"", taint.effect}):
                 nodes = tainted_nodes(evidence)[taint]
-                yield remark(
+                yield make_remark(
                     "tolerated-with-other-effect",
                     f"the pod tolerates {taint.key} only with effect {join_names(effects)}, "
                     f"not {taint.effect}",
@@ -333,7 +339,7 @@ class AllTainted(Diagnosis):
                     node_count=len(nodes),
                 )
             if (priority := evidence.attempt.pod.priority) >= _SYSTEM_PRIORITY:
-                yield remark(
+                yield make_remark(
                     "priority-is-no-toleration",
                     f"priority {priority} does not override taints, only a toleration does",
                     priority=priority,

@@ -18,7 +18,7 @@ from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
 from kschedx.diagnosis.explain.leads.actors import Actor, ActorState
 from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted
-from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.node import Taint
@@ -156,7 +156,7 @@ class UnhealthyNodes(NodeStateDiagnosis):
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         for taint, nodes in tainted_nodes(evidence).items():
             if removal := _removal(taint, nodes):
-                yield remark(
+                yield make_remark(
                     "taint-of-condition",
                     f"{removal}; a toleration would put the pod on a node that does not work",
                     *(node.node for node in nodes),

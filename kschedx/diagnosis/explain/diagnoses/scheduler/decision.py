@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.words import all_nodes, few_names
+from kschedx.base.words import format_all_nodes, join_few_names
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.reported.recorded import quoted_reason
 from kschedx.diagnosis.explain.situation import Situation
@@ -31,8 +31,8 @@ def fitting_nodes(evidence: Evidence) -> str:
     attempt = evidence.attempt
     nodes = attempt.feasible or attempt.winners
     if not 1 < len(nodes) == attempt.node_count:
-        return few_names(nodes)
-    return all_nodes(len(nodes))
+        return join_few_names(nodes)
+    return format_all_nodes(len(nodes))
 
 
 def fits_row(evidence: Evidence) -> Row:
@@ -58,7 +58,7 @@ def decision(evidence: Evidence) -> Need:
     """Return the pod's need for its scheduler."""
     name = evidence.pod.spec.scheduler_name or DEFAULT_NAME
     is_untried = evidence.pod.condition("PodScheduled") is None
-    return Need(NeedKind.DECISION, name, waited=evidence.waited if is_untried else None)
+    return Need(NeedKind.DECISION, name, waited=evidence.waited_seconds if is_untried else None)
 
 
 def scheduler_pod(evidence: Evidence) -> Pod | None:

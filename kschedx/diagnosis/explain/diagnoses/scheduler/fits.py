@@ -6,7 +6,7 @@ from typing import Final, Self
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
-from kschedx.base.words import few_names, format_count
+from kschedx.base.words import format_count, join_few_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.scheduler.decision import (
     decision,
@@ -19,8 +19,8 @@ from kschedx.diagnosis.explain.diagnoses.scheduler.decision import (
 from kschedx.diagnosis.explain.diagnoses.scheduler.recorded_reasons import ROOM_REASON
 from kschedx.diagnosis.explain.diagnoses.storage.claims import claims_of
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waits_until
-from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
+from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.explain.reported.agreement import parse_fit_error
 from kschedx.diagnosis.explain.reported.recorded import quoted_reason, recorded_message
 from kschedx.diagnosis.explain.situation import Situation
@@ -99,7 +99,7 @@ class SchedulerDisagrees(Diagnosis):
                 f"{format_count(recorded.node_count, 'node')}: "
                 "the scheduler's cache or its profile may differ from what was read"
             )
-        yield remark(
+        yield make_remark(
             "view-may-differ",
             message,
             recorded_node_count=recorded.node_count,
@@ -114,7 +114,7 @@ class SchedulerDisagrees(Diagnosis):
         if misses_pods(evidence):
             return "the scheduler finds other pods in its way, and the input lacks some pods"
         return (
-            f"the replay chooses {few_names(self.nodes, 'or')}, "
+            f"the replay chooses {join_few_names(self.nodes, 'or')}, "
             "but the scheduler last found no node"
         )
 
@@ -149,7 +149,7 @@ class SchedulerDisagrees(Diagnosis):
     def outlook(self, evidence: Evidence) -> Outlook | None:
         if misses_pods(evidence) or waited_too_long(evidence) or last_attempt_failed(evidence.pod):
             return None
-        return waits_until("the scheduler tries again, within five minutes")
+        return waiting_outlook("the scheduler tries again, within five minutes")
 
 
 def waited_too_long(evidence: Evidence) -> int:
@@ -290,7 +290,7 @@ class SchedulerSilent(Diagnosis):
         if not decision(evidence).overdue or _is_binding_volumes(evidence):
             return None
         key = scheduler.key if (scheduler := scheduler_pod(evidence)) else ""
-        return cls(evidence.waited or 0, key, _handles_newer_pods(evidence))
+        return cls(evidence.waited_seconds or 0, key, _handles_newer_pods(evidence))
 
     def is_overlooked(self, evidence: Evidence) -> bool:
         name = evidence.pod.spec.scheduler_name or DEFAULT_NAME
@@ -306,7 +306,7 @@ class SchedulerSilent(Diagnosis):
             yield Row(Label.FOUND, "the scheduler has handled newer pods")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return STAYS if self.is_overlooked(evidence) else waits_until("the scheduler tries it")
+        return STAYS if self.is_overlooked(evidence) else waiting_outlook("the scheduler tries it")
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         yield replace(decision(evidence), certain=not self.handles_newer_pods)
@@ -362,7 +362,7 @@ class FitsNow(Diagnosis):
         return "is Pending but would fit" if what_if else "is Pending but fits now"
 
     def reason(self, evidence: Evidence) -> str:
-        return f"the scheduler would choose {few_names(self.nodes, 'or')}"
+        return f"the scheduler would choose {join_few_names(self.nodes, 'or')}"
 
     def shared_reason(self, evidence: Evidence) -> str:
         return "it would fit" if evidence.snapshot.has_what_if_changes else "it fits now"
@@ -381,4 +381,4 @@ class FitsNow(Diagnosis):
     def outlook(self, evidence: Evidence) -> Outlook | None:
         is_real = evidence.pod.metadata.uid and not evidence.snapshot.has_what_if_changes
         is_due = is_real and not waited_too_long(evidence)
-        return waits_until("the scheduler's next attempt") if is_due else None
+        return waiting_outlook("the scheduler's next attempt") if is_due else None

@@ -4,8 +4,8 @@ from collections.abc import Iterable, Iterator
 from typing import Self
 
 from kschedx.base.words import (
-    agree,
-    few_names,
+    inflect,
+    join_few_names,
     join_names,
     noun_and_names,
 )
@@ -16,8 +16,8 @@ from kschedx.diagnosis.explain.diagnoses.scheduler.decision import (
     if_tried,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waits_until
-from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
+from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.events import Reported
@@ -71,7 +71,7 @@ class Gated(Diagnosis):
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         if gates := _gates(evidence):
             owners = list(dict.fromkeys(map(_domain, gates)))
-            yield remark(
+            yield make_remark(
                 "gates-by-owner",
                 "the scheduler does not remove scheduling gates; "
                 f"the controllers that set them have to, here {join_names(owners)}",
@@ -98,7 +98,7 @@ class Gated(Diagnosis):
         if gate := self.known:
             yield Row(Label.FOUND, f"it has the {self._named}")
             yield from self._queue_rows(gate, evidence.pod)
-        yield from if_tried(evidence, f"without the {agree(len(self.gates), 'gate', 'gates')}")
+        yield from if_tried(evidence, f"without the {inflect(len(self.gates), 'gate', 'gates')}")
 
     def needs(self, evidence: Evidence) -> Iterable[Need]:
         return (Need(NeedKind.GATE, gate) for gate in self.gates)
@@ -114,8 +114,8 @@ class Gated(Diagnosis):
     def outlook(self, evidence: Evidence) -> Outlook | None:
         if self.missing_label:
             return STAYS
-        release = agree(len(self.holders), "releases", "release")
-        return waits_until(f"{few_names(self.holders)} {release} it")
+        release = inflect(len(self.holders), "releases", "release")
+        return waiting_outlook(f"{join_few_names(self.holders)} {release} it")
 
 
 def _gates(evidence: Evidence) -> tuple[str, ...]:
@@ -158,7 +158,7 @@ class GangIncomplete(Diagnosis):
     def reason(self, evidence: Evidence) -> str:
         if not self.min_count:
             return f"its {self.group} does not exist"
-        exist = agree(self.pod_count, "exists", "exist")
+        exist = inflect(self.pod_count, "exists", "exist")
         return f"its gang needs {self.min_count} pods, and only {self.pod_count} {exist}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
@@ -166,7 +166,7 @@ class GangIncomplete(Diagnosis):
             yield Row(Label.NEEDS, f"{self.min_count} pods, the minCount of {self.group}")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return waits_until("its gang is complete" if self.min_count else "that group exists")
+        return waiting_outlook("its gang is complete" if self.min_count else "that group exists")
 
 
 class GangNotChecked(Diagnosis):

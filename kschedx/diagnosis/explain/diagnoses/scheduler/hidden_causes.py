@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.diagnosis.explain.diagnoses.scheduler.shown_states import ShownState, StateKind
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.rows.row import Label, Row
@@ -38,7 +38,7 @@ def replica_on_every_node(evidence: Evidence) -> Iterator[ShownState]:
     count = len({pod.spec.node_name for pod in others})
     if not count or count != recorded.node_count:
         return
-    nodes = agree(count, "the only node", f"each of the {count} nodes")
+    nodes = inflect(count, "the only node", f"each of the {count} nodes")
     names = evidence.names(pod.key for pod in others)
     yield ShownState(
         f"its anti-affinity excludes {nodes}",
@@ -55,7 +55,9 @@ def nodes_in_vain(evidence: Evidence) -> Iterator[ShownState]:
     nominees = list(dict.fromkeys(event.nominee for event in reversed(events)))
     if pod.spec.node_name or not nominees[1:]:
         return
-    rows = [Row(Label.AUTOSCALER, f"has nominated {few_names(nominees)}", source=events[0].source)]
+    rows = [
+        Row(Label.AUTOSCALER, f"has nominated {join_few_names(nominees)}", source=events[0].source)
+    ]
     failures = events_of(evidence.snapshot, pod, "FailedScheduling")
     troubled = (event for event in failures[1:] if re.search(TROUBLE_REASON, event.text))
     rows += [Row.of(Label.REPORTED, event.summary(calendar)) for event in troubled][:1]

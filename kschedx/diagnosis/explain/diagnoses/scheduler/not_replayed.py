@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 from typing import Final, Self
 
-from kschedx.base.words import few_names, join_names, noun_and_names
+from kschedx.base.words import join_few_names, join_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.scheduler.decision import (
     recorded_origin,
@@ -64,7 +64,7 @@ class NotReplayed(Diagnosis):
     """The reasons in the scheduler's own words, starting with the one for the most nodes."""
 
     def state(self, evidence: Evidence) -> str:
-        is_open = unknown.PHASE in evidence.snapshot.unknown_of(evidence.pod)
+        is_open = unknown.PHASE in evidence.snapshot.unknown_fields_of(evidence.pod)
         return "may be Pending" if is_open else super().state(evidence)
 
     def has_reason(self, pattern: str) -> bool:
@@ -94,8 +94,8 @@ class NotReplayed(Diagnosis):
         yield from recorded_preemption_rows(evidence)
 
     def _own_fields(self, evidence: Evidence) -> Iterator[Row]:
-        pod, lacks = evidence.pod, evidence.snapshot.unknown_of(evidence.pod)
-        labels = few_names([f"{key}={value}" for key, value in pod.spec.node_selector.items()])
+        pod, lacks = evidence.pod, evidence.snapshot.unknown_fields_of(evidence.pod)
+        labels = join_few_names([f"{key}={value}" for key, value in pod.spec.node_selector.items()])
         if self.has_reason(SELECTOR_REASON) and labels:
             yield Row(Label.NEEDS, f"a node with {labels}")
         elif self.has_reason(SELECTOR_REASON) and unknown.NODE_SELECTOR not in lacks:
@@ -221,7 +221,10 @@ def _reasons(pod: Pod) -> tuple[str, ...]:
 def _amounts(recorded: RecordedMessage, evidence: Evidence) -> Iterator[Row]:
     """Yield what the pod requests of the resources that are short, and what the nodes have."""
     pod, requests = evidence.pod, evidence.attempt.pod.spec_requests
-    lacks, short = evidence.snapshot.unknown_of(pod), sorted({*recorded.short_resources} - {PODS})
+    lacks, short = (
+        evidence.snapshot.unknown_fields_of(pod),
+        sorted({*recorded.short_resources} - {PODS}),
+    )
     stated = ((name, requests[name]) for name in short if requests.get(name))
     if asked := [
         Unit.of(name, requested, ()).amount(requested, needed=True) for name, requested in stated

@@ -4,8 +4,8 @@ from collections.abc import Iterable, Iterator
 from typing import Self
 
 from kschedx.base.record import replace
-from kschedx.base.similar import meant_name
-from kschedx.base.words import agree, few_names, join_names
+from kschedx.base.similar import likely_intended_name
+from kschedx.base.words import inflect, join_few_names, join_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.foreign_rules import ForeignRule
 from kschedx.diagnosis.explain.diagnoses.scheduler.decision import (
@@ -16,16 +16,16 @@ from kschedx.diagnosis.explain.diagnoses.scheduler.decision import (
     recorded_rows,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waits_until
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.explain.meant_values import MeantValue
-from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.explain.reported.recorded import quoted_reason
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY
 from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass
-from kschedx.model.cluster.claims import claim_name, class_of, volume_of
+from kschedx.model.cluster.claims import claim_name, storage_class_name, volume_of
 from kschedx.model.cluster.events import Reported, latest_event
 from kschedx.model.cluster.needs import Need
 from kschedx.model.cluster.ownership import is_one_per_node
@@ -121,7 +121,9 @@ def unsupported_by_fargate(evidence: Evidence) -> Iterator[str]:
         f"{pod.namespace}/{claim_name(pod, pod_volume)}" for pod_volume in pod.spec.volumes
     ):
         claim, volume = snapshot.get(PersistentVolumeClaim, key), volume_of(key, snapshot)
-        storage_class = snapshot.get(StorageClass, class_of(claim)) if claim is not None else None
+        storage_class = (
+            snapshot.get(StorageClass, storage_class_name(claim)) if claim is not None else None
+        )
         driver = storage_class.provisioner if storage_class is not None and volume is None else ""
         if volume is not None and volume.spec.csi is not None:
             driver = volume.spec.csi.driver
@@ -188,8 +190,8 @@ class OtherScheduler(Diagnosis):
         if self.gang:
             yield Row(Label.NEEDS, f"room for all pods of gang {self.gang} at once")
         if ahead := self.ahead(evidence):
-            waits = agree(len(ahead), "waits", "wait")
-            yield Row(Label.FOUND, f"the older {few_names(ahead)} {waits} too")
+            waits = inflect(len(ahead), "waits", "wait")
+            yield Row(Label.FOUND, f"the older {join_few_names(ahead)} {waits} too")
         yield from if_tried(evidence, "with kube-scheduler")
         if _was_refused(evidence):
             yield Row(Label.UNSURE, f"kschedx does not replay {self.scheduler_name}")
@@ -274,14 +276,14 @@ class UnknownScheduler(Diagnosis):
         if found is None:
             return
         if found.similar:
-            yield remark(
+            yield make_remark(
                 "similar-scheduler-name",
                 f"did you mean schedulerName {found.similar}?",
                 scheduler_name=found.scheduler_name,
                 similar=found.similar,
             )
         if _is_untried(pod):
-            yield remark(
+            yield make_remark(
                 "nobody-has-tried",
                 "no scheduler has tried the pod yet: it has no PodScheduled condition",
                 pod,
@@ -310,7 +312,7 @@ class UnknownScheduler(Diagnosis):
     def outlook(self, evidence: Evidence) -> Outlook | None:
         if self.similar:
             return STAYS
-        return waits_until("that scheduler tries it") if _is_untried(evidence.pod) else None
+        return waiting_outlook("that scheduler tries it") if _is_untried(evidence.pod) else None
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         if not self.similar:
@@ -331,8 +333,12 @@ def _meant(name: str, others: Iterable[str]) -> str:
         return ""
     by_stem = {other.removesuffix("-scheduler"): other for other in others}
     stem = name.removesuffix("-scheduler")
-    similar = by_stem.get(stem) or by_stem.get(meant_name(stem, by_stem))
-    return (similar or (meant_name(name, others) if stem == name else "")) if len(stem) > 2 else ""  # noqa: PLR2004
+    similar = by_stem.get(stem) or by_stem.get(likely_intended_name(stem, by_stem))
+    return (
+        (similar or (likely_intended_name(name, others) if stem == name else ""))
+        if len(stem) > 2  # noqa: PLR2004
+        else ""
+    )
 
 
 def _is_untried(pod: Pod) -> bool:

@@ -39,7 +39,7 @@ def beyond_every_node(recorded: RecordedMessage, evidence: Evidence) -> list[str
     return [
         name
         for name in short
-        if name in evidence.never_met
+        if name in evidence.oversized_resources
         or all(node.allocatable.get(name, 0) < requests.get(name, 0) for node in nodes)
     ]
 
@@ -62,6 +62,6 @@ def needed_resources(pod: Pod, snapshot: Snapshot) -> str:
         resource for pattern, more in _NEEDED if re.search(pattern, text) for resource in more
     ]
     has_claims = any(claim_name(pod, volume) for volume in pod.spec.volumes)
-    if has_claims or unknown.VOLUMES in snapshot.unknown_of(pod):
+    if has_claims or unknown.VOLUMES in snapshot.unknown_fields_of(pod):
         needed += _STORAGE
     return ",".join(dict.fromkeys(("nodes", "pods", *needed)))

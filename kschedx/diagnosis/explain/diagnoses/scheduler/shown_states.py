@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
-from kschedx.base.words import agree, few_names, noun_and_names
+from kschedx.base.words import inflect, join_few_names, noun_and_names
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.reported.recorded import recorded_message
 from kschedx.diagnosis.rows.row import Label, Row
@@ -76,7 +76,7 @@ def gated(evidence: Evidence) -> Iterator[ShownState]:
 
 def untried(evidence: Evidence) -> Iterator[ShownState]:
     """Yield a state if no scheduler has tried the pod."""
-    pod, lacks = evidence.pod, evidence.snapshot.unknown_of(evidence.pod)
+    pod, lacks = evidence.pod, evidence.snapshot.unknown_fields_of(evidence.pod)
     if pod.spec.node_name or pod.status.conditions or not lacks or unknown.CONDITIONS in lacks:
         return
     rows = (
@@ -99,7 +99,7 @@ def unready_nodes(evidence: Evidence) -> Iterator[ShownState]:
         return
     first = nodes[down[0]].node
     origin = Origin.of(first, "status.conditions[Ready]")
-    state = f"{noun_and_names('node', down)} {agree(len(down), 'is', 'are')} not Ready"
+    state = f"{noun_and_names('node', down)} {inflect(len(down), 'is', 'are')} not Ready"
     shown = partial(ShownState, kind=StateKind.NODE_NOT_READY, node=first.name)
     ready = next(condition for condition in first.status.conditions if condition.type == "Ready")
     report = Reported.of_condition(first, ready)
@@ -127,11 +127,11 @@ def selected_nodes(evidence: Evidence) -> Iterator[ShownState]:
     passes = any(rank_of(reason.text, 0, 1) == OWN_NODES for reason in recorded.reasons)
     name, key = nodes[0].name, taints[0][0].key
     if passes or (
-        unknown.TOLERATIONS in evidence.snapshot.unknown_of(pod) and key not in recorded.text
+        unknown.TOLERATIONS in evidence.snapshot.unknown_fields_of(pod) and key not in recorded.text
     ):
         return
     state = "is cordoned" if key == UNSCHEDULABLE.key else f"has the taint {key}"
-    labels = few_names([f"{label}={value}" for label, value in wanted])
+    labels = join_few_names([f"{label}={value}" for label, value in wanted])
     yield ShownState(
         f"node {name} meets its nodeSelector, but {state}",
         (Row(Label.NEEDS, f"a node with {labels}"),),

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterable, Iterator
 from typing import Final, Self
 
-from kschedx.base.words import agree, few_names, join_names, quoted
+from kschedx.base.words import inflect, join_few_names, join_names, quoted
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.scheduler.decision import (
     early_causes,
@@ -13,7 +13,7 @@ from kschedx.diagnosis.explain.diagnoses.scheduler.decision import (
 )
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook
-from kschedx.diagnosis.explain.remark import Remark, ignored_fields_sentence, remark
+from kschedx.diagnosis.explain.remark import Remark, ignored_fields_sentence, make_remark
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.optional import (
@@ -69,7 +69,7 @@ class KindsNotRead(Diagnosis):
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         missing = with_related(cause.kind for cause in evidence.causes.all(SnapshotLacks))
         if resources := ",".join(kind.resource for kind in ALL if kind.name in missing):
-            yield remark(
+            yield make_remark(
                 "kinds-not-read",
                 f"to add what is missing, run kubectl get {resources} -A -o json > FILE, and read "
                 "it with another -f FILE",
@@ -82,7 +82,7 @@ class KindsNotRead(Diagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         named = (cause.what for cause in _lacks(evidence) if cause.is_named)
-        if needed := few_names(list(dict.fromkeys(named))):
+        if needed := join_few_names(list(dict.fromkeys(named))):
             yield Row(Label.UNSURE, f"the answer depends on {needed}, which kschedx has not read")
         yield from recorded_rows(evidence)
 
@@ -184,25 +184,25 @@ class RuleNotReplayed(Diagnosis):
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         attempt = evidence.attempt
         if attempt.unknown_fields and not evidence.pod.terminating:
-            yield remark(
+            yield make_remark(
                 "unknown-fields",
                 ignored_fields_sentence(attempt.scheduler, attempt.unknown_fields),
                 fields=list(attempt.unknown_fields),
             )
 
     def reason(self, evidence: Evidence) -> str:
-        rules = few_names(self.rules)
+        rules = join_few_names(self.rules)
         if evidence.attempt.winners:
             return f"it fits {fitting_nodes(evidence)}, but {rules} may reject it"
-        are = agree(len(self.rules), "is", "are")
+        are = inflect(len(self.rules), "is", "are")
         return f"it was not checked, because {rules} {are} not modelled"
 
     def shared_reason(self, evidence: Evidence) -> str:
-        return f"{few_names(self.rules)} may reject it, which was not checked"
+        return f"{join_few_names(self.rules)} may reject it, which was not checked"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if evidence.attempt.winners:
-            rules = agree(len(self.rules), "that rule", "these rules")
+            rules = inflect(len(self.rules), "that rule", "these rules")
             yield Row(Label.UNSURE, f"kschedx does not replay {rules}")
         yield from event_rows(evidence)
         yield from recorded_rows(evidence)

@@ -4,14 +4,14 @@ from collections.abc import Iterable
 from typing import Final, Self
 
 from kschedx.base.words import (
-    few_names,
+    join_few_names,
 )
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waits_until
+from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waiting_outlook
 from kschedx.diagnosis.explain.gang_wording import (
     CONSEQUENCES,
-    Wording,
+    GangReason,
     no_node_wording,
     wording_of,
 )
@@ -53,15 +53,15 @@ class GangWaits(Diagnosis):
         is_gang = gang is not None and gang.min_member > 1
         return cls(group, rejected[-1].cause.code) if rejected and is_gang else None
 
-    def _wording(self, evidence: Evidence) -> Wording:
+    def _wording(self, evidence: Evidence) -> GangReason:
         if evidence.attempt.prefilter is None:
             wording = no_node_wording(f"pod {evidence.pod.name}", evidence)
             rows = Row(Label.WHY, wording.reason), *wording.rows
-            return Wording(_NO_NODE, rows, wording.outlook)
+            return GangReason(_NO_NODE, rows, wording.outlook)
         cause = _deciding_cause(evidence, self.group)
         if isinstance(cause, queues.OtherMemberFailed):
-            row = Row(Label.WHY, f"Volcano finds no place for {few_names(cause.members)}")
-            return Wording(_NO_NODE, (row,), waits_until("the whole gang fits"))
+            row = Row(Label.WHY, f"Volcano finds no place for {join_few_names(cause.members)}")
+            return GangReason(_NO_NODE, (row,), waiting_outlook("the whole gang fits"))
         batch = evidence.attempt.batch
         gang = batch.groups.get(self.group) if batch else None
         return wording_of(cause, "a pod of its gang", gang.placed if gang else 0)

@@ -4,13 +4,13 @@ from collections.abc import Iterator, Mapping
 from typing import Final, Self, TypeVar
 
 from kschedx.base.record import Record
-from kschedx.base.words import few_names, join_all, noun_and_names
+from kschedx.base.words import join_all, join_few_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.nodes.labels import unmet_labels
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook
-from kschedx.diagnosis.explain.rejections.funnel import NodeGroup, Stage, without_nodes
-from kschedx.diagnosis.explain.rejections.funnel_rows import requirement_words
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, RejectionGroup, without_nodes
+from kschedx.diagnosis.explain.rejections.funnel_rows import describe_requirement
 from kschedx.diagnosis.explain.rejections.node_rows import rejection_rows
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Node
@@ -20,13 +20,13 @@ from kschedx.model.api.selectors import IN
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.cluster.claims import (
     claim_name,
-    class_of,
     is_own_claim,
     parse_terms,
-    reaches,
+    satisfies_volume_affinity,
     storage_bytes,
+    storage_class_name,
 )
-from kschedx.model.cluster.names import domain_word
+from kschedx.model.cluster.names import topology_word
 from kschedx.model.cluster.ownership import workload_kind
 from kschedx.model.ecosystem.storage_drivers import PER_NODE_SUFFIXES
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -109,9 +109,11 @@ def wanted_volume(claim: PersistentVolumeClaim, classless: str = "without a clas
     needs += claim.spec.access_modes
     if claim.spec.volume_mode == "Block":
         needs.append("volumeMode Block")
-    if labels := [requirement_words(failure) for failure in unmet_labels(claim.spec.selector, {})]:
+    if labels := [
+        describe_requirement(failure) for failure in unmet_labels(claim.spec.selector, {})
+    ]:
         needs.append(f"the {noun_and_names('label', labels)}")
-    of_class = f"of class {class_of(claim)}" if class_of(claim) else classless
+    of_class = f"of class {storage_class_name(claim)}" if storage_class_name(claim) else classless
     return f"{of_class}, with {join_all(needs)}" if needs else of_class
 
 
@@ -120,7 +122,7 @@ def volume_needs_row(claim: PersistentVolumeClaim) -> Row:
     return Row(Label.NEEDS, f"a volume {wanted_volume(claim)}")
 
 
-def decisive(evidence: Evidence, *kinds: type[C]) -> dict[str, C]:
+def decisive_volume_problems(evidence: Evidence, *kinds: type[C]) -> dict[str, C]:
     """Return each node's volume problem, if such problems are why the pod is Pending; otherwise {}.
 
     Only problems of the types `kinds` count, such as a missing CSI driver. They are to blame if
@@ -147,11 +149,11 @@ def on_usable_nodes(evidence: Evidence, kind: type[C]) -> dict[str, C]:
     is neither cordoned nor unhealthy.
     """
     left = evidence.left if evidence.pod.spec.volumes else ()
-    groups = [group for group in left if group.stage is not Stage.STATE]
+    groups = [group for group in left if group.stage is not FunnelStage.STATE]
     return evidence.funnel.common_causes(kind, groups) if groups else {}
 
 
-def other_groups(evidence: Evidence, excluded: Mapping[str, Cause]) -> list[NodeGroup]:
+def other_groups(evidence: Evidence, excluded: Mapping[str, Cause]) -> list[RejectionGroup]:
     """Return the nodes that reject the pod, except those in `excluded`, grouped by main cause."""
     return without_nodes(evidence.funnel.groups, excluded)
 
@@ -162,7 +164,7 @@ def other_node_rows(evidence: Evidence, excluded: Mapping[str, Cause]) -> Iterat
     return rejection_rows(nodes - evidence.funnel.foreign or nodes, evidence)
 
 
-class Place(Record):
+class VolumeLocation(Record):
     """The location of a volume, such as a zone: the most specific rule of its node affinity."""
 
     key: str = ""
@@ -188,14 +190,14 @@ class Place(Record):
 
     @property
     def is_zone(self) -> bool:
-        return domain_word(self.key) in ("zone", "region") and "/" in self.key
+        return topology_word(self.key) in ("zone", "region") and "/" in self.key
 
     def __str__(self) -> str:
-        names = few_names(self.values, "or")
+        names = join_few_names(self.values, "or")
         if self.is_local:
             return f"on {names}"
         if self.is_zone:
-            return f"in {domain_word(self.key)} {names}"
+            return f"in {topology_word(self.key)} {names}"
         return f"on nodes with {self.key}={names}" if self.key else "on certain nodes"
 
 
@@ -206,11 +208,11 @@ def _names_a_node(key: str, snapshot: Snapshot) -> bool:
 
 def out_of_reach(evidence: Evidence) -> dict[str, VolumeOutOfReach | VolumeInOtherZone]:
     """Map each node that cannot reach a bound volume to the reason, such as another zone."""
-    found = decisive(evidence, VolumeOutOfReach, VolumeInOtherZone)
+    found = decisive_volume_problems(evidence, VolumeOutOfReach, VolumeInOtherZone)
     return {n: c for n, c in found.items() if isinstance(c, VolumeOutOfReach | VolumeInOtherZone)}
 
 
-def place_row(place: Place, claim: str, evidence: Evidence) -> Row:
+def place_row(place: VolumeLocation, claim: str, evidence: Evidence) -> Row:
     """Return the row that says where a claim's volume makes the pod run."""
     return Row(Label.NEEDS, f"to run {place}, for claim {evidence.name(claim)}")
 
@@ -224,7 +226,7 @@ def unreachable_volume(evidence: Evidence) -> VolumeOutOfReach | VolumeInOtherZo
         terms = parse_terms(cause.terms)
         rejecting = {n for n, c in causes.on_nodes(VolumeOutOfReach) if c.volume == cause.volume}
         untried = (node for name, node in nodes.items() if name not in causes.by_node)
-        reaching = (reaches(terms, node.labels) for node in untried)
+        reaching = (satisfies_volume_affinity(terms, node.labels) for node in untried)
         if len(rejecting) == len(causes.by_node) and not any(reaching):
             return cause
     zoned = causes.on_nodes(VolumeInOtherZone)

@@ -4,12 +4,12 @@ from collections.abc import Iterator
 from typing import Final, Self
 
 from kschedx.base.similar import nearest_first
-from kschedx.base.words import agree, few_names, join_names
+from kschedx.base.words import inflect, join_few_names, join_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.storage.claims import (
     ClaimDiagnosis,
     claims_of,
-    decisive,
+    decisive_volume_problems,
     next_obstacle_rows,
     other_groups,
     other_node_rows,
@@ -30,18 +30,18 @@ from kschedx.diagnosis.explain.forecasts.outlook import (
     Outlook,
     controller_need,
     default_outlook,
-    waits_until,
+    waiting_outlook,
 )
-from kschedx.diagnosis.explain.rejections.funnel import Stage
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage
 from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted
-from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.storage import (
     PersistentVolume,
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.model.cluster.claims import class_of, volume_class
+from kschedx.model.cluster.claims import storage_class_name, volume_class
 from kschedx.model.cluster.clock import format_roughly
 from kschedx.model.cluster.needs import Need
 from kschedx.model.cluster.storage_classes import (
@@ -66,7 +66,9 @@ class ClassDiagnosis(ClaimDiagnosis):
     def class_rows(self, snapshot: Snapshot, wanted: str = "") -> Iterator[Row]:
         """Yield the classes that exist, the nearest to `wanted` first, and why none works."""
         names = nearest_first(wanted, snapshot.all(StorageClass))
-        classes = f"{agree(len(names), 'only StorageClass', 'StorageClasses')} {join_names(names)}"
+        classes = (
+            f"{inflect(len(names), 'only StorageClass', 'StorageClasses')} {join_names(names)}"
+        )
         yield Row(Label.FOUND, classes if names else "no StorageClass at all")
         if absent := self.without_driver(snapshot):
             driver = driver_of(absent, snapshot)
@@ -113,7 +115,7 @@ class NoDefaultClass(ClassDiagnosis):
                 defaults = sorted(item.name for item in classes if item.is_default)
                 names = join_names(defaults)
                 default = f"the default is {names}" if defaults else "none is the default"
-                yield remark(
+                yield make_remark(
                     "default-class",
                     f"{list_classes(snapshot)}; {default}",
                     snapshot.get(PersistentVolumeClaim, cause.claim),
@@ -148,7 +150,7 @@ class NoDefaultClass(ClassDiagnosis):
             yield controller_need(evidence, self.item(evidence), default)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return waits_until("Kubernetes assigns the class") if self.default_class else STAYS
+        return waiting_outlook("Kubernetes assigns the class") if self.default_class else STAYS
 
 
 class ClassMissing(ClassDiagnosis):
@@ -168,7 +170,7 @@ class ClassMissing(ClassDiagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         snapshot = evidence.snapshot
         for claim in unbound_claims(evidence):
-            name = class_of(claim)
+            name = storage_class_name(claim)
             if not name or claim.spec.volume_name or snapshot.get(StorageClass, name) is not None:
                 continue
             # Volumes that are created by hand need only the name of a class, not the object.
@@ -189,7 +191,7 @@ class ClassMissing(ClassDiagnosis):
                         'hence "immediate" in its '
                         "message"
                     )
-                yield remark(
+                yield make_remark(
                     "class-unknown",
                     message,
                     snapshot.get(PersistentVolumeClaim, cause.claim),
@@ -236,21 +238,21 @@ class ClassTopology(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        for cause in decisive(evidence, TopologyNotAllowed).values():
+        for cause in decisive_volume_problems(evidence, TopologyNotAllowed).values():
             return cls(cause.claim, cause.storage_class, cause.wanted)
         return None
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        allowed = few_names(self.allowed, "or") or "of no node"
+        allowed = join_few_names(self.allowed, "or") or "of no node"
         yield Row(Label.NEEDS, f"a new volume for claim {evidence.name(self.claim)}")
         yield Row(Label.FOUND, f"the class has the allowedTopologies {allowed}")
-        excluded = decisive(evidence, TopologyNotAllowed)
+        excluded = decisive_volume_problems(evidence, TopologyNotAllowed)
         if labels := sorted({label for cause in excluded.values() for label in cause.has}):
             nodes, have = (
                 named_or_counted([*excluded], evidence),
-                agree(len(excluded), "has", "have"),
+                inflect(len(excluded), "has", "have"),
             )
-            yield Row(Label.NODES, f"{nodes} {have} {few_names(labels, 'or')}")
+            yield Row(Label.NODES, f"{nodes} {have} {join_few_names(labels, 'or')}")
         yield from other_node_rows(evidence, excluded)
 
 
@@ -276,10 +278,10 @@ class NoMatchingVolume(ClassDiagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         snapshot = evidence.snapshot
         for claim in unbound_claims(evidence):
-            storage_class = snapshot.get(StorageClass, class_of(claim))
+            storage_class = snapshot.get(StorageClass, storage_class_name(claim))
             if claim.spec.volume_name or storage_class is None or is_static(storage_class):
-                return cls(key_of(claim), usable_classes(snapshot), class_of(claim))
-        if causes := decisive(evidence, NoVolumeToBind):
+                return cls(key_of(claim), usable_classes(snapshot), storage_class_name(claim))
+        if causes := decisive_volume_problems(evidence, NoVolumeToBind):
             cause = next(iter(causes.values()))
             others = len(evidence.causes.by_node) - len(causes)
             return cls(cause.claim, usable_classes(snapshot), cause.storage_class, others)
@@ -290,7 +292,7 @@ class NoMatchingVolume(ClassDiagnosis):
         for key in dict.fromkeys(cause.claim for cause in evidence.causes.all(NoVolumeToBind)):
             claim = evidence.snapshot.all(PersistentVolumeClaim)[key]
             for volume, found in nearest_volumes(claim, evidence.snapshot)[:_MAX_VOLUMES]:
-                yield remark(
+                yield make_remark(
                     "nearest-volume",
                     f"PersistentVolume {volume.name} {join_names([text for text, _ in found])}",
                     volume,
@@ -314,7 +316,7 @@ class NoMatchingVolume(ClassDiagnosis):
             labels = labels_to_add(claim, volume)
             if labels and not free_volume(claim, evidence.snapshot):
                 return (
-                    f"volume {volume.name} lacks {agree(len(labels), 'a label', 'labels')} "
+                    f"volume {volume.name} lacks {inflect(len(labels), 'a label', 'labels')} "
                     "that its claim selects"
                 )
         return f"no PersistentVolume is available for its claim {self.name}"
@@ -322,8 +324,8 @@ class NoMatchingVolume(ClassDiagnosis):
     def shared_reason(self, evidence: Evidence) -> str:
         of_class = f"of class {self.storage_class}" if self.storage_class else "without a class"
         if self.nodes_with_volume:
-            groups = other_groups(evidence, decisive(evidence, NoVolumeToBind))
-            is_full = all(group.stage is Stage.CAPACITY for group in groups)
+            groups = other_groups(evidence, decisive_volume_problems(evidence, NoVolumeToBind))
+            is_full = all(group.stage is FunnelStage.CAPACITY for group in groups)
             why = "are too full" if is_full else "cannot take it"
             return f"the nodes with a free volume {of_class} {why}"
         if default := default_turned_off(self.item(evidence), evidence.snapshot):
@@ -356,7 +358,7 @@ class NoMatchingVolume(ClassDiagnosis):
     def outlook(self, evidence: Evidence) -> Outlook | None:
         if self.binds_soon(evidence):
             is_late = any(need.overdue for need in self.needs(evidence))
-            return None if is_late else waits_until("Kubernetes binds the claim to that volume")
+            return None if is_late else waiting_outlook("Kubernetes binds the claim to that volume")
         if self.nodes_with_volume:
             return default_outlook(evidence)
         return STAYS if evidence.snapshot.read(PersistentVolume) else None
@@ -380,7 +382,7 @@ class NoMatchingVolume(ClassDiagnosis):
     def _existing_volume_rows(self, evidence: Evidence) -> Iterator[Row]:
         claim, snapshot = self.item(evidence), evidence.snapshot
         if self.nodes_with_volume:
-            without = decisive(evidence, NoVolumeToBind)
+            without = decisive_volume_problems(evidence, NoVolumeToBind)
             nodes = [node for node in evidence.causes.by_node if node not in without]
             yield Row(Label.FOUND, f"such a volume only on {named_or_counted(nodes, evidence)}")
             yield from other_node_rows(evidence, without)

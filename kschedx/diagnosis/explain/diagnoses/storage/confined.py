@@ -4,10 +4,10 @@ from collections.abc import Iterator, Sequence, Set
 from typing import Final, Self
 
 from kschedx.base.record import replace
-from kschedx.base.words import agree, all_nodes, join_names, noun_and_names
+from kschedx.base.words import format_all_nodes, inflect, join_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.storage.claims import (
-    Place,
+    VolumeLocation,
     other_groups,
     out_of_reach,
     place_row,
@@ -15,10 +15,10 @@ from kschedx.diagnosis.explain.diagnoses.storage.claims import (
 from kschedx.diagnosis.explain.diagnoses.storage.limits import attachments_row
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.rejections.blockers import is_cordon_taint
-from kschedx.diagnosis.explain.rejections.funnel import NodeGroup, Stage, only_nodes
-from kschedx.diagnosis.explain.rejections.funnel_rows import cordon_clause, obstacle
+from kschedx.diagnosis.explain.rejections.funnel import FunnelStage, RejectionGroup, only_nodes
+from kschedx.diagnosis.explain.rejections.funnel_rows import cordon_clause, describe_obstacle
 from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted, rejection_rows
-from kschedx.diagnosis.explain.remark import NAMED_OBJECTS, Remark, remark
+from kschedx.diagnosis.explain.remark import NAMED_OBJECTS, Remark, make_remark
 from kschedx.diagnosis.explain.resources.rows import requested, room_rows
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Label, Row
@@ -30,7 +30,7 @@ from kschedx.model.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.model.cluster.claims import class_of
+from kschedx.model.cluster.claims import storage_class_name
 from kschedx.model.cluster.storage_classes import is_static
 from kschedx.model.cluster.unused_claims import is_unused
 from kschedx.model.ecosystem.taints import NOT_READY, UNREACHABLE
@@ -71,7 +71,7 @@ class VolumeInZone(Diagnosis):
         if not excluded or not count or evidence.attempt.narrowed_to is not None:
             return None
         causes = {cause.volume: cause for cause in excluded.values()}.values()
-        places = [(Place.of(cause, evidence.snapshot), cause) for cause in causes]
+        places = [(VolumeLocation.of(cause, evidence.snapshot), cause) for cause in causes]
         place, cause = min(places, key=lambda pair: not pair[0].is_local)
         return cls(cause.claim, cause.volume, place.key, place.values, place.is_local, count)
 
@@ -92,7 +92,7 @@ class VolumeInZone(Diagnosis):
             )
             others = [c for name in accessible for c in by_node[name] if not is_cordon_taint(c)]
             if excluded and not set(allowed) & set(accessible):
-                yield remark(
+                yield make_remark(
                     "no-common-node",
                     f"the pod's own rules allow {join_names(allowed) or 'no node'}, "
                     f"but the volume of claim {cause.claim} is only accessible from "
@@ -106,9 +106,9 @@ class VolumeInZone(Diagnosis):
                     allowed_by_volume_count=len(accessible),
                 )
             elif any(not isinstance(other, VolumeOutOfReach) for other in others):
-                reject = agree(len(accessible), "rejects", "reject")
+                reject = inflect(len(accessible), "rejects", "reject")
                 subjects = join_names(sorted({other.subject() for other in others}))
-                yield remark(
+                yield make_remark(
                     "volume-place-closed",
                     f"the volume of claim {cause.claim} is accessible from "
                     f"{join_names(accessible)}, which {reject} the pod: {subjects}",
@@ -122,22 +122,23 @@ class VolumeInZone(Diagnosis):
             yield from immediate_class(cause.claim, evidence.snapshot)
 
     @property
-    def place(self) -> Place:
+    def place(self) -> VolumeLocation:
         """The location of the volume, such as a zone or a node."""
-        return Place(self.label, self.values, self.local)
+        return VolumeLocation(self.label, self.values, self.local)
 
     def reason(self, evidence: Evidence) -> str:
         groups = _groups_there(evidence)
         if len(named := _named_in_reason(groups, evidence)) > 1:
             clauses = (
-                f"{named_or_counted(g.nodes, evidence)} {obstacle([g], evidence)}" for g in named
+                f"{named_or_counted(g.nodes, evidence)} {describe_obstacle([g], evidence)}"
+                for g in named
             )
             return f"its volume is {self.place}, where {' and '.join(clauses)}"
         if not self.local and (pools := _pools_without_node_there(evidence)):
-            have = agree(len(pools), "has", "have")
+            have = inflect(len(pools), "has", "have")
             names = noun_and_names("pool", pools)
             return f"its volume is {self.place}, where {names} {have} no node"
-        if not obstacle(groups, evidence) and (cordons := self._with_cordons(evidence)):
+        if not describe_obstacle(groups, evidence) and (cordons := self._with_cordons(evidence)):
             return cordons
         return f"its volume is {self.place}, and {self._why_rejected(groups, evidence)}"
 
@@ -149,13 +150,13 @@ class VolumeInZone(Diagnosis):
         cordons = cordon_clause(evidence.causes.by_node.keys() - out_of_reach(evidence), evidence)
         return cordons and f"its volume is {self.place}, where {cordons}"
 
-    def _why_rejected(self, groups: Sequence[NodeGroup], evidence: Evidence) -> str:
+    def _why_rejected(self, groups: Sequence[RejectionGroup], evidence: Evidence) -> str:
         """Return one clause about all nodes that count at the volume's place."""
         count, which = sum(len(group.nodes) for group in groups), "there"
         if count < self.node_count:
-            pools = evidence.target_pools.name(evidence.funnel.left_nodes)
+            pools = evidence.target_pools.describe_nodes(evidence.funnel.remaining_nodes)
             which = f"of {pools} there" if pools else "there that it may use"
-        why, cause = obstacle(groups, evidence), groups[0].cause
+        why, cause = describe_obstacle(groups, evidence), groups[0].cause
         if why and isinstance(cause, NodeAffinityMismatch) and len(groups) == 1:
             if pools := _pools_elsewhere(evidence):
                 return f"no node of {pools} is there"
@@ -166,9 +167,9 @@ class VolumeInZone(Diagnosis):
         if why and count > 1 and isinstance(cause, NodeAffinityMismatch):
             return f"no node {which} has the labels that it requires"
         if why and isinstance(cause, PodToBeApartFrom):
-            return f"its anti-affinity rules out {all_nodes(count)} {which}"
+            return f"its anti-affinity rules out {format_all_nodes(count)} {which}"
         if why:
-            return f"{all_nodes(count)} {which} {why}"
+            return f"{format_all_nodes(count)} {which} {why}"
         nodes = {1: f"the only node {which} cannot", 2: f"neither node {which} can"}
         return f"{nodes.get(count, f'none of the {count} nodes {which} can')} take it"
 
@@ -191,13 +192,17 @@ class VolumeInZone(Diagnosis):
     def immediate_class(self, evidence: Evidence) -> str:
         """Return the claim's StorageClass if Immediate binding has misplaced the volume."""
         claim = evidence.snapshot.all(PersistentVolumeClaim)[self.claim]
-        found = evidence.snapshot.get(StorageClass, class_of(claim))
+        found = evidence.snapshot.get(StorageClass, storage_class_name(claim))
         if not found or is_static(found) or found.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER:
             return ""
         if is_unused(claim, evidence.pod, evidence.cluster):
             return found.name
         stages = {group.stage for group in other_groups(evidence, out_of_reach(evidence))}
-        return found.name if self.local and not stages & {Stage.STATE, Stage.CAPACITY} else ""
+        return (
+            found.name
+            if self.local and not stages & {FunnelStage.STATE, FunnelStage.CAPACITY}
+            else ""
+        )
 
     def _room_rows(self, there: Set[str], evidence: Evidence) -> Iterator[Row]:
         """Yield the request and the room `there`, with its users if one node decides."""
@@ -239,14 +244,14 @@ def _pools_elsewhere(evidence: Evidence) -> str:
     pools = evidence.target_pools.all_pools.containing(selected)
     excluded = out_of_reach(evidence)
     if all(node in excluded for pool in pools for node in pool.nodes):
-        return evidence.target_pools.name(selected)
+        return evidence.target_pools.describe_nodes(selected)
     return ""
 
 
-def _groups_there(evidence: Evidence) -> list[NodeGroup]:
+def _groups_there(evidence: Evidence) -> list[RejectionGroup]:
     """Return the nodes that reach the volume, by cause, without those that cannot matter."""
     funnel, there = evidence.funnel, evidence.causes.by_node.keys() - out_of_reach(evidence)
-    ignored = (funnel.foreign | funnel.unavailable).difference(funnel.left_nodes)
+    ignored = (funnel.foreign | funnel.unavailable).difference(funnel.remaining_nodes)
     return only_nodes(funnel.groups, there - ignored or there)
 
 
@@ -265,12 +270,14 @@ def _pools_without_node_there(evidence: Evidence) -> list[str]:
     return [pool.name for pool in pools]
 
 
-def _named_in_reason(groups: Sequence[NodeGroup], evidence: Evidence) -> Sequence[NodeGroup]:
+def _named_in_reason(
+    groups: Sequence[RejectionGroup], evidence: Evidence
+) -> Sequence[RejectionGroup]:
     """Return the groups if they are few, and a short clause has all there is to say of each."""
     has_details = any(
-        group.stage is Stage.TAINTS
+        group.stage is FunnelStage.TAINTS
         or isinstance(group.cause, NodeAffinityMismatch | PodToBeApartFrom)
-        or not obstacle([group], evidence)
+        or not describe_obstacle([group], evidence)
         for group in groups
     )
     return () if has_details or len(groups) > _MAX_GROUPS else groups
@@ -279,9 +286,11 @@ def _named_in_reason(groups: Sequence[NodeGroup], evidence: Evidence) -> Sequenc
 def immediate_class(key: str, snapshot: Snapshot) -> Iterator[Remark]:
     """Yield a remark if the claim's StorageClass binds immediately, regardless of the pod."""
     claim = snapshot.get(PersistentVolumeClaim, key)
-    storage_class = snapshot.get(StorageClass, class_of(claim)) if claim is not None else None
+    storage_class = (
+        snapshot.get(StorageClass, storage_class_name(claim)) if claim is not None else None
+    )
     if storage_class is not None and storage_class.volume_binding_mode in (None, IMMEDIATE):
-        yield remark(
+        yield make_remark(
             "class-binds-at-once",
             f"StorageClass {storage_class.name} binds claims before the pod has a node; only "
             "WaitForFirstConsumer considers where the pod may run, and only for new claims, whose "
@@ -333,10 +342,10 @@ class VolumeOnNode(VolumeInZone):
         [group] = other_groups(evidence, out_of_reach(evidence))
         return (
             f"its volume is on {group.nodes[0]}, "
-            f"which {obstacle([group], evidence) or 'cannot take it'}"
+            f"which {describe_obstacle([group], evidence) or 'cannot take it'}"
         )
 
 
-def is_down(group: NodeGroup) -> bool:
+def is_down(group: RejectionGroup) -> bool:
     """Return whether the nodes reject the pod because they are down."""
     return isinstance(group.cause, UntoleratedTaint) and group.cause.key in _DOWN

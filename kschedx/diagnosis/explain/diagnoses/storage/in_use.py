@@ -13,9 +13,9 @@ from kschedx.diagnosis.explain.diagnoses.storage.claims import (
     on_usable_nodes,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waits_until
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.explain.rejections.node_rows import rejection_rows
-from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
@@ -63,7 +63,7 @@ class VolumeElsewhere(ClaimDiagnosis):
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         if (volume := _on_all_winners(evidence)) is not None:
-            yield remark(
+            yield make_remark(
                 "volume-in-use-on-another-node",
                 (
                     "the scheduler ignores where volumes are attached, "
@@ -114,9 +114,9 @@ class VolumeElsewhere(ClaimDiagnosis):
         if self.node_is_down(evidence) or self.unchecked_driver:
             return None
         if self.leaving(evidence):
-            return waits_until("the volume is detached")
+            return waiting_outlook("the volume is detached")
         if self.relation(evidence) is Relation.UNRELATED:
-            return waits_until(f"no pod on {self.node} uses the volume")
+            return waiting_outlook(f"no pod on {self.node} uses the volume")
         return STAYS
 
     def pods(self, evidence: Evidence) -> list[Pod]:

@@ -3,23 +3,23 @@
 from collections.abc import Iterable, Iterator
 from typing import Self
 
-from kschedx.base.words import agree, few_names, format_count, join_names
+from kschedx.base.words import format_count, inflect, join_few_names, join_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.diagnoses.storage.claims import (
     ClaimDiagnosis,
-    Place,
-    decisive,
+    VolumeLocation,
+    decisive_volume_problems,
     on_usable_nodes,
     other_node_rows,
     out_of_reach,
     volume_needs_row,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waits_until
+from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waiting_outlook
 from kschedx.diagnosis.explain.rejections.node_rows import named_or_counted
-from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.api.quantity import STORAGE, show_each
+from kschedx.model.api.quantity import STORAGE, format_amounts
 from kschedx.model.api.storage import CSINode, PersistentVolumeClaim, StorageClass
 from kschedx.model.cluster.claims import bound_volumes
 from kschedx.model.cluster.needs import Need, NeedKind
@@ -43,7 +43,7 @@ class CapacityNotPublished(ClaimDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        causes = list(decisive(evidence, StorageExhausted).values())
+        causes = list(decisive_volume_problems(evidence, StorageExhausted).values())
         if not causes or any(cause.capacities for cause in causes):
             return None
         is_everywhere = len(causes) >= len(evidence.causes.by_node)
@@ -53,18 +53,20 @@ class CapacityNotPublished(ClaimDiagnosis):
         return cls(causes[0].claim, storage_class.name, storage_class.provisioner)
 
     def reason(self, evidence: Evidence) -> str:
-        is_everywhere = len(decisive(evidence, StorageExhausted)) == len(evidence.cluster.nodes)
+        is_everywhere = len(decisive_volume_problems(evidence, StorageExhausted)) == len(
+            evidence.cluster.nodes
+        )
         nodes = "any node" if is_everywhere else "its nodes"
         return f"its storage driver {self.driver} publishes no CSIStorageCapacity for {nodes}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        nodes = named_or_counted([*decisive(evidence, StorageExhausted)], evidence)
+        nodes = named_or_counted([*decisive_volume_problems(evidence, StorageExhausted)], evidence)
         yield volume_needs_row(self.item(evidence))
         yield Row(Label.FOUND, f"no figure for {nodes}, so the scheduler assumes no free storage")
         yield Row(Label.FOUND, "storageCapacity: true in the CSIDriver", is_detail=True)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return waits_until("the driver publishes its capacity")
+        return waiting_outlook("the driver publishes its capacity")
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         yield Need(NeedKind.VOLUME, self.driver)
@@ -86,24 +88,24 @@ class DriverNotOnNode(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        for cause in decisive(evidence, DriverNotInstalled).values():
+        for cause in decisive_volume_problems(evidence, DriverNotInstalled).values():
             return cls(cause.drivers)
         return None
 
     def reason(self, evidence: Evidence) -> str:
-        return f"no node that could take it has the storage driver {few_names(self.drivers)}"
+        return f"no node that could take it has the storage driver {join_few_names(self.drivers)}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        excluded = decisive(evidence, DriverNotInstalled)
+        excluded = decisive_volume_problems(evidence, DriverNotInstalled)
         nodes = named_or_counted([*excluded], evidence)
         yield Row(Label.FOUND, f"the driver has not registered on {nodes}")
         yield from other_node_rows(evidence, excluded)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return waits_until("the driver has registered on such a node")
+        return waiting_outlook("the driver has registered on such a node")
 
     def needs(self, evidence: Evidence) -> Iterable[Need]:
-        nodes = tuple(decisive(evidence, DriverNotInstalled))
+        nodes = tuple(decisive_volume_problems(evidence, DriverNotInstalled))
         return (Need(NeedKind.MOUNT, driver, nodes) for driver in self.drivers)
 
 
@@ -149,7 +151,7 @@ class StorageFull(Diagnosis):
                     f"the driver of StorageClass {cause.storage_class} enables storageCapacity but "
                     "publishes no CSIStorageCapacity for the node: the disk is not necessarily full"
                 )
-            yield remark(
+            yield make_remark(
                 code,
                 message,
                 evidence.snapshot.get(StorageClass, cause.storage_class),
@@ -162,11 +164,13 @@ class StorageFull(Diagnosis):
             )
 
     def reason(self, evidence: Evidence) -> str:
-        nodes = f"no node{evidence.scope}" if len(evidence.left) == 1 else "no available node"
+        nodes = (
+            f"no node{evidence.node_scope_text}" if len(evidence.left) == 1 else "no available node"
+        )
         return f"{nodes} has enough free storage for its claim {evidence.name(self.claim)}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        wanted, largest = show_each(STORAGE, self.wanted_bytes, self.largest_bytes)
+        wanted, largest = format_amounts(STORAGE, self.wanted_bytes, self.largest_bytes)
         yield Row(Label.NEEDS, f"{wanted} of class {self.storage_class}")
         free = (
             f"at most {largest} for one volume, on {self.node}" if self.largest_bytes else "nothing"
@@ -222,7 +226,7 @@ class VolumeLimit(Diagnosis):
         for driver in dict.fromkeys(csi.driver for csi in sources if csi is not None):
             nodes = [name for name in winners if (driver, name) not in registered]
             if nodes and is_registered(driver, snapshot):
-                yield remark(
+                yield make_remark(
                     "driver-not-registered",
                     f"driver {driver} is not registered on {join_names(nodes)} (CSINode), "
                     "so the scheduler knows no volume limit there; "
@@ -238,10 +242,12 @@ class VolumeLimit(Diagnosis):
                 f"it needs {format_count(self.needed, 'volume')} of {self.driver}, "
                 "more than a node can attach"
             )
-        nodes = f"no node{evidence.scope}" if len(evidence.left) == 1 else "no available node"
+        nodes = (
+            f"no node{evidence.node_scope_text}" if len(evidence.left) == 1 else "no available node"
+        )
         return (
             f"{nodes} can attach "
-            f"{agree(self.needed, 'another volume', f'{self.needed} more volumes')} "
+            f"{inflect(self.needed, 'another volume', f'{self.needed} more volumes')} "
             f"within the limit of {self.driver}"
         )
 
@@ -252,7 +258,7 @@ class VolumeLimit(Diagnosis):
             )
             return
         elsewhere = out_of_reach(evidence).values()
-        place = next((f" {Place.of(cause, evidence.snapshot)}" for cause in elsewhere), "")
+        place = next((f" {VolumeLocation.of(cause, evidence.snapshot)}" for cause in elsewhere), "")
         yield Row(Label.NEEDS, f"{format_count(self.needed, 'attached volume')}{place}")
         yield attachments_row(self.node, self.attached, self.limit)
         if self.unused:
@@ -261,5 +267,5 @@ class VolumeLimit(Diagnosis):
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         if self.unused and self.attached - self.unused + self.needed <= self.limit:
-            return waits_until("an unused volume is detached")
+            return waiting_outlook("an unused volume is detached")
         return super().outlook(evidence)

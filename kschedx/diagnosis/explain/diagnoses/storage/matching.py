@@ -4,16 +4,16 @@ from collections.abc import Iterator
 from operator import itemgetter
 from typing import Any
 
-from kschedx.base.similar import meant_name
-from kschedx.base.words import few_names, join_names
+from kschedx.base.similar import likely_intended_name
+from kschedx.base.words import join_few_names, join_names
 from kschedx.diagnosis.explain.diagnoses.nodes.labels import correction_of, unmet_labels
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.rejections.funnel_rows import requirement_words
+from kschedx.diagnosis.explain.rejections.funnel_rows import describe_requirement
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.api.quantity import STORAGE, show_each
+from kschedx.model.api.quantity import STORAGE, format_amounts
 from kschedx.model.api.selectors import IN, parse
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
-from kschedx.model.cluster.claims import class_of, storage_bytes, volume_class
+from kschedx.model.cluster.claims import storage_bytes, storage_class_name, volume_class
 from kschedx.model.cluster.names import relative_name
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.engine.causes.placement import FailedRequirement
@@ -33,7 +33,10 @@ def nearest_volumes(
     """
     ranked = []
     for volume in snapshot.all(PersistentVolume).values():
-        found, foreign = list(differences(claim, volume)), volume_class(volume) != class_of(claim)
+        found, foreign = (
+            list(differences(claim, volume)),
+            volume_class(volume) != storage_class_name(claim),
+        )
         is_released = volume.status.phase == "Released"
         if found and (not foreign or len(found) == 1 + is_released):
             count = len(found) + len(unmet_labels(claim.spec.selector, volume.labels)[1:])
@@ -62,7 +65,7 @@ def labels_to_add(claim: PersistentVolumeClaim, volume: PersistentVolume) -> tup
     unmet = unmet_labels(claim.spec.selector, volume.labels)
     is_open = all(
         failure.operator == IN
-        and (failure.found is None or meant_name(failure.found, failure.values[:1]))
+        and (failure.found is None or likely_intended_name(failure.found, failure.values[:1]))
         for failure in unmet
     )
     alone = is_open and len(list(differences(claim, volume))) == 1
@@ -88,17 +91,19 @@ def differences(claim: PersistentVolumeClaim, volume: PersistentVolume) -> Itera
         yield f"lacks access mode {join_names(modes)}", {"missing_access_modes": modes}
     size, need = storage_bytes(volume.spec.capacity), storage_bytes(claim.spec.resources.requests)
     if size < need:
-        has, needs = show_each(STORAGE, size, need)
+        has, needs = format_amounts(STORAGE, size, need)
         sizes = {"capacity_bytes": size, "wanted_bytes": need}
         yield f"has {has}, but the claim needs {needs}", sizes
     if holder is None and phase not in ("", "Available"):
         yield f"is {phase}", {"phase": phase}
     if unmet := unmet_labels(claim.spec.selector, volume.labels):
-        wanted = few_names([requirement_words(failure) for failure in unmet])
-        has = few_names(list(dict.fromkeys(_nearest_label(failure, volume) for failure in unmet)))
+        wanted = join_few_names([describe_requirement(failure) for failure in unmet])
+        has = join_few_names(
+            list(dict.fromkeys(_nearest_label(failure, volume) for failure in unmet))
+        )
         text = f"has {has}, but the claim selects {wanted}"
         yield text, {"selector": str(parse(claim.spec.selector))}
-    if (name := volume_class(volume)) != class_of(claim):
+    if (name := volume_class(volume)) != storage_class_name(claim):
         yield f"has the class {name}" if name else "has no class", {"storage_class": name}
 
 

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final, Self
 
 from kschedx.base.record import Record
-from kschedx.base.similar import meant_name, nearest_first
+from kschedx.base.similar import likely_intended_name, nearest_first
 from kschedx.base.words import noun_and_names
 from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import label_values
 from kschedx.diagnosis.explain.diagnoses.scheduler.decision import recorded_origin
@@ -17,9 +17,9 @@ from kschedx.diagnosis.explain.diagnoses.storage.claims import (
     volume_needs_row,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waits_until
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.explain.leads.certainty import Certainty
-from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.explain.situation import Situation
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
@@ -34,7 +34,7 @@ from kschedx.model.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.model.cluster.claims import MatchFinder, class_of
+from kschedx.model.cluster.claims import MatchFinder, storage_class_name
 from kschedx.model.cluster.events import Reported, latest_event
 from kschedx.model.cluster.needs import Need, NeedKind
 from kschedx.model.cluster.placement import BETA_ZONE, ZONE
@@ -88,7 +88,7 @@ def awaited_claims(evidence: Evidence) -> Iterator[AwaitedClaim]:
         return
     immediate = unbound_claims(evidence)
     for _, claim in claims_of(evidence.pod, snapshot):
-        storage_class = snapshot.get(StorageClass, class_of(claim))
+        storage_class = snapshot.get(StorageClass, storage_class_name(claim))
         if claim.spec.volume_name or storage_class is None or is_static(storage_class):
             continue
         driver = driver_of(storage_class, snapshot)
@@ -151,7 +151,7 @@ class ProvisioningFailed(ClaimDiagnosis):
         for claim in claims:
             gave_up = f'provisioning failed for PVC "{claim.name}"' in recorded
             if not claim.spec.volume_name and (gave_up or provisioning_failure(claim, evidence)):
-                storage_class = snapshot.get(StorageClass, class_of(claim))
+                storage_class = snapshot.get(StorageClass, storage_class_name(claim))
                 driver = driver_of(storage_class, snapshot) if storage_class else ""
                 return cls(key_of(claim), driver)
         return None
@@ -211,7 +211,7 @@ def provisioning_failure(claim: PersistentVolumeClaim, evidence: Evidence) -> Re
     """Return the event on the claim's last provisioning failure; None if it is outdated."""
     snapshot = evidence.snapshot
     event = latest_event(snapshot, claim, "ProvisioningFailed", "ProvisioningSucceeded")
-    if event is None and not class_of(claim):
+    if event is None and not storage_class_name(claim):
         event = latest_event(snapshot, claim, "FailedBinding")
     if event is None or event.reason == "ProvisioningSucceeded":
         return None
@@ -247,10 +247,10 @@ class ProvisionerAbsent(ClaimDiagnosis):
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         snapshot = evidence.snapshot
         for key, claim in claims_of(evidence.pod, snapshot):
-            storage_class = snapshot.get(StorageClass, class_of(claim))
+            storage_class = snapshot.get(StorageClass, storage_class_name(claim))
             if not claim.spec.volume_name and storage_class and is_absent(storage_class, snapshot):
                 driver = driver_of(storage_class, snapshot)
-                yield remark(
+                yield make_remark(
                     "provisioner-not-registered",
                     (
                         f"no CSINode lists {driver}, "
@@ -272,7 +272,7 @@ class ProvisionerAbsent(ClaimDiagnosis):
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         may_start = is_installed(self.driver, evidence) and not self.meant_provisioner(evidence)
-        return waits_until("the driver runs") if may_start else STAYS
+        return waiting_outlook("the driver runs") if may_start else STAYS
 
     def needs(self, evidence: Evidence) -> Iterable[Need]:
         if self.meant_provisioner(evidence):
@@ -294,9 +294,9 @@ def _meant_provisioner(storage_class: str, snapshot: Snapshot) -> str:
     if name in known or name in MIGRATED or snapshot.get(CSIDriver, name) is not None:
         return ""
     # The first word is a product of its own: efs.csi.aws.com is not ebs.csi.aws.com.
-    meant = meant_name(name, known)
+    meant = likely_intended_name(name, known)
     ours, theirs = name.partition(".")[0], meant.partition(".")[0]
-    return meant if ours == theirs or meant_name(ours, [theirs]) else ""
+    return meant if ours == theirs or likely_intended_name(ours, [theirs]) else ""
 
 
 _REMINDER_SECONDS: Final = 15
@@ -356,7 +356,7 @@ class VolumeNotCreated(ClaimDiagnosis):
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         normally = "the volume is created, which normally takes less than a minute"
-        return None if self.overdue else waits_until(normally)
+        return None if self.overdue else waiting_outlook(normally)
 
 
 def _need(awaited: AwaitedClaim, evidence: Evidence) -> Need:

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from kschedx.base.words import agree, few_names, format_count, join_names, noun_and_names
+from kschedx.base.words import format_count, inflect, join_few_names, join_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.scheduler.shown_states import ShownState, StateKind
 from kschedx.diagnosis.explain.diagnoses.storage.claims import claims_of
 from kschedx.diagnosis.explain.diagnoses.storage.matching import differences
@@ -17,7 +17,12 @@ from kschedx.diagnosis.explain.reported.recorded import quoted_reason
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
-from kschedx.model.cluster.claims import affinity_of, class_of, reaches, volume_class
+from kschedx.model.cluster.claims import (
+    satisfies_volume_affinity,
+    storage_class_name,
+    volume_class,
+    volume_node_affinity,
+)
 from kschedx.model.cluster.events import latest_event
 from kschedx.model.cluster.statements import Origin
 from kschedx.model.cluster.storage_classes import is_static
@@ -54,7 +59,7 @@ def shown_claims(evidence: Evidence) -> Iterator[ShownState]:
 def _claim_beside(evidence: Evidence) -> PersistentVolumeClaim | None:
     """Return the only failing claim of a text, if that leaves out the volumes of its only pod."""
     snapshot, pod = evidence.snapshot, evidence.pod
-    is_open = unknown.VOLUMES in snapshot.unknown_of(pod) and not pod.spec.volumes
+    is_open = unknown.VOLUMES in snapshot.unknown_fields_of(pod) and not pod.spec.volumes
     if not is_open or pod.spec.node_name or len(snapshot.all(Pod)) > 1:
         return None
     failing = [
@@ -70,14 +75,14 @@ def shown_claim(
     claim: PersistentVolumeClaim, evidence: Evidence, subject: str = ""
 ) -> Iterator[ShownState]:
     """Yield what the input shows about an unbound claim, if that is more than its phase."""
-    snapshot, name = evidence.snapshot, class_of(claim)
+    snapshot, name = evidence.snapshot, storage_class_name(claim)
     subject = subject or f"its claim {claim.name}"
     event = latest_event(snapshot, claim, *_REASONS)
     reported = [Row.of(Label.REPORTED, event.summary(evidence.cluster.calendar))] if event else []
     origin = event.source if event else Origin.of(claim, unknown.PHASE)
     missing = event and event.phrase(Meaning.MISSING_CLASS)
     storage_class = snapshot.get(StorageClass, name)
-    is_known = unknown.CLAIM_CLASS not in snapshot.unknown_of(claim)
+    is_known = unknown.CLAIM_CLASS not in snapshot.unknown_fields_of(claim)
     # Volumes that are created by hand need only the name of a class, not the object.
     has_volumes = name in map(volume_class, snapshot.all(PersistentVolume).values())
     is_by_hand = is_static(storage_class) if storage_class else _lacks_volume(evidence)
@@ -117,7 +122,7 @@ def _found(text: str) -> Row:
 def _class_rows(snapshot: Snapshot) -> Iterator[Row]:
     classes = sorted(snapshot.all(StorageClass).items())
     if names := [f"{name} (default)" if each.is_default else name for name, each in classes]:
-        noun = agree(len(names), "only StorageClass", "StorageClasses")
+        noun = inflect(len(names), "only StorageClass", "StorageClasses")
         yield _found(f"{noun} {join_names(names)} in the input")
     elif snapshot.read(StorageClass):
         yield _found("no StorageClass at all")
@@ -127,7 +132,7 @@ def known_differences(
     claim: PersistentVolumeClaim, volume: PersistentVolume, snapshot: Snapshot
 ) -> list[str]:
     """Return the differences that rest on no unknown field."""
-    lacks = snapshot.unknown_of(claim) | snapshot.unknown_of(volume)
+    lacks = snapshot.unknown_fields_of(claim) | snapshot.unknown_fields_of(volume)
     found = differences(claim, volume)
     return [text for text, facts in found if lacks.isdisjoint(map(_DECIDED_BY.get, facts))]
 
@@ -142,13 +147,15 @@ def free_volumes(claim: PersistentVolumeClaim, snapshot: Snapshot) -> list[Persi
 def volume_place(volume: PersistentVolume, evidence: Evidence) -> str:
     """Return the nodes of a volume, such as "zone=a", if they may be why no node can bind it."""
     nodes = evidence.cluster.nodes.values()
-    if not _lacks_volume(evidence) or any(reaches(affinity_of(volume), n.labels) for n in nodes):
+    if not _lacks_volume(evidence) or any(
+        satisfies_volume_affinity(volume_node_affinity(volume), n.labels) for n in nodes
+    ):
         return ""
     affinity = volume.spec.node_affinity
     terms = affinity.required.node_selector_terms if affinity and affinity.required else ()
     rules = [requirement for term in terms for requirement in term.match_expressions]
     is_plain = len(rules) == 1 and rules[0].operator == "In"
-    return f"{rules[0].key}={few_names(rules[0].values, 'or')}" if is_plain else ""
+    return f"{rules[0].key}={join_few_names(rules[0].values, 'or')}" if is_plain else ""
 
 
 def _nearest_rows(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[Row]:

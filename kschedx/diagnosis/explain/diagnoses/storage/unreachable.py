@@ -5,13 +5,13 @@ from itertools import islice
 from typing import Self
 
 from kschedx.base.similar import nearest_first
-from kschedx.base.words import agree, few_names, join_names, noun_and_names
+from kschedx.base.words import inflect, join_few_names, join_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import meant_node
+from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import likely_intended_node
 from kschedx.diagnosis.explain.diagnoses.storage.claims import (
     ClaimDiagnosis,
-    Place,
-    decisive,
+    VolumeLocation,
+    decisive_volume_problems,
     other_groups,
     other_node_rows,
     out_of_reach,
@@ -19,9 +19,14 @@ from kschedx.diagnosis.explain.diagnoses.storage.claims import (
     unreachable_volume,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, default_outlook, waits_until
-from kschedx.diagnosis.explain.rejections.funnel_rows import obstacle
-from kschedx.diagnosis.explain.remark import NAMED_OBJECTS, Remark, remark
+from kschedx.diagnosis.explain.forecasts.outlook import (
+    STAYS,
+    Outlook,
+    default_outlook,
+    waiting_outlook,
+)
+from kschedx.diagnosis.explain.rejections.funnel_rows import describe_obstacle
+from kschedx.diagnosis.explain.remark import NAMED_OBJECTS, Remark, make_remark
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import (
@@ -53,13 +58,13 @@ class ClaimTiedToNode(ClaimDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        for cause in decisive(evidence, ProvisionedElsewhere).values():
+        for cause in decisive_volume_problems(evidence, ProvisionedElsewhere).values():
             return cls(cause.claim, cause.node, cause.node in evidence.cluster.nodes)
         return None
 
     def reason(self, evidence: Evidence) -> str:
-        groups = other_groups(evidence, decisive(evidence, ProvisionedElsewhere))
-        state = obstacle(groups, evidence) or "cannot take it"
+        groups = other_groups(evidence, decisive_volume_problems(evidence, ProvisionedElsewhere))
+        state = describe_obstacle(groups, evidence) or "cannot take it"
         state = state if self.node_exists else "no longer exists"
         return f"its claim {self.name} is tied to {self.node}, which {state}"
 
@@ -72,7 +77,9 @@ class ClaimTiedToNode(ClaimDiagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield Row(Label.NEEDS, f"to run on {self.node}, by the claim's annotation selected-node")
         yield Row(Label.FOUND, "no volume yet: the scheduler chose that node in an earlier attempt")
-        yield from other_node_rows(evidence, decisive(evidence, ProvisionedElsewhere))
+        yield from other_node_rows(
+            evidence, decisive_volume_problems(evidence, ProvisionedElsewhere)
+        )
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         return (
@@ -107,7 +114,7 @@ class VolumeNodeGone(ClaimDiagnosis):
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         for cause in {each.claim: each for each in evidence.causes.all(VolumeOutOfReach)}.values():
             if missing := _missing_nodes(cause, evidence):
-                yield remark(
+                yield make_remark(
                     "volume-on-missing-node",
                     f"the data of claim {cause.claim} is on a disk of {join_names(missing, 'or')}; "
                     "without that node, only a backup or another replica has it",
@@ -118,21 +125,23 @@ class VolumeNodeGone(ClaimDiagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         if self.may_be_misnamed(evidence):
-            names = agree(len(self.nodes), "that name", "these names")
-            return f"its volume is tied to {few_names(self.nodes, 'or')}, but no node has {names}"
-        exist = agree(len(self.nodes), "exists", "exist")
-        return f"its volume is on {few_names(self.nodes)}, which no longer {exist}"
+            names = inflect(len(self.nodes), "that name", "these names")
+            return (
+                f"its volume is tied to {join_few_names(self.nodes, 'or')}, but no node has {names}"
+            )
+        exist = inflect(len(self.nodes), "exists", "exist")
+        return f"its volume is on {join_few_names(self.nodes)}, which no longer {exist}"
 
     def shared_reason(self, evidence: Evidence) -> str:
         if self.may_be_misnamed(evidence):
             return self.reason(evidence)
         return (
-            f"its volume is on {few_names(self.nodes)}, "
-            f"which {agree(len(self.nodes), 'is', 'are')} gone"
+            f"its volume is on {join_few_names(self.nodes)}, "
+            f"which {inflect(len(self.nodes), 'is', 'are')} gone"
         )
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        nodes = few_names(self.nodes, "or")
+        nodes = join_few_names(self.nodes, "or")
         yield Row(Label.NEEDS, f"to run on {nodes}, for the local volume of claim {self.name}")
         if self.may_be_misnamed(evidence):
             names = nearest_first(self.nodes[0], evidence.cluster.nodes)
@@ -157,7 +166,7 @@ class VolumeNodeGone(ClaimDiagnosis):
             return False
         if any(pod.spec.node_name in self.nodes for pod in snapshot.all(Pod).values()):
             return False
-        if meant_node(self.nodes[0], evidence.cluster):
+        if likely_intended_node(self.nodes[0], evidence.cluster):
             return True
         claim_age = evidence.seconds_since(claim.metadata.creation_timestamp)
         pod_age = evidence.seconds_since(evidence.pod.metadata.creation_timestamp)
@@ -170,7 +179,7 @@ def _missing_nodes(
     cause: VolumeOutOfReach | VolumeInOtherZone, evidence: Evidence
 ) -> tuple[str, ...]:
     """Return the nodes to which a local volume is tied, if none of them exists."""
-    place = Place.of(cause, evidence.snapshot)
+    place = VolumeLocation.of(cause, evidence.snapshot)
     nodes = evidence.cluster.nodes.values()
     exists = any({node.name, node.labels.get(place.key)} & set(place.values) for node in nodes)
     return place.values if place.is_local and not exists else ()
@@ -200,7 +209,7 @@ class VolumeUnreachable(ClaimDiagnosis):
         cause = unreachable_volume(evidence)
         if cause is None:
             return None
-        place = Place.of(cause, evidence.snapshot)
+        place = VolumeLocation.of(cause, evidence.snapshot)
         unlabelled = (
             node.name
             for node in evidence.cluster.nodes.values()
@@ -211,8 +220,8 @@ class VolumeUnreachable(ClaimDiagnosis):
         return cls(cause.claim, cause.volume, place.key, place.values, first)
 
     @property
-    def place(self) -> Place:
-        return Place(self.label, self.values)
+    def place(self) -> VolumeLocation:
+        return VolumeLocation(self.label, self.values)
 
     def reason(self, evidence: Evidence) -> str:
         if self.unlabelled:
@@ -229,19 +238,20 @@ class VolumeUnreachable(ClaimDiagnosis):
                 yield Row(Label.FOUND, f"nodes only in {join_names(others)}")
             return
         cause = unreachable_volume(evidence)
-        wanted = few_names(cause.wanted, "or") if cause is not None else ""
+        wanted = join_few_names(cause.wanted, "or") if cause is not None else ""
         if wanted:
             yield Row(Label.NEEDS, f"a node with {wanted}, for claim {self.name}")
         else:
             yield Row(Label.FOUND, f"an empty node affinity in the volume of claim {self.name}")
         if self.unlabelled:
             yield Row(
-                Label.FOUND, f"{few_names(self.unlabelled)} in the right place, without that label"
+                Label.FOUND,
+                f"{join_few_names(self.unlabelled)} in the right place, without that label",
             )
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         if self.unlabelled and self.label != HOSTNAME:
-            return waits_until("the storage driver labels such a node")
+            return waiting_outlook("the storage driver labels such a node")
         return default_outlook(evidence)
 
     def is_empty_zone(self, evidence: Evidence) -> bool:
@@ -276,12 +286,12 @@ class VolumeLabelConflict(Diagnosis):
             nodes = {node for node, each in zoned if each.volume == volume}
             nodes.update(node for node, each in far if each.volume == volume)
             if volume in by_affinity and len(nodes) == len(evidence.cluster.nodes):
-                place = Place.of(by_affinity[volume], evidence.snapshot)
+                place = VolumeLocation.of(by_affinity[volume], evidence.snapshot)
                 return cls(cause.claim, volume, cause.label, cause.wanted, str(place))
         return None
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        label = f"{self.label}={few_names(self.values, 'or')}"
+        label = f"{self.label}={join_few_names(self.values, 'or')}"
         yield Row(
             Label.NEEDS, f"to run on a node with {label}, by the label of volume {self.volume}"
         )
@@ -315,7 +325,9 @@ class VolumesApart(Diagnosis):
         causes: list[VolumeOutOfReach | VolumeInOtherZone]
         causes = [*evidence.causes.all(VolumeInOtherZone), *evidence.causes.all(VolumeOutOfReach)]
         by_claim = dict(sorted({cause.claim: cause for cause in causes}.items()))
-        places = tuple(str(Place.of(cause, evidence.snapshot)) for cause in by_claim.values())
+        places = tuple(
+            str(VolumeLocation.of(cause, evidence.snapshot)) for cause in by_claim.values()
+        )
         return cls(tuple(by_claim), places) if len(set(places)) > 1 else None
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:

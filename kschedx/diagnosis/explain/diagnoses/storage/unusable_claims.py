@@ -3,8 +3,8 @@
 from collections.abc import Iterable, Iterator
 from typing import Final, Self
 
-from kschedx.base.similar import meant_name
-from kschedx.base.words import agree, join_names, noun_and_names
+from kschedx.base.similar import likely_intended_name
+from kschedx.base.words import inflect, join_names, noun_and_names
 from kschedx.diagnosis.explain.diagnoses.storage.claims import (
     ClaimDiagnosis,
     claims_of,
@@ -19,15 +19,15 @@ from kschedx.diagnosis.explain.forecasts.outlook import (
     STAYS,
     Outlook,
     controller_need,
-    waits_until,
+    waiting_outlook,
 )
 from kschedx.diagnosis.explain.leads.waits import finalizer_needs
 from kschedx.diagnosis.explain.meant_values import MeantValue
-from kschedx.diagnosis.explain.remark import Remark, remark
+from kschedx.diagnosis.explain.remark import Remark, make_remark
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
-from kschedx.model.api.quantity import amount
+from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.api.storage import (
     SELECTED_NODE,
     PersistentVolume,
@@ -35,7 +35,7 @@ from kschedx.model.api.storage import (
     StorageClass,
 )
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.claims import class_of, volume_of
+from kschedx.model.cluster.claims import storage_class_name, volume_of
 from kschedx.model.cluster.clock import format_roughly
 from kschedx.model.cluster.needs import Need
 from kschedx.model.cluster.ownership import template_owner
@@ -138,7 +138,7 @@ class ClaimMissing(ClassDiagnosis):
         is_misspelt = not self.creator and self.similar(evidence)
         if self.quota or is_misspelt or controller_need(evidence).overdue:
             return STAYS
-        return waits_until(
+        return waiting_outlook(
             f"{self.creator} creates the claim" if self.creator else "the claim exists"
         )
 
@@ -153,7 +153,7 @@ class ClaimMissing(ClassDiagnosis):
         others = (
             c for key, c in claims if key not in mounted and c.namespace == evidence.pod.namespace
         )
-        return meant_name(self.name, (claim.name for claim in others))
+        return likely_intended_name(self.name, (claim.name for claim in others))
 
     def meant_values(self, evidence: Evidence) -> Iterator[MeantValue]:
         if not (self.is_ephemeral or self.creator) and (similar := self.similar(evidence)):
@@ -173,7 +173,11 @@ def _full_quotas(claim: str, evidence: Evidence) -> Iterator[tuple[str, str]]:
     for _, quota in sorted(snapshot.all(ResourceQuota).items()):
         for resource in _OF_ALL_CLAIMS if quota.namespace == pod.namespace else ():
             used, hard = quota.status.used.get(resource), quota.spec.hard.get(resource)
-            if used and hard and amount(resource, used) >= amount(resource, hard):
+            if (
+                used
+                and hard
+                and scheduler_amount(resource, used) >= scheduler_amount(resource, hard)
+            ):
                 yield quota.name, f"{used} of {hard} {resource} used"
 
 
@@ -206,7 +210,7 @@ class ClaimTerminating(ClaimDiagnosis):
         for claim in dict.fromkeys(cause.claim for cause in evidence.causes.all(ClaimBeingDeleted)):
             if users := _users(claim, evidence):
                 names = join_names([f"{pod.key} on {pod.spec.node_name}" for pod in users])
-                yield remark(
+                yield make_remark(
                     "deleted-claim-in-use",
                     f"claim {claim} exists until {names} no longer uses it",
                     evidence.snapshot.get(PersistentVolumeClaim, claim),
@@ -218,7 +222,7 @@ class ClaimTerminating(ClaimDiagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if self.users:
             finished = "finished " if self.all_finished(evidence) else ""
-            keep = agree(len(self.users), "keeps", "keep")
+            keep = inflect(len(self.users), "keeps", "keep")
             text = (
                 f"{finished}{self.user_names(evidence)}, which {keep} the deletion from finishing"
             )
@@ -235,7 +239,11 @@ class ClaimTerminating(ClaimDiagnosis):
         return finalizer_needs(self.item(evidence), evidence)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return waits_until("the claim is gone") if is_from_template(self.claim, evidence) else STAYS
+        return (
+            waiting_outlook("the claim is gone")
+            if is_from_template(self.claim, evidence)
+            else STAYS
+        )
 
     def user_names(self, evidence: Evidence) -> str:
         return noun_and_names("pod", [evidence.name(key) for key in self.users])
@@ -347,7 +355,7 @@ class ClaimNeedsScheduler(ClaimDiagnosis):
             return
         unbound = list(_unbound(evidence))
         for claim, storage_class in unbound:
-            yield remark(
+            yield make_remark(
                 "node-named-by-hand",
                 f"claim {key_of(claim)} is not bound until the scheduler chooses a node, "
                 "but the scheduler ignores this pod because its spec.nodeName was set by hand",
@@ -360,7 +368,7 @@ class ClaimNeedsScheduler(ClaimDiagnosis):
             )
         if not unbound and pod.spec.node_name:
             message = "the API does not show whether volumes are attached and devices work"
-            yield remark("kubelet-not-shown", message, pod, node=pod.spec.node_name)
+            yield make_remark("kubelet-not-shown", message, pod, node=pod.spec.node_name)
 
     def state(self, evidence: Evidence) -> str:
         return f"cannot start on {evidence.pod.spec.node_name}"
@@ -380,4 +388,4 @@ def _unbound(evidence: Evidence) -> Iterator[tuple[PersistentVolumeClaim, Storag
         return
     for _, claim in claims_of(pod, snapshot):
         if waits_for_first_pod(claim, snapshot):
-            yield claim, snapshot.all(StorageClass)[class_of(claim)]
+            yield claim, snapshot.all(StorageClass)[storage_class_name(claim)]

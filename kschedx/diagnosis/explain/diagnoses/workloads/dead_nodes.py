@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Self
 
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.diagnosis.explain.diagnoses.kubelet.not_pending import eviction_row
 from kschedx.diagnosis.explain.diagnoses.workloads.states import (
     PodsNotReady,
@@ -11,15 +11,19 @@ from kschedx.diagnosis.explain.diagnoses.workloads.states import (
     subject_of,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waits_until
+from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waiting_outlook
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import PodOwner, Workload
-from kschedx.model.cluster.claims import affinity_of, bound_volumes, reaches
+from kschedx.model.cluster.claims import (
+    bound_volumes,
+    satisfies_volume_affinity,
+    volume_node_affinity,
+)
 from kschedx.model.cluster.dead_nodes import DeadNodes, silence_of
 from kschedx.model.cluster.ownership import workload_kind
-from kschedx.model.cluster.workload_progress import living, on_dead_nodes
+from kschedx.model.cluster.workload_progress import active_pods, on_dead_nodes
 
 
 class HeldByDeadNode(WorkloadDiagnosis):
@@ -77,22 +81,26 @@ class HeldByDeadNode(WorkloadDiagnosis):
             return f"it does not respond, so {names} cannot stop"
         if all(pod.terminating for pod in self._pods(evidence)):
             return (
-                f"{names} cannot stop, because {agree(len(self.pods), 'its', 'their')} "
+                f"{names} cannot stop, because {inflect(len(self.pods), 'its', 'their')} "
                 f"node {self.node} does not respond"
             )
         return (
-            f"{names} {agree(len(self.pods), 'is', 'are')} on {self.node}, which does not respond"
+            f"{names} {inflect(len(self.pods), 'is', 'are')} on {self.node}, which does not respond"
         )
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         owners = list(dict.fromkeys(map(evidence.workload_of, self._pods(evidence))))
-        creates = f"{few_names(owners)} {agree(len(owners), 'creates', 'create')} no replacement"
+        creates = (
+            f"{join_few_names(owners)} {inflect(len(owners), 'creates', 'create')} no replacement"
+        )
         yield Row(Label.WHY, f"{creates} until a kubelet confirms that the pod has stopped")
         others = [node for name, node in evidence.cluster.nodes.items() if name != self.node]
         for pod in self._pods(evidence)[:1]:
             for claim, volume in bound_volumes(pod, evidence.snapshot):
-                terms = affinity_of(volume)
-                if terms and not any(reaches(terms, node.labels) for node in others):
+                terms = volume_node_affinity(volume)
+                if terms and not any(
+                    satisfies_volume_affinity(terms, node.labels) for node in others
+                ):
                     volume_name = f"the volume of claim {evidence.name(claim)}"
                     yield Row(
                         Label.THEN, f"a replacement needs a new node that reaches {volume_name}"
@@ -100,7 +108,7 @@ class HeldByDeadNode(WorkloadDiagnosis):
                     return
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return waits_until(f"{self.node} responds again")
+        return waiting_outlook(f"{self.node} responds again")
 
 
 class PodsOnDeadNode(WorkloadDiagnosis):
@@ -115,7 +123,7 @@ class PodsOnDeadNode(WorkloadDiagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         subject = subject_of(evidence)
-        dead = DeadNodes.among(living(subject.pods), evidence.snapshot)
+        dead = DeadNodes.among(active_pods(subject.pods), evidence.snapshot)
         if dead is None or not isinstance(subject.item, PodOwner):
             return None
         # New pods that fail on other nodes hold up a rollout, whatever becomes of this node.
@@ -135,8 +143,8 @@ class PodsOnDeadNode(WorkloadDiagnosis):
         return silence_of(self.nodes)
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        yield Row(Label.FOUND, f"{evidence.names(self.pods)} on {few_names(self.nodes)}")
+        yield Row(Label.FOUND, f"{evidence.names(self.pods)} on {join_few_names(self.nodes)}")
         pods = subject_of(evidence).pods
-        ready = sum(pod.ready and pod.key not in self.pods for pod in living(pods))
+        ready = sum(pod.ready and pod.key not in self.pods for pod in active_pods(pods))
         yield Row(Label.FOUND, f"{format_count(ready, 'Ready pod')} on other nodes")
         yield eviction_row(evidence.snapshot.all(Pod)[self.pods[0]], evidence)

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 from typing import ClassVar, Self
 
-from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.diagnosis.explain.diagnoses.workloads.permissions import lacks_permission
 from kschedx.diagnosis.explain.diagnoses.workloads.states import (
     WorkloadDiagnosis,
@@ -12,7 +12,7 @@ from kschedx.diagnosis.explain.diagnoses.workloads.states import (
     unseen_pods,
 )
 from kschedx.diagnosis.explain.evidence import Evidence
-from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waits_until
+from kschedx.diagnosis.explain.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.explain.leads.waits import finalizer_needs
 from kschedx.diagnosis.rows.refusals import class_rows, refusal_reason, refusal_rows
 from kschedx.diagnosis.rows.row import Label, Row
@@ -98,8 +98,8 @@ class Refused(WorkloadDiagnosis):
 
     def lacks(self, missing: int, wanted: int) -> str:
         if missing >= wanted:
-            return f"cannot create {agree(wanted, 'its only pod', f'its {wanted} pods')}"
-        other = agree(missing, "one", str(missing))
+            return f"cannot create {inflect(wanted, 'its only pod', f'its {wanted} pods')}"
+        other = inflect(missing, "one", str(missing))
         return f"has {wanted - missing} of {wanted} pods, and cannot create the other {other}"
 
     def reason(self, evidence: Evidence) -> str:
@@ -144,7 +144,7 @@ class NamespaceTerminating(Refused):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if item := finalized_objects(evidence.snapshot).get(self.name):
-            name, held = object_name(item, self.name), few_names(item.metadata.finalizers)
+            name, held = object_name(item, self.name), join_few_names(item.metadata.finalizers)
             yield Row(Label.FOUND, f"{name} holds the namespace with the finalizer {held}")
 
     def needs(self, evidence: Evidence) -> Iterable[Need]:
@@ -153,7 +153,7 @@ class NamespaceTerminating(Refused):
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         if isinstance(subject_of(evidence).item, Namespace):
-            return waits_until("all its objects are deleted")
+            return waiting_outlook("all its objects are deleted")
         return STAYS
 
 
@@ -226,7 +226,7 @@ class WebhookFails(Refused):
                 return
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return waits_until("the webhook answers")
+        return waiting_outlook("the webhook answers")
 
     def refusal_rows(self, evidence: Evidence) -> Iterator[Row]:
         yield from super().refusal_rows(evidence)
@@ -234,8 +234,10 @@ class WebhookFails(Refused):
         for item, webhook in webhooks_named(self.name, snapshot)[:1]:
             names = set(selected_namespaces(webhook, snapshot)) - {evidence.pod.namespace}
             if others := sorted(names):
-                also = f"also selects {agree(len(others), 'namespace', 'namespaces')}"
-                yield Row(Label.FOUND, f"{item.kind_name} {item.name} {also} {few_names(others)}")
+                also = f"also selects {inflect(len(others), 'namespace', 'namespaces')}"
+                yield Row(
+                    Label.FOUND, f"{item.kind_name} {item.name} {also} {join_few_names(others)}"
+                )
 
 
 def enforced_level(evidence: Evidence) -> str:
@@ -310,7 +312,7 @@ class QuotaExceeded(Refused):
             return None
         pods = pods_in_namespace(evidence.snapshot, evidence.pod.namespace)
         may_pass = 0 < refusal.need <= refusal.hard and any(map(_ends_by_itself, pods))
-        return waits_until("other pods of the namespace end") if may_pass else STAYS
+        return waiting_outlook("other pods of the namespace end") if may_pass else STAYS
 
 
 def _ends_by_itself(pod: Pod) -> bool:
@@ -344,7 +346,7 @@ class RefusalNotRead(WorkloadDiagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         recorded, item = recorded_refusal(evidence), subject_of(evidence).item
-        is_unread = recorded and not recorded.text and evidence.snapshot.unknown_of(item)
+        is_unread = recorded and not recorded.text and evidence.snapshot.unknown_fields_of(item)
         return cls() if is_unread else None
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
@@ -399,4 +401,6 @@ class RefusalEnded(WorkloadDiagnosis):
         yield Row(Label.UNSURE, text)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return waits_until("its controller tries again, within 17m or when the workload changes")
+        return waiting_outlook(
+            "its controller tries again, within 17m or when the workload changes"
+        )

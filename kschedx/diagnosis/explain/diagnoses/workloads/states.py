@@ -4,10 +4,10 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Final, Self
 
-from kschedx.base.words import agree, format_count
+from kschedx.base.words import format_count, inflect
 from kschedx.diagnosis.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.explain.evidence import Evidence, Subject
-from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waits_until
+from kschedx.diagnosis.explain.forecasts.outlook import Outlook, waiting_outlook
 from kschedx.diagnosis.explain.forecasts.preemption_rows import name_pods
 from kschedx.diagnosis.explain.leads.waits import is_set_by_a_product
 from kschedx.diagnosis.explain.reported.placement import is_rejected, rejected_pods
@@ -29,7 +29,7 @@ from kschedx.model.cluster.daemon_pods import misspelled_selector, nearest_node,
 from kschedx.model.cluster.health import CRASHED_ONCE, Fault, fault_of
 from kschedx.model.cluster.held_nodes import held_nodes
 from kschedx.model.cluster.needs import Need, NeedKind
-from kschedx.model.cluster.ownership import Owner, ordinal, pods_by_owner
+from kschedx.model.cluster.ownership import Owner, ordinal_of, pods_by_owner
 from kschedx.model.cluster.placement import RequiredNodeAffinity
 from kschedx.model.cluster.pod_creation import NotCreated
 from kschedx.model.snapshot.unknown_fields import REPLICAS
@@ -88,14 +88,14 @@ class WorkloadDiagnosis(Diagnosis):
 
     def lacks(self, missing: int, wanted: int) -> str:
         """Return the `state` of a workload that is short of pods."""
-        return f"lacks {agree(wanted, 'its only pod', f'{missing} of its {wanted} pods')}"
+        return f"lacks {inflect(wanted, 'its only pod', f'{missing} of its {wanted} pods')}"
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         return None
 
     def state(self, evidence: Evidence) -> str:
         state = subject_of(evidence).state
-        if REPLICAS in evidence.snapshot.unknown_of(subject_of(evidence).item):
+        if REPLICAS in evidence.snapshot.unknown_fields_of(subject_of(evidence).item):
             return "cannot create pods" if self.is_fault else "was not checked"
         if self.holds_rollout(evidence):
             return "is stuck in its rollout"
@@ -206,7 +206,7 @@ class ControllerSilent(WorkloadDiagnosis):
         yield Need(NeedKind.PODS, self.controller, waited=self.seconds)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return waits_until("the controller has seen it, which normally takes seconds")
+        return waiting_outlook("the controller has seen it, which normally takes seconds")
 
 
 class JobsPileUp(WorkloadDiagnosis):
@@ -224,7 +224,7 @@ class JobsPileUp(WorkloadDiagnosis):
         if not isinstance(item, CronJob):
             return None
         forbids, jobs = item.spec.concurrency_policy == "Forbid", set()
-        for pod in progress.living(subject_of(evidence).pods):
+        for pod in progress.active_pods(subject_of(evidence).pods):
             lasts = not pod.spec.node_name or _is_old(pod, evidence)
             if pod.metadata.controller and lasts and (pod.pending or forbids):
                 jobs.add(pod.metadata.controller.name)
@@ -277,7 +277,7 @@ class PodsNotReady(WorkloadDiagnosis):
             fault.container and fault.state != CRASHED_ONCE for _, fault in self.faults(evidence)
         )
         verbs = ("keeps crashing", "keep crashing") if crash else ("is not Ready", "are not Ready")
-        return f"{format_count(count, pods)} {agree(count, *verbs)}"
+        return f"{format_count(count, pods)} {inflect(count, *verbs)}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         for pod, fault in islice(self.faults(evidence), 1):
@@ -300,7 +300,9 @@ class WaitsForOldPod(PodsNotReady):
             return None
         unready = progress.unready(pods)
         old = progress.outdated(item, unready, evidence.snapshot)
-        if not old or any(p.key not in old or (ordinal(p) or 0) < item.partition for p in unready):
+        if not old or any(
+            p.key not in old or (ordinal_of(p) or 0) < item.partition for p in unready
+        ):
             return None
         found = cls(tuple(sorted(old)), in_rollout=False)
         return found if found.lasts(evidence) else None
@@ -312,7 +314,7 @@ class WaitsForOldPod(PodsNotReady):
         return "is stuck in its rollout"
 
     def reason(self, evidence: Evidence) -> str:
-        have, be = agree(len(self.pods), "has", "have"), agree(len(self.pods), "is", "are")
+        have, be = inflect(len(self.pods), "has", "have"), inflect(len(self.pods), "is", "are")
         pods = name_pods(self.pods, evidence)
         return f"it waits for {pods}, which {have} an old revision and {be} not Ready"
 
@@ -321,8 +323,8 @@ class WaitsForOldPod(PodsNotReady):
         yield Row(Label.STRATEGY, "with OrderedReady, no pod is replaced until all are Ready")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        be = agree(len(self.pods), "is", "are")
-        return waits_until(f"{name_pods(self.pods, evidence)} {be} Ready or deleted")
+        be = inflect(len(self.pods), "is", "are")
+        return waiting_outlook(f"{name_pods(self.pods, evidence)} {be} Ready or deleted")
 
 
 class WaitsInOrder(PodsNotReady):
@@ -358,7 +360,7 @@ class PodNameTaken(WorkloadDiagnosis):
             return None
         wanted = range(item.first_ordinal, item.first_ordinal + item.desired_pods)
         for pod in pods_by_owner(evidence.snapshot).get(Owner.of(item), ()):
-            owner, number = pod.metadata.controller, ordinal(pod)
+            owner, number = pod.metadata.controller, ordinal_of(pod)
             is_earlier = owner is not None and owner.uid not in ("", item.metadata.uid)
             if is_earlier and number is not None and number in wanted:
                 return cls(pod.key)
@@ -370,7 +372,7 @@ class PodNameTaken(WorkloadDiagnosis):
         return f"pod {other.name} of an earlier StatefulSet with that name {state}"
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        return waits_until(f"pod {evidence.name(self.pod)} is gone")
+        return waiting_outlook(f"pod {evidence.name(self.pod)} is gone")
 
 
 class RolloutHeld(WorkloadDiagnosis):

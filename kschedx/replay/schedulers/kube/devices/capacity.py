@@ -18,12 +18,12 @@ from kschedx.model.api.numbers import MAX_INT64
 from kschedx.model.api.quantity import (
     STORAGE,
     Quantity,
-    canonical,
-    exact,
+    canonical_quantity,
     format_as_stored,
-    nano,
+    format_exact,
     suffix_of,
-    whole,
+    to_nano,
+    to_whole_units,
     wrap_int64,
 )
 from kschedx.replay.schedulers.kube.devices.features import Features
@@ -79,14 +79,16 @@ def _share(
     if request is None:
         default = policy.default if policy is not None else None
         taken = _amount_and_text(capacity.value if default is None else default)
-    elif nano(request) < 0 and features.capacity_by_domain:
-        raise NotCountableError(name, f"capacity value is negative: request {canonical(request)}")
+    elif to_nano(request) < 0 and features.capacity_by_domain:
+        raise NotCountableError(
+            name, f"capacity value is negative: request {canonical_quantity(request)}"
+        )
     elif policy is None:
         taken = _amount_and_text(request)
     elif policy.valid_range is not None and policy.valid_range.min is not None:
         taken = _round_into_range(name, request, policy.valid_range, features)
     else:
-        enough = (value for value in policy.valid_values if nano(value) >= nano(request))
+        enough = (value for value in policy.valid_values if to_nano(value) >= to_nano(request))
         taken = _amount_and_text(next(enough, request))
     if taken[0] < 0 and features.counts_strictly:
         raise NotCountableError(name, "capacity value is negative")
@@ -94,7 +96,7 @@ def _share(
 
 
 def _amount_and_text(quantity: Quantity) -> tuple[int, str]:
-    return nano(quantity), canonical(quantity)
+    return to_nano(quantity), canonical_quantity(quantity)
 
 
 def _round_into_range(
@@ -107,34 +109,40 @@ def _round_into_range(
     the same amount as text.
     """
     least = valid.min or 0
-    if nano(request) < nano(least):
+    if to_nano(request) < to_nano(least):
         return _amount_and_text(least)
     if valid.step is None:
         return _amount_and_text(request)
     if features.thousandths and _in_thousandths(valid):
-        if nano(request) % _MILLI or nano(request) // _MILLI > MAX_INT64:
+        if to_nano(request) % _MILLI or to_nano(request) // _MILLI > MAX_INT64:
             raise NotCountableError(
-                name, f"{_BEYOND}: request {canonical(request)} is not a representable milli value"
+                name,
+                f"{_BEYOND}: request {canonical_quantity(request)} "
+                "is not a representable milli value",
             )
         value = _round_up_to_step(
-            nano(request) // _MILLI, nano(least) // _MILLI, nano(valid.step) // _MILLI
+            to_nano(request) // _MILLI, to_nano(least) // _MILLI, to_nano(valid.step) // _MILLI
         )
         if value > MAX_INT64:
             raise NotCountableError(
                 name,
-                f"{_BEYOND}: rounding request {canonical(request)} up to the next step passes the "
+                f"{_BEYOND}: rounding request {canonical_quantity(request)} "
+                "up to the next step passes the "
                 "milli-value range",
             )
         return value * _MILLI, format_as_stored(value, suffix_of(valid.step))
-    if features.counts_strictly and nano(request) > MAX_INT64 * NANO:
-        raise NotCountableError(name, f"{_BEYOND}: request {canonical(request)} exceeds MaxInt64")
+    if features.counts_strictly and to_nano(request) > MAX_INT64 * NANO:
+        raise NotCountableError(
+            name, f"{_BEYOND}: request {canonical_quantity(request)} exceeds MaxInt64"
+        )
     value = _round_up_to_step(
-        *(wrap_int64(whole(amount)) for amount in (request, least, valid.step))
+        *(wrap_int64(to_whole_units(amount)) for amount in (request, least, valid.step))
     )
     if features.counts_strictly and value > MAX_INT64:
         raise NotCountableError(
             name,
-            f"{_BEYOND}: rounding request {canonical(request)} up to the next step passes MaxInt64",
+            f"{_BEYOND}: rounding request {canonical_quantity(request)} "
+            "up to the next step passes MaxInt64",
         )
     value = wrap_int64(value)
     binary = not features.counts_strictly or str(valid.step).endswith("i")
@@ -148,7 +156,7 @@ def _round_up_to_step(request: int, least: int, step: int) -> int:
 def _whole_text(value: int, *, binary: bool) -> str:
     if value == _MIN_INT64:
         return str(value)
-    return exact(STORAGE, value) if binary else canonical(value)
+    return format_exact(STORAGE, value) if binary else canonical_quantity(value)
 
 
 def _in_thousandths(valid: CapacityRequestPolicyRange) -> bool:
@@ -156,7 +164,7 @@ def _in_thousandths(valid: CapacityRequestPolicyRange) -> bool:
 
     Each must be a whole number of thousandths, and that number must fit an int64.
     """
-    given = [nano(value) for value in (valid.min, valid.max, valid.step) if value is not None]
+    given = [to_nano(value) for value in (valid.min, valid.max, valid.step) if value is not None]
     return all(value % _MILLI == 0 and abs(value) // _MILLI <= MAX_INT64 for value in given)
 
 
@@ -165,15 +173,15 @@ def _allows(policy: CapacityRequestPolicy, taken: int, features: Features) -> bo
 
     Upstream: violatesPolicy.
     """
-    if policy.default is not None and nano(policy.default) == taken:
+    if policy.default is not None and to_nano(policy.default) == taken:
         return True
     valid = policy.valid_range
     if valid is None:
-        return not policy.valid_values or taken in map(nano, policy.valid_values)
-    if valid.max is not None and taken > nano(valid.max):
+        return not policy.valid_values or taken in map(to_nano, policy.valid_values)
+    if valid.max is not None and taken > to_nano(valid.max):
         return False
     if valid.step is None:
         return True
     unit = _MILLI if features.thousandths and _in_thousandths(valid) else NANO
-    above = -(-taken // unit) - -(-nano(valid.min or 0) // unit)
-    return above % max(-(-nano(valid.step) // unit), 1) == 0
+    above = -(-taken // unit) - -(-to_nano(valid.min or 0) // unit)
+    return above % max(-(-to_nano(valid.step) // unit), 1) == 0

@@ -21,7 +21,7 @@ from kschedx.model.api.devices import (
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.optional import EXTENDED_RESOURCE_CLAIM
 from kschedx.model.api.pod import Container, Pod
-from kschedx.model.api.quantity import whole
+from kschedx.model.api.quantity import to_whole_units
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.replay.engine.causes.devices import ResourceNotOffered
 from kschedx.replay.schedulers.kube.devices.requests import WantedClaim, wanted_claim
@@ -124,7 +124,7 @@ def _request(
     reusable: Sequence[DeviceRequest | None],
 ) -> DeviceRequest | None:
     requests = container.resources.requests
-    needed = whole(requests.get(resource, 0)) - sum(map(_count, reusable))
+    needed = to_whole_units(requests.get(resource, 0)) - sum(map(_count, reusable))
     if needed <= 0:
         return None
     return DeviceRequest(

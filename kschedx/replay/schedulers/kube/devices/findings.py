@@ -11,7 +11,7 @@ from typing import Final, TypeVar
 
 from kschedx.base.record import replace
 from kschedx.model.api.devices import DeviceTaint
-from kschedx.model.api.quantity import STORAGE, Quantity, canonical, exact
+from kschedx.model.api.quantity import STORAGE, Quantity, canonical_quantity, format_exact
 from kschedx.model.cel.selector import Attribute, Version, compile_selector
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.replay.engine.causes.device_findings import (
@@ -148,7 +148,7 @@ class _Findings:
         if needed is None:
             amounts = request.capacity_on(device, self.holdings.features)
             name = next(name for name in amounts if name not in device.capacities)
-            return CapacityShort(name, canonical(amounts[name]), None, None)
+            return CapacityShort(name, canonical_quantity(amounts[name]), None, None)
         for name, share in needed.items():
             left = self.holdings.capacity_left(request, device, name)
             if not share.allowed or share.nano > left:
@@ -157,7 +157,7 @@ class _Findings:
                     name,
                     share.text,
                     _format_amount(left, total),
-                    canonical(total),
+                    canonical_quantity(total),
                     self._holders([device]),
                     refused=not share.allowed,
                 )
@@ -259,6 +259,6 @@ def _format_amount(value: int, like: Quantity = "1Gi") -> str:
     `like` has one, and decimal suffixes otherwise.
     """
     if value % NANO:
-        return canonical(f"{value}n")
+        return canonical_quantity(f"{value}n")
     binary = str(like).endswith("i")
-    return exact(STORAGE, value // NANO) if binary else canonical(value // NANO)
+    return format_exact(STORAGE, value // NANO) if binary else canonical_quantity(value // NANO)

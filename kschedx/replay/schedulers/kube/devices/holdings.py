@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from kschedx.base.record import Record, field
 from kschedx.model.api.devices import ResourceClaim
-from kschedx.model.api.quantity import nano
+from kschedx.model.api.quantity import to_nano
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.replay.engine.causes.devices import CapacityNotCountable, ConstraintBlocksAll
 from kschedx.replay.schedulers.kube.devices.capacity import NotCountableError, Share
@@ -22,7 +22,7 @@ from kschedx.replay.schedulers.kube.devices.published import (
     OPTIONAL_OPERATIONS,
     Counter,
     DeviceId,
-    Pool,
+    DevicePool,
     PoolId,
     PublishedDevice,
 )
@@ -72,7 +72,7 @@ def collect_allocated(claims: Iterable[ResourceClaim], *, shares: bool) -> Alloc
             if result.consumed_capacity:
                 total = consumed.setdefault(device, defaultdict(int))
                 for name, quantity in result.consumed_capacity.items():
-                    total[name] += nano(quantity)
+                    total[name] += to_nano(quantity)
     return Allocated(whole, holders, consumed)
 
 
@@ -93,7 +93,7 @@ class Supply(Record, eq=False):
     """The device pools that one node can access, and the cluster's existing allocations."""
 
     node: NodeView
-    pools: Sequence[Pool]
+    pools: Sequence[DevicePool]
     allocated: Allocated
     features: Features
 

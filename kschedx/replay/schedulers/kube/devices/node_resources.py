@@ -12,14 +12,14 @@ from typing import Final
 from kschedx.base.record import replace
 from kschedx.model.api.devices import Device, DeviceRequestAllocationResult, ResourceClaim
 from kschedx.model.api.pod import Container, Pod, ResourceList, ResourceRequirements
-from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, HUGEPAGES, MEMORY, nano
+from kschedx.model.api.quantity import CPU, EPHEMERAL_STORAGE, HUGEPAGES, MEMORY, to_nano
 from kschedx.model.cluster.accounting import (
     Accounting,
     in_units,
     pod_limits,
     pod_requests,
     supported_at_pod_level,
-    thousandths,
+    to_thousandths,
 )
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.replay.engine.causes.cause import Cause
@@ -59,9 +59,9 @@ def check_node_resources(
         if small is not None:
             yield small
             return
-        level = thousandths(whole_pod.requests)
+        level = to_thousandths(whole_pod.requests)
         requests |= {name: level[name] for name in level if supported_at_pod_level(name)}
-    requests.update(thousandths(pod.spec.overhead))
+    requests.update(to_thousandths(pod.spec.overhead))
     for name, amount in in_units(requests).items():
         if name in (CPU, MEMORY, EPHEMERAL_STORAGE) or name.startswith(HUGEPAGES):
             total, used = node.allocatable.get(name, 0), node.requested.get(name, 0)
@@ -98,17 +98,17 @@ class _DeviceUsage:
             mapping, overhead = resource.mapping, resource.overhead
             if mapping is not None:
                 self.mapped.add(f"{claim.namespace}/{claim.name}")
-                amount = nano(mapping.device_multiplier or 0)
+                amount = to_nano(mapping.device_multiplier or 0)
                 if mapping.capacity_key:
-                    factor = nano(mapping.capacity_multiplier or 1)
-                    amount = nano(result.consumed_capacity.get(mapping.capacity_key, 0))
+                    factor = to_nano(mapping.capacity_multiplier or 1)
+                    amount = to_nano(result.consumed_capacity.get(mapping.capacity_key, 0))
                     amount = amount * factor // NANO
                 self.once[name] += -(-amount // _MICRO)
             if overhead is not None:
-                self.once[name] += nano(overhead.per_pod or 0) // _MICRO
+                self.once[name] += to_nano(overhead.per_pod or 0) // _MICRO
                 for container in self.users(claim, result):
                     counts = self.by_container.setdefault(container.name, Counter())
-                    counts[name] += nano(overhead.per_container or 0) // _MICRO
+                    counts[name] += to_nano(overhead.per_container or 0) // _MICRO
 
     def users(
         self, claim: ResourceClaim, result: DeviceRequestAllocationResult
@@ -152,21 +152,21 @@ class _DeviceUsage:
 
 
 def _sum(amounts: ResourceList, more: Amounts) -> ResourceList:
-    return {name: f"{value}m" for name, value in (Counter(thousandths(amounts)) + more).items()}
+    return {name: f"{value}m" for name, value in (Counter(to_thousandths(amounts)) + more).items()}
 
 
 def _too_small(
     whole_pod: ResourceRequirements, requests: Amounts, limits: Amounts, taken: _DeviceUsage
 ) -> Iterator[PodLevelTooSmall]:
-    for name, amount in thousandths(whole_pod.requests).items():
+    for name, amount in to_thousandths(whole_pod.requests).items():
         if supported_at_pod_level(name) and requests[name] > amount:
             yield PodLevelTooSmall(name, "request")
-    pod_limits = thousandths(whole_pod.limits)
+    pod_limits = to_thousandths(whole_pod.limits)
     for name, amount in pod_limits.items():
         if name.startswith(HUGEPAGES) and limits[name] > amount:
             yield PodLevelTooSmall(name, "limit")
     for container in taken.containers.spec.containers:
-        for name, amount in thousandths(container.resources.limits).items():
+        for name, amount in to_thousandths(container.resources.limits).items():
             charged = amount + taken.once[name]
             if name in pod_limits and charged > pod_limits[name] and not name.startswith(HUGEPAGES):
                 yield PodLevelTooSmall(name, "limit", container.name)

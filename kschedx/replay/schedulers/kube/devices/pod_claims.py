@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 
 from kschedx.model.api.devices import DeviceClass, ResourceClaim
 from kschedx.model.api.pod import Pod, PodResourceClaim
-from kschedx.model.cluster.claims import made_for
+from kschedx.model.cluster.claims import is_claim_made_for
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.replay.engine.causes.devices import (
@@ -47,7 +47,7 @@ def claims_of(pod: Pod, snapshot: Snapshot) -> list[ResourceClaim]:
             raise UnusableError(DeviceClaimNotFound(key) if known else lacks)
         if claim.metadata.deletion_timestamp is not None:
             raise UnusableError(DeviceClaimBeingDeleted(key))
-        if entry.resource_claim_name is None and not made_for(claim, pod):
+        if entry.resource_claim_name is None and not is_claim_made_for(claim, pod):
             raise UnusableError(DeviceClaimOfAnotherPod(key, pod.key))
         found.append(claim)
     return found

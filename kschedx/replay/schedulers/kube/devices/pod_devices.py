@@ -20,7 +20,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import (
     NodeSelectorTerm,
     NodeTerm,
-    any_term,
+    matches_any_term,
     node_terms,
     show_node_term,
 )
@@ -57,7 +57,7 @@ class AllocatedClaim(Record, eq=False):
     def problem(self, node: NodeView) -> Cause | None:
         """Return why a pod on this node cannot use the claim, or None if it can."""
         key = self.key
-        if self.terms is not None and not any_term(self.terms, node.name, node.labels):
+        if self.terms is not None and not matches_any_term(self.terms, node.name, node.labels):
             places = tuple(place for term in self.terms for place in _place(term.term))
             return DevicesElsewhere(key, places, users(self.claim))
         declared = node.node.status.declared_features

@@ -18,8 +18,8 @@ from kschedx.model.api.devices import (
     ResourceSlice,
     ResourceSliceSpec,
 )
-from kschedx.model.api.quantity import nano
-from kschedx.model.api.selectors import any_term, node_terms
+from kschedx.model.api.quantity import to_nano
+from kschedx.model.api.selectors import matches_any_term, node_terms
 from kschedx.model.cel.errors import EvaluationError
 from kschedx.model.cel.selector import Attribute, CelDevice, CelSelector, to_selector_device
 from kschedx.model.cluster.node_view import NodeView
@@ -90,13 +90,13 @@ class PublishedDevice:
     @cached_property
     def capacities(self) -> dict[str, int]:
         """The device's capacities by name, in units of 10^-9."""
-        return {name: nano(capacity.value) for name, capacity in self.spec.capacity.items()}
+        return {name: to_nano(capacity.value) for name, capacity in self.spec.capacity.items()}
 
     @cached_property
     def counters(self) -> tuple[tuple[Counter, int], ...]:
         """The amount of each pool counter that the device consumes, in units of 10^-9."""
         return tuple(
-            ((consumed.counter_set, name), nano(counter.value))
+            ((consumed.counter_set, name), to_nano(counter.value))
             for consumed in self.spec.consumes_counters
             for name, counter in consumed.counters.items()
         )
@@ -140,10 +140,10 @@ def _reaches(where: Device | ResourceSliceSpec, node: NodeView) -> bool:
     if where.all_nodes:
         return True
     selector = where.node_selector
-    return selector is not None and any_term(node_terms(selector), node.name, node.labels)
+    return selector is not None and matches_any_term(node_terms(selector), node.name, node.labels)
 
 
-class Pool(Record, eq=False):
+class DevicePool(Record, eq=False):
     """A pool of devices, as seen from one node."""
 
     id: PoolId
@@ -199,7 +199,7 @@ class Inventory:
         self._by_pool: dict[PoolId, list[_Slice]] = defaultdict(list)
         self._by_node: dict[str, list[_Slice]] = defaultdict(list)
         self._shared: list[_Slice] = []
-        self._pools: dict[str, tuple[object, tuple[Pool, ...]]] = {}
+        self._pools: dict[str, tuple[object, tuple[DevicePool, ...]]] = {}
         for item in sorted(slices.values(), key=lambda item: item.name):
             devices = tuple(
                 PublishedDevice(
@@ -220,7 +220,7 @@ class Inventory:
             else:
                 self._shared.append(known)
 
-    def pools(self, node: NodeView) -> tuple[Pool, ...]:
+    def pools(self, node: NodeView) -> tuple[DevicePool, ...]:
         """Return the pools with devices for this node, in the order in which they are tried."""
         held = self._pools.get(node.name)
         if held is None or held[0] is not node.node:
@@ -239,7 +239,7 @@ class Inventory:
         }
         yield from sorted(found)
 
-    def _gather(self, node: NodeView) -> list[Pool]:
+    def _gather(self, node: NodeView) -> list[DevicePool]:
         found: dict[PoolId, list[_Slice]] = {}
         for known in (*self._by_node.get(node.name, ()), *self._shared):
             if not self._readable(known) or not self._concerns(known, node):
@@ -283,7 +283,7 @@ class Inventory:
             device.reaches(node) for device in known.devices
         )
 
-    def _pool(self, pool: PoolId, node_slices: Sequence[_Slice]) -> Pool | None:
+    def _pool(self, pool: PoolId, node_slices: Sequence[_Slice]) -> DevicePool | None:
         """Build a device pool from the ResourceSlices that are available to one node.
 
         Returns None if the slices are outdated: some are missing, and the driver has already
@@ -302,10 +302,10 @@ class Inventory:
                 and not (self.features.ignores_groups and _has_groups(known))
             ]
             if len(every) != expected:
-                return Pool(pool, slices=len(every), expected=expected)
+                return DevicePool(pool, slices=len(every), expected=expected)
         if not self.features.partitions:
             devices = tuple(device for known in node_slices for device in known.devices)
-            return Pool(
+            return DevicePool(
                 pool,
                 devices,
                 slices=len(every),
@@ -320,7 +320,7 @@ class Inventory:
         )
         counters: dict[Counter, int] = {}
         problem = _repeated_device(devices) or _read_counters(every, counters)
-        return Pool(
+        return DevicePool(
             pool,
             devices,
             elsewhere,
@@ -359,7 +359,7 @@ def _has_groups(known: _Slice) -> bool:
     )
 
 
-def _binds_late(pool: Pool) -> bool:
+def _binds_late(pool: DevicePool) -> bool:
     return any(device.spec.binding_conditions for device in pool.devices)
 
 
@@ -384,7 +384,7 @@ def _read_counters(slices: Iterable[_Slice], counters: dict[Counter, int]) -> st
                 return f"duplicate counter set name {counter_set.name}"
             sets.add(counter_set.name)
             for name, counter in counter_set.counters.items():
-                counters[counter_set.name, name] = nano(counter.value)
+                counters[counter_set.name, name] = to_nano(counter.value)
     return ""
 
 

@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, ClassVar, Final, Self
 
 from kschedx.base.record import Record, replace
-from kschedx.base.words import agree
+from kschedx.base.words import inflect
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.label_syntax import WORDING
 from kschedx.model.api.plugin_args import InterPodAffinityArgs, read_args, unusable_args
@@ -88,7 +88,7 @@ class IncomingTerm(Record):
             return "any namespace"
         parts = []
         if self.term.namespaces:
-            some = agree(len(self.term.namespaces), "namespace", "namespaces")
+            some = inflect(len(self.term.namespaces), "namespace", "namespaces")
             parts.append(f"{some} {', '.join(sorted(self.term.namespaces))}")
         if selector is not NOTHING:
             parts.append(f"namespaces with {selector}")

@@ -17,7 +17,7 @@ from kschedx.model.api.selectors import (
     NodeTerm,
     PreferredSchedulingTerm,
     SelectorError,
-    any_term,
+    matches_any_term,
     node_terms,
     term_errors,
 )
@@ -120,7 +120,7 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
 
     def filter(self, state: RequiredNodeAffinity, node: NodeView) -> Iterator[Cause]:
         added = self.added_required
-        if added is not None and not any_term(added, node.name, node.labels):
+        if added is not None and not matches_any_term(added, node.name, node.labels):
             yield EnforcedAffinityMismatch(nearest_failure(added, node), len(added))
         else:
             yield from mismatch(state, node)

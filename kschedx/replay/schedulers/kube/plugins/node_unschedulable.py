@@ -9,7 +9,7 @@ from typing import ClassVar
 
 from kschedx.model.api.node import UNSCHEDULABLE
 from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import tolerated
+from kschedx.model.cluster.placement import is_tolerated
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.causes.cause import Cause
@@ -26,7 +26,7 @@ class NodeUnschedulable(KubePlugin, NodeFilter):
     prefilter_since: ClassVar[int] = 37
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
-        return Prepared(skip=tolerated(UNSCHEDULABLE, pod.pod.spec.tolerations))
+        return Prepared(skip=is_tolerated(UNSCHEDULABLE, pod.pod.spec.tolerations))
 
     def filter(self, state: None, node: NodeView) -> Iterable[Cause]:
         return (NodeCordoned(),) if node.node.spec.unschedulable else ()

@@ -27,7 +27,7 @@ from kschedx.model.api.storage import (
     StorageClass,
     VolumeAttachment,
 )
-from kschedx.model.cluster.claims import claim_name, class_of, made_for
+from kschedx.model.cluster.claims import claim_name, is_claim_made_for, storage_class_name
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
@@ -132,13 +132,17 @@ class AttachableVolumes:
             if not self._snapshot.read(PersistentVolumeClaim, pod.namespace):
                 return SnapshotLacks.named("PersistentVolumeClaim", key)
             return ClaimMissing(key)
-        if volume.persistent_volume_claim is None and not made_for(claim, pod):
+        if volume.persistent_volume_claim is None and not is_claim_made_for(claim, pod):
             return FailingVolume(text_of(ClaimOfAnotherPod(key, pod.key), self._release))
         bound_to = claim.spec.volume_name
         if bound_to and not self._snapshot.read(PersistentVolume):
             return SnapshotLacks.named("PersistentVolume", bound_to)
         existing = self._snapshot.get(PersistentVolume, bound_to) if bound_to else None
-        return self._by_class(key, class_of(claim)) if existing is None else _persistent(existing)
+        return (
+            self._by_class(key, storage_class_name(claim))
+            if existing is None
+            else _persistent(existing)
+        )
 
     def _by_class(self, claim: str, class_name: str) -> PodVolume | None:
         """Return a placeholder volume for a claim that has no volume yet.

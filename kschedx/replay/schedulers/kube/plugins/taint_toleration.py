@@ -11,7 +11,7 @@ from typing import Any, ClassVar
 from kschedx.model.api.node import PREFER_NO_SCHEDULE, Taint
 from kschedx.model.api.pod import Toleration
 from kschedx.model.cluster.node_view import NodeView
-from kschedx.model.cluster.placement import COMPARISON_GATE, tolerated, untolerated_taints
+from kschedx.model.cluster.placement import COMPARISON_GATE, is_tolerated, untolerated_taints
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
 from kschedx.replay.engine.causes.cause import Cause
@@ -56,7 +56,7 @@ class TaintToleration(KubePlugin, NodeFilter, ScorePlugin):
             return 0
         return sum(
             taint.effect == PREFER_NO_SCHEDULE
-            and not tolerated(taint, state, comparing=self._comparing)
+            and not is_tolerated(taint, state, comparing=self._comparing)
             for taint in node.node.spec.taints
         )
 

@@ -14,7 +14,7 @@ from kschedx.model.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.model.cluster.claims import class_of
+from kschedx.model.cluster.claims import storage_class_name
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.placement import (
     BETA_REGION,
@@ -124,7 +124,7 @@ def _bound_volume(key: str, cluster: ClusterView) -> PersistentVolume | Cause | 
     if not name:
         if claim.takes_default and not snapshot.read(StorageClass):
             return SnapshotLacks.named("StorageClass", "that is the default")
-        return _why_unbound(key, class_of(claim), cluster)
+        return _why_unbound(key, storage_class_name(claim), cluster)
     if not snapshot.read(PersistentVolume):
         return SnapshotLacks.named("PersistentVolume", name)
     return snapshot.get(PersistentVolume, name) or VolumeNotFound(key, name)

@@ -22,11 +22,11 @@ from kschedx.model.api.storage import (
 from kschedx.model.cluster.claims import (
     Matches,
     MatchFinder,
-    affinity_of,
-    class_of,
-    reaches,
+    satisfies_volume_affinity,
     storage_bytes,
+    storage_class_name,
     storage_nano,
+    volume_node_affinity,
 )
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
@@ -106,7 +106,7 @@ class CheckVolumeBinding(ClaimFilter):
             volume = snapshot.get(PersistentVolume, claim.spec.volume_name)
             if volume is None:
                 found.everywhere.append(_missing(key, claim.spec.volume_name, snapshot))
-            elif (terms := affinity_of(volume)) is not None:
+            elif (terms := volume_node_affinity(volume)) is not None:
                 found.bound.append((key, volume.name, terms))
         if late and not snapshot.read(PersistentVolume):
             found.everywhere.append(SnapshotLacks("PersistentVolume", "volumes for unbound claims"))
@@ -119,7 +119,7 @@ class CheckVolumeBinding(ClaimFilter):
     def filter(self, state: Claims, node: NodeView) -> Iterator[Cause]:
         yield from state.everywhere
         for key, volume, terms in state.bound:
-            if not reaches(terms, node.labels):
+            if not satisfies_volume_affinity(terms, node.labels):
                 yield VolumeOutOfReach.from_node(key, volume, terms, node.labels)
         taken: set[str] = set()
         for claim, matches in state.waiting:
@@ -132,7 +132,7 @@ class CheckVolumeBinding(ClaimFilter):
 
 def _unbound(key: str, claim: PersistentVolumeClaim, snapshot: Snapshot) -> Cause | None:
     """Return why an unbound claim blocks its pod, or None for a WaitForFirstConsumer claim."""
-    name = class_of(claim)
+    name = storage_class_name(claim)
     if not snapshot.read(StorageClass) and (name or claim.takes_default):
         return SnapshotLacks.named("StorageClass", name or "that is the default")
     storage_class = snapshot.get(StorageClass, name) if name else None
@@ -152,7 +152,7 @@ def _missing(key: str, volume: str, snapshot: Snapshot) -> Cause:
 def _nothing_to_bind(claim: PersistentVolumeClaim, matches: Matches) -> NoVolumeToBind:
     return NoVolumeToBind(
         f"{claim.namespace}/{claim.name}",
-        class_of(claim),
+        storage_class_name(claim),
         storage_bytes(claim.spec.resources.requests),
         volumes=matches.of_class,
         suitable=len(matches.free),

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import ClassVar, Self
 
 from kschedx.base.record import Record, replace
-from kschedx.base.words import agree
+from kschedx.base.words import inflect
 from kschedx.model.cluster.affinity import AffinityTerm, AffinityTerms
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
@@ -232,7 +232,7 @@ def _not_near(near: MatchingPods, node: NodeView) -> Iterator[Cause]:
             yield AffinityLabelMissing(term.topology_key, selector)
         else:
             names = sorted(namespaces_of(term, near.pod.namespace))
-            where = f"{agree(len(names), 'namespace', 'namespaces')} {', '.join(names)}"
+            where = f"{inflect(len(names), 'namespace', 'namespaces')} {', '.join(names)}"
             count = len(near.terms)
             yield NoPodToBeNear(term.topology_key, domain, selector, where, count, near.any)
 

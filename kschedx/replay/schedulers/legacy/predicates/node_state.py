@@ -11,7 +11,7 @@ from typing import Any, ClassVar, Final
 
 from kschedx.base.record import Record
 from kschedx.model.api.pod import Pod, Toleration
-from kschedx.model.api.quantity import CPU, MEMORY, nano
+from kschedx.model.api.quantity import CPU, MEMORY, to_nano
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.placement import untolerated_taints
 from kschedx.model.cluster.pod_view import PodView
@@ -51,7 +51,7 @@ def is_best_effort(pod: Pod) -> bool:
     Init containers are ignored.
     """
     return not any(
-        nano(amounts.get(name, 0)) > 0
+        to_nano(amounts.get(name, 0)) > 0
         for container in pod.spec.containers
         for amounts in (container.resources.requests, container.resources.limits)
         for name in (CPU, MEMORY)

@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from kschedx.replay.engine.attempt import Candidate
+from kschedx.replay.engine.attempt import PreemptionCandidate
 from kschedx.replay.engine.candidates import with_rank
 from kschedx.replay.schedulers.kube.preemption import CRITERIA
 from kschedx.replay.schedulers.volcano.agenda import Agenda
@@ -293,4 +293,4 @@ def _rank(node: NodeInfo, victims: Sequence[Task]) -> tuple[float, ...]:
     PodDisruptionBudgets.
     """
     views = tuple(victim.view for victim in victims)
-    return with_rank(Candidate(node.name, views, violations=0), CRITERIA).rank
+    return with_rank(PreemptionCandidate(node.name, views, violations=0), CRITERIA).rank

@@ -14,7 +14,12 @@ from typing import ClassVar
 from kschedx.model.api.quantity import PODS
 from kschedx.model.api.volcano import Queue
 from kschedx.replay.engine.causes.cause import Cause
-from kschedx.replay.engine.causes.queues import BeyondDeserved, QueueFull, QueueNotOpen, Shortage
+from kschedx.replay.engine.causes.queues import (
+    BeyondDeserved,
+    QueueFull,
+    QueueNotOpen,
+    QueueShortage,
+)
 from kschedx.replay.schedulers.volcano.configuration import Arguments
 from kschedx.replay.schedulers.volcano.jobs import HOLDING, JobInfo, Task, TaskStatus
 from kschedx.replay.schedulers.volcano.plugin import VolcanoPlugin
@@ -142,10 +147,12 @@ def _accounts(world: SessionState) -> dict[str, QueueAccount]:
 
 def shortages(
     names: Iterable[str], asked: Resources, taken: Resources, limit: Resources
-) -> tuple[Shortage, ...]:
+) -> tuple[QueueShortage, ...]:
     """Build a Shortage record for each resource in `names`, to show why a queue has no room."""
     return tuple(
-        Shortage(name, *(unit_amount(name, amounts.get(name)) for amounts in (asked, taken, limit)))
+        QueueShortage(
+            name, *(unit_amount(name, amounts.get(name)) for amounts in (asked, taken, limit))
+        )
         for name in names
     )
 

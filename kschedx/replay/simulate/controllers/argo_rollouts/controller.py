@@ -23,7 +23,7 @@ from kschedx.model.api.workloads.workload import ROLLOUT_HASH_LABEL, Scalable
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.ownership import Owner
 from kschedx.replay.engine.causes.simulation import Unknown
-from kschedx.replay.simulate.controllers.argo_rollouts.state import Moment, SetSize, UpdateState
+from kschedx.replay.simulate.controllers.argo_rollouts.state import SetSize, SyncState, UpdateState
 from kschedx.replay.simulate.controllers.argo_rollouts.sync import Sync, peak_pods, restarted
 from kschedx.replay.simulate.controllers.argo_rollouts.templates import comparable, set_template
 from kschedx.replay.simulate.controllers.controller import Controller, resync_when_available
@@ -66,7 +66,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             for each in replica_sets_by_age(world, owner)
             if (at := self._seconds(each.metadata.annotations.get(SCALE_DOWN_DEADLINE))) is not None
         }
-        self._start: Moment | None = None
+        self._start: SyncState | None = None
         """The moment at which the present update began, or at which the simulation met it."""
         self._counts = (0, 0, 0)
         self._progress_at = world.now
@@ -140,7 +140,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             self._hashes.append((template, name))
         return name
 
-    def _moment(self) -> Moment | None:
+    def _moment(self) -> SyncState | None:
         """Return the Rollout with the sizes of its ReplicaSets; None if its new one is missing."""
         item, world, sets = self.item, self.world, []
         for each in replica_sets_by_age(world, self.owner):
@@ -149,7 +149,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             sets.append(SetSize(_hash_of(each), each.replicas, available, len(active)))
         name = self._hash_for(item.template)
         new = next((size for size in sets if size.hash == name), None)
-        return None if new is None else Moment(item, self.state, tuple(sets), new)
+        return None if new is None else SyncState(item, self.state, tuple(sets), new)
 
     # Syncing
 
@@ -191,7 +191,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             self._wake_at(at)
         resync_when_available(world, self.owner, self._pods, item.min_ready_seconds)
 
-    def _begin(self) -> Moment | None:
+    def _begin(self) -> SyncState | None:
         """Begin a new update if the template or the steps have changed, and return the moment."""
         item, before, world = self.item, self._applied, self.world
         name, self._applied = self._hash_for(item.template), item
@@ -274,7 +274,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
     def _deadline_seconds(self) -> int:
         return self.item.spec.progress_deadline_seconds or _DEFAULT_DEADLINE_SECONDS
 
-    def _watch_progress(self, moment: Moment) -> None:
+    def _watch_progress(self, moment: SyncState) -> None:
         """Note whether the update progresses. Upstream: RolloutProgressing, RolloutTimedOut."""
         item, state, now = self.item, self.state, self.world.now
         blue_green = item.spec.strategy.blue_green is not None
@@ -298,7 +298,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         if self._may_abort:
             self._wake_at(due + 1)
 
-    def _restart_pods(self, moment: Moment) -> None:
+    def _restart_pods(self, moment: SyncState) -> None:
         """Evict the pods that are older than restartAt, as far as maxUnavailable allows."""
         item, world = self.item, self.world
         if item.spec.restart_at in (None, item.status.restarted_at):
@@ -329,7 +329,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         )
         return found if isinstance(found, Scalable) else None
 
-    def _scale_referenced_workload(self, moment: Moment) -> None:
+    def _scale_referenced_workload(self, moment: SyncState) -> None:
         """Scale down the Deployment that the Rollout takes over from, as `scaleDown` asks."""
         reference, source, item = self.item.spec.workload_ref, self._source, self.item
         if reference is None or source is None or not self._is_first_revision:

@@ -15,10 +15,10 @@ from kschedx.model.api.workloads.argo_rollout import (
     TrafficWeights,
     WeightDestination,
 )
-from kschedx.replay.simulate.controllers.argo_rollouts.state import Moment, SetSize, UpdateState
+from kschedx.replay.simulate.controllers.argo_rollouts.state import SetSize, SyncState, UpdateState
 
 
-def canary_counts(moment: Moment, weights: TrafficWeights | None) -> tuple[int, int]:
+def canary_counts(moment: SyncState, weights: TrafficWeights | None) -> tuple[int, int]:
     """Return the next sizes of the new and the stable ReplicaSet.
 
     `weights` is the split of the traffic, which only a canary with traffic routing has.
@@ -26,7 +26,7 @@ def canary_counts(moment: Moment, weights: TrafficWeights | None) -> tuple[int, 
     return _routed_counts(moment, weights) if moment.item.canary.routed else _basic_counts(moment)
 
 
-def step_reached(moment: Moment, weights: TrafficWeights | None) -> bool:
+def step_reached(moment: SyncState, weights: TrafficWeights | None) -> bool:
     """Return whether the ReplicaSets have the pods that a setWeight step waits for."""
     canary, stable = moment.item.canary, moment.stable
     new_count, stable_count = canary_counts(moment, weights)
@@ -39,7 +39,7 @@ def step_reached(moment: Moment, weights: TrafficWeights | None) -> bool:
     return canary.routed or not any(each.available for each in moment.older)
 
 
-def enough_available(moment: Moment, size: SetSize, wanted: int) -> bool:
+def enough_available(moment: SyncState, size: SetSize, wanted: int) -> bool:
     """Return whether a ReplicaSet has `wanted` pods available or meets replicaProgressThreshold."""
     threshold = moment.item.canary.replica_progress_threshold
     if threshold is None or threshold.value < 0:
@@ -54,7 +54,7 @@ def last_weight(steps: Sequence[CanaryStep]) -> int:
     return next((step.set_weight for step in reversed(steps) if step.set_weight is not None), 0)
 
 
-def step_weight(moment: Moment) -> int:
+def step_weight(moment: SyncState) -> int:
     """Return the weight that the steps ask for now.
 
     After an abort it is 0, except that dynamicStableScale walks back through the steps.
@@ -69,11 +69,11 @@ def step_weight(moment: Moment) -> int:
     return last_weight([s for s in canary.steps if _pods_for(moment, s.set_weight or 0) < pods])
 
 
-def _pods_for(moment: Moment, weight: int) -> int:
+def _pods_for(moment: SyncState, weight: int) -> int:
     return -(-weight * moment.item.replicas // moment.item.canary.max_weight)
 
 
-def _replicas_or_weight(moment: Moment) -> tuple[int | None, int]:
+def _replicas_or_weight(moment: SyncState) -> tuple[int | None, int]:
     """Return the number of new pods if setCanaryScale states one, and the weight to scale for."""
     if moment.state.promote_full or not moment.state.stable or moment.promoted:
         return None, moment.item.canary.max_weight
@@ -83,7 +83,7 @@ def _replicas_or_weight(moment: Moment) -> tuple[int | None, int]:
     return None, step_weight(moment) if scale.weight is None else max(scale.weight, 0)
 
 
-def _canary_scale(moment: Moment) -> SetCanaryScale:
+def _canary_scale(moment: SyncState) -> SetCanaryScale:
     """Return the setCanaryScale that is in force; an empty one if there is none."""
     canary = moment.item.canary
     if (
@@ -97,7 +97,7 @@ def _canary_scale(moment: Moment) -> SetCanaryScale:
     return SetCanaryScale()
 
 
-def _routed_counts(moment: Moment, weights: TrafficWeights | None) -> tuple[int, int]:
+def _routed_counts(moment: SyncState, weights: TrafficWeights | None) -> tuple[int, int]:
     canary, replicas = moment.item.canary, moment.item.replicas
 
     def at_least_minimum(count: int) -> int:
@@ -133,7 +133,7 @@ def _closest_pair(replicas: int, weight: int, surge: int) -> tuple[int, int]:
     return new, total - new
 
 
-def _basic_counts(moment: Moment) -> tuple[int, int]:
+def _basic_counts(moment: SyncState) -> tuple[int, int]:
     item, new, stable = moment.item, moment.new, moment.stable
     limits = item.limits
     most, least = item.replicas + limits.max_surge, item.replicas - limits.max_unavailable
@@ -176,7 +176,7 @@ def _shrink(
     return count - max(count + other_count - most, 0), other_count
 
 
-def route_traffic(moment: Moment) -> UpdateState:
+def route_traffic(moment: SyncState) -> UpdateState:
     """Return the state after the Services and the weights have followed the available pods."""
     state, new, stable, canary = moment.state, moment.new, moment.stable, moment.item.canary
     if not canary.routed or stable is None:
@@ -197,7 +197,7 @@ def route_traffic(moment: Moment) -> UpdateState:
     return replace(state, weights=TrafficWeights(to_canary, WeightDestination(rest, stable.hash)))
 
 
-def _left_by_rollback(moment: Moment) -> str | None:
+def _left_by_rollback(moment: SyncState) -> str | None:
     """Return the hash that keeps traffic until the stable pods are back; None if none does.
 
     This happens when dynamicStableScale has shrunk the stable ReplicaSet and its template returns.
@@ -209,7 +209,7 @@ def _left_by_rollback(moment: Moment) -> str | None:
     return canary if canary != new.hash and new.available < moment.item.replicas else None
 
 
-def _weight(moment: Moment, stable: SetSize) -> int:
+def _weight(moment: SyncState, stable: SetSize) -> int:
     state, canary = moment.state, moment.item.canary
     if state.abort:
         return _weight_going_back(moment, stable)
@@ -224,7 +224,7 @@ def _weight(moment: Moment, stable: SetSize) -> int:
     return last_weight(canary.steps[: state.step])
 
 
-def _weight_going_back(moment: Moment, stable: SetSize) -> int:
+def _weight_going_back(moment: SyncState, stable: SetSize) -> int:
     """Return the weight after an abort or rollback: what the stable pods cannot take yet."""
     canary, weights = moment.item.canary, moment.state.weights
     if not canary.dynamic_stable_scale or not moment.item.replicas:

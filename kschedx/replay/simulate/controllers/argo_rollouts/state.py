@@ -43,7 +43,7 @@ class UpdateState(Record):
     """Whether the preview of blue-green is over, so that the new ReplicaSet may get all pods."""
 
 
-class Moment(Record):
+class SyncState(Record):
     """A Rollout and its ReplicaSets at the start of one sync."""
 
     item: ArgoRollout

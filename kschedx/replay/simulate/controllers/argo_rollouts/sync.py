@@ -16,13 +16,13 @@ from kschedx.replay.simulate.controllers.argo_rollouts.counts import (
     route_traffic,
     step_reached,
 )
-from kschedx.replay.simulate.controllers.argo_rollouts.state import Moment, SetSize, UpdateState
+from kschedx.replay.simulate.controllers.argo_rollouts.state import SetSize, SyncState, UpdateState
 
 _MAX_SYNCS: Final = 10_000
 _LONGER_THAN_ANY_DELAY: Final = 2**32
 
 
-def restarted(moment: Moment) -> UpdateState:
+def restarted(moment: SyncState) -> UpdateState:
     """Return the state in which an update begins after its template or its steps have changed.
 
     As upstream, a later template skips the preview if the unfinished update was past it.
@@ -42,13 +42,13 @@ def _unpaused(state: UpdateState) -> UpdateState:
     return replace(state, paused_at=None, controller_pause=False)
 
 
-def _newer_sets_until_stable(moment: Moment) -> int:
+def _newer_sets_until_stable(moment: SyncState) -> int:
     """Return by how many ReplicaSets the new one is older than the stable one; 0 if it is not."""
     stable = moment.stable
     return max(moment.sets.index(stable) - moment.sets.index(moment.new), 0) if stable else 0
 
 
-def _in_rollback_window(moment: Moment) -> bool:
+def _in_rollback_window(moment: SyncState) -> bool:
     window = moment.item.spec.rollback_window
     return window is not None and 0 < _newer_sets_until_stable(moment) <= window.revisions
 
@@ -60,7 +60,7 @@ class Sync:
     """
 
     def __init__(
-        self, moment: Moment, deadlines: dict[str, Seconds], now: Seconds, *, goes_on: bool
+        self, moment: SyncState, deadlines: dict[str, Seconds], now: Seconds, *, goes_on: bool
     ) -> None:
         """Prepare a sync. Without `goes_on`, no pause or analysis ends."""
         self.moment = moment
@@ -279,14 +279,14 @@ class Sync:
             self._scale(size, self._after_delay(size, rank, replicas))
 
 
-def peak_pods(start: Moment) -> int:
+def peak_pods(start: SyncState) -> int:
     """Return the fewest pods that must fit at once for the rest of an update to complete."""
     most, _ = _play(start, None)
     least = min(start.item.replicas, most)
     return least + bisect_left(range(least, most), x=True, key=lambda room: _play(start, room)[1])
 
 
-def _play(moment: Moment, room: int | None) -> tuple[int, bool]:
+def _play(moment: SyncState, room: int | None) -> tuple[int, bool]:
     """Play an update with room for some pods, and return its most pods and whether it completes."""
     deadlines: dict[str, Seconds] = {}
     now = most = 0
@@ -297,7 +297,7 @@ def _play(moment: Moment, room: int | None) -> tuple[int, bool]:
         sizes = {size.hash: size.replicas for size in moment.sets} | dict(sync.writes)
         sets = _started(moment.sets, sizes, room)
         new = next(size for size in sets if size.hash == moment.new.hash)
-        after = Moment(moment.item, replace(sync.state, paused_at=None), sets, new)
+        after = SyncState(moment.item, replace(sync.state, paused_at=None), sets, new)
         if after == moment:
             if all(at <= now for at in deadlines.values()):
                 break

@@ -14,7 +14,7 @@ from kschedx.model.api.pod import (
     PodTemplate,
     WeightedPodAffinityTerm,
 )
-from kschedx.model.api.quantity import canonical
+from kschedx.model.api.quantity import canonical_quantity
 from kschedx.model.api.workloads.argo_rollout import ArgoRollout
 from kschedx.model.api.workloads.workload import ROLLOUT_HASH_LABEL
 from kschedx.model.cluster.placement import HOSTNAME
@@ -97,7 +97,7 @@ def _with_canonical_amounts(container: Container) -> Container:
     stated = container.resources
     resources = replace(
         stated,
-        requests={name: canonical(amount) for name, amount in stated.requests.items()},
-        limits={name: canonical(amount) for name, amount in stated.limits.items()},
+        requests={name: canonical_quantity(amount) for name, amount in stated.requests.items()},
+        limits={name: canonical_quantity(amount) for name, amount in stated.limits.items()},
     )
     return replace(container, resources=resources)

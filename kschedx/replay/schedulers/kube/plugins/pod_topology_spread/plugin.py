@@ -232,7 +232,7 @@ def _domains(cluster: ClusterView, rules: _SpreadRules) -> list[list[str]]:
         nodes = cluster.nodes.values()
     else:
         keys = required.keys.union(each.topology_key for each in constraints)
-        nodes = (example for example, _ in cluster.alike(keys))
+        nodes = (example for example, _ in cluster.group_alike_nodes(keys))
     for node in nodes:
         for each in constraints if has_all_keys(node, constraints) else ():
             if each.counts(node, tolerations, required):

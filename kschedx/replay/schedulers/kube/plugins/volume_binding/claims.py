@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from typing import Final, Self
 
 from kschedx.base.record import Record
-from kschedx.model.api.quantity import STORAGE, whole
+from kschedx.model.api.quantity import STORAGE, to_whole_units
 from kschedx.model.api.release import Release
 from kschedx.model.api.selectors import IN, NodeTerm, Requirement, Selector, SelectorError, parse
 from kschedx.model.api.storage import (
@@ -32,12 +32,12 @@ from kschedx.model.cluster.claims import (
     Matches,
     MatchFinder,
     StaticVolume,
-    affinity_of,
-    class_of,
     parse_terms,
-    reaches,
+    satisfies_volume_affinity,
     storage_bytes,
+    storage_class_name,
     storage_nano,
+    volume_node_affinity,
 )
 from kschedx.model.cluster.label_index import LabelIndex, required_label_of
 from kschedx.model.cluster.node_view import NodeView
@@ -78,7 +78,7 @@ class BoundVolume(Record):
 
     @classmethod
     def of(cls, volume: PersistentVolume) -> Self:
-        terms = affinity_of(volume)
+        terms = volume_node_affinity(volume)
         plugin = plugin_of(volume.spec)
         if plugin is None:
             return cls(terms)
@@ -155,7 +155,7 @@ class BoundClaims(Record):
                 raise TranslationError(volume.error)
             return None
         terms = volume.migrated_terms if migrated else volume.terms
-        if terms is None or reaches(terms, node.labels):
+        if terms is None or satisfies_volume_affinity(terms, node.labels):
             return None
         return VolumeOutOfReach.from_node(claim.key, claim.volume_name, terms, node.labels)
 
@@ -170,8 +170,10 @@ class BoundClaims(Record):
             return False
         if self.nodes is not None:
             return migrated_on(volume.plugin, self.nodes.get(node.name), self.release)
-        is_reached = reaches(volume.terms, node.labels)
-        relevant = volume.error or is_reached is not reaches(volume.migrated_terms, node.labels)
+        is_reached = satisfies_volume_affinity(volume.terms, node.labels)
+        relevant = volume.error or is_reached is not satisfies_volume_affinity(
+            volume.migrated_terms, node.labels
+        )
         return None if relevant else False
 
 
@@ -264,8 +266,10 @@ def _parse_capacity(stored: CSIStorageCapacity) -> StorageCapacity | None:
         selector = parse(stored.node_topology)
     except SelectorError:
         return None
-    total = 0 if stored.capacity is None else whole(stored.capacity)
-    return StorageCapacity(f"{stored.namespace}/{stored.name}", selector, whole(largest), total)
+    total = 0 if stored.capacity is None else to_whole_units(stored.capacity)
+    return StorageCapacity(
+        f"{stored.namespace}/{stored.name}", selector, to_whole_units(largest), total
+    )
 
 
 class WaitingClaim(Record):
@@ -315,7 +319,7 @@ def waiting_claims(
         requests = claim.spec.resources.requests
         yield WaitingClaim(
             key=f"{claim.namespace}/{claim.name}",
-            storage_class=class_of(claim),
+            storage_class=storage_class_name(claim),
             size_nano=storage_nano(requests),
             size_bytes=storage_bytes(requests),
             sized=STORAGE in requests,

@@ -22,7 +22,7 @@ from kschedx.model.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.model.cluster.claims import claim_name, class_of, made_for
+from kschedx.model.cluster.claims import claim_name, is_claim_made_for, storage_class_name
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
@@ -124,7 +124,7 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
             if is_bound(claim):
                 bound.append(claim)
                 continue
-            name = class_of(claim)
+            name = storage_class_name(claim)
             storage_class = snapshot.get(StorageClass, name) if name else None
             if storage_class is not None and storage_class.volume_binding_mode is None:
                 raise CycleError(
@@ -213,6 +213,6 @@ def _unusable(
         return ClaimLost(key, claim.spec.volume_name)
     if claim.metadata.deletion_timestamp is not None:
         return ClaimBeingDeleted(key)
-    if ephemeral and not made_for(claim, pod.pod):
+    if ephemeral and not is_claim_made_for(claim, pod.pod):
         return ClaimOfAnotherPod(key, pod.key)
     return None
