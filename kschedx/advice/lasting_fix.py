@@ -51,12 +51,12 @@ def _repetition(
 
 def _is_like_stuck_rollout(problem: ProblemFacts) -> bool:
     """Return False for a displaced or oversized pod. To those, a stuck rollout is a new problem."""
-    is_oversized = problem.evidence is not None and bool(problem.evidence.never_met)
+    is_oversized = problem.evidence is not None and bool(problem.evidence.oversized_resources)
     return problem.can_be_repeated or not (is_oversized or pods_in_its_place(problem))
 
 
 def _with_place(tested: list[Candidate], problem: ProblemFacts) -> list[Candidate]:
-    """Put the fix that lasts on the card, if need be in place of the last that is not owed one."""
+    """Put the lasting fix on the card, if need be instead of the last without a reserved place."""
     lasting = next((each for each in tested if each.is_for_good and each.rule), None)
     if lasting is None:
         return tested

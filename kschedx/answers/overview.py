@@ -18,9 +18,9 @@ from kschedx.base.record import cached_property, replace
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import age_of
-from kschedx.model.cluster.names import BARE_POD, top_workload
 from kschedx.model.cluster.operators import find_object
 from kschedx.model.cluster.ownership import pod_owner_kind, pods_of, top_controller_of
+from kschedx.model.cluster.pod_workload import BARE_POD, top_workload
 from kschedx.model.cluster.references import ObjectIdentity, ObjectName
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -49,7 +49,7 @@ class _Urgency(NamedTuple):
 def with_overview(report: WhyReport, replays: AllReplays) -> WhyReport:
     """Return the report with its overview. That of a workload keeps the order of its answers."""
     rows = tuple(with_placed_count(row, replays) for row in report.unranked_rows)
-    if not rows or report.featured is not None or report.admission is not None:
+    if not rows or report.featured_explanation is not None or report.admission is not None:
         return replace(report, overview=rows)
     ranking = _Ranking(replays.any_cluster)
     by_urgency = [row for _, row in sorted(map(ranking.rank, rows), key=lambda pair: pair[0])]

@@ -8,6 +8,7 @@ from typing import Annotated, Any, Final, NamedTuple, TypeVar
 
 import typer
 
+from kschedx.base.durations import parse_seconds
 from kschedx.base.errors import UsageError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.cli.completion import complete_context, complete_file, complete_namespace, complete_pod
@@ -250,7 +251,7 @@ class Sources(NamedTuple):
     ] = None
 
 
-class DryRun(enum.StrEnum):
+class DryRunOption(enum.StrEnum):
     """The values of --dry-run."""
 
     NONE = "none"
@@ -261,13 +262,13 @@ class AskingOptions(NamedTuple):
     """Options that let kschedx ask a live cluster about a change. Only a command line has them."""
 
     dry_run: Annotated[
-        DryRun,
+        DryRunOption,
         cluster_option(
             "--dry-run",
             help="With server, send each changed object and one of its pods to the API server as "
             "a dry run, which tests policies, webhooks and your rights.",
         ),
-    ] = DryRun.NONE
+    ] = DryRunOption.NONE
     read_keys: Annotated[
         bool,
         cluster_option(
@@ -279,7 +280,7 @@ class AskingOptions(NamedTuple):
 
     @property
     def asks_server(self) -> bool:
-        return self.dry_run is DryRun.SERVER
+        return self.dry_run is DryRunOption.SERVER
 
     def refuse(self, others: Mapping[str, object]) -> None:
         """Raise UsageError if one of them is given, and one of these other options has a value."""
@@ -450,18 +451,18 @@ def _field_parameters(group: Any) -> Iterator[inspect.Parameter]:
         )
 
 
-_SECONDS: Final = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600}
-_PART: Final = lazy_compile(rf"([0-9]{{1,9}}(?:\.[0-9]*)?|\.[0-9]+)({'|'.join(_SECONDS)})")
+_TEN_WHOLE_DIGITS: Final = lazy_compile(r"(?<![0-9.])[0-9]{10}")
 
 
-def parse_duration(text: str) -> float | None:
+def parse_duration_option(text: str) -> float | None:
     """Parse "30s", "500ms", "1h30m" or "90" into seconds. Return None for 0, meaning no limit.
 
     Raises UsageError.
     """
     written = f"{text.strip()}s" if text.strip().isdecimal() else text.strip()
-    if not written or _PART.sub("", written):
+    seconds = None if _TEN_WHOLE_DIGITS.search(written) else parse_seconds(written)
+    if seconds is None:
         raise UsageError(
             "not-a-duration", f"{text!r} is not a duration", hint="use a value like 30s, 2m or 1h"
         )
-    return sum(float(number) * _SECONDS[unit] for number, unit in _PART.findall(written)) or None
+    return seconds or None

@@ -9,7 +9,7 @@ from kschedx.base.record import replace
 from kschedx.model.api.meta import LabelSelectorRequirement
 from kschedx.model.api.pod import Affinity, PodAffinityTerm, PodTemplate, WeightedPodAffinityTerm
 from kschedx.model.api.selectors import may_match
-from kschedx.model.cluster.names import domain_word
+from kschedx.model.cluster.names import topology_word
 
 
 class PreferAntiAffinity(AffinityEdit):
@@ -36,12 +36,12 @@ class PreferAntiAffinity(AffinityEdit):
     def message(self) -> str:
         return f"make the anti-affinity by {self.topology_key} preferred instead of required"
 
-    def describe(self, words: Wording) -> str:
-        return f"make the anti-affinity of {words.workload} preferred"
+    def describe(self, wording: Wording) -> str:
+        return f"make the anti-affinity of {wording.workload} preferred"
 
     @property
     def drawback(self) -> str:
-        return f"replicas may share a {domain_word(self.topology_key)}, and fail together"
+        return f"replicas may share a {topology_word(self.topology_key)}, and fail together"
 
     def loosen(self, affinity: Affinity) -> Affinity:
         if (apart := affinity.pod_anti_affinity) is None:

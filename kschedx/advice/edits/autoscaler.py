@@ -15,7 +15,7 @@ from kschedx.model.api.json_patch import Operation, json_patch
 from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.meta import StringMap
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import Quantity, amount, exact
+from kschedx.model.api.quantity import Quantity, format_exact, scheduler_amount
 from kschedx.model.cluster.pools import pools_of, status_map
 from kschedx.model.cluster.printed_commands import compact_json, kubectl, merge_patch
 from kschedx.model.cluster.references import ObjectIdentity
@@ -82,15 +82,17 @@ class RaiseNodePoolLimit(NodePoolEdit):
         (name, value), *others = self.limits
         if others or name not in (old := dict(self.before)):
             return []
-        amounts = round_amounts(name, amount(name, old[name]), amount(name, value))
-        return [replace(self, limits=((name, exact(name, each)),)) for each in amounts]
+        amounts = round_amounts(
+            name, scheduler_amount(name, old[name]), scheduler_amount(name, value)
+        )
+        return [replace(self, limits=((name, format_exact(name, each)),)) for each in amounts]
 
     @property
     def change(self) -> str:
         return f"raise {join_names([f'limits.{name} to {value}' for name, value in self.limits])}"
 
-    def describe(self, words: Wording) -> str:
-        now = words.cluster.snapshot.all(NodePool)[self.node_pool].spec.limits
+    def describe(self, wording: Wording) -> str:
+        now = wording.cluster.snapshot.all(NodePool)[self.node_pool].spec.limits
         (name, value), *others = self.limits
         more = "".join(f", and limits.{key} from {now[key]} to {new}" for key, new in others)
         return f"raise limits.{name} of NodePool {self.node_pool} from {now[name]} to {value}{more}"
@@ -178,7 +180,7 @@ class RaiseGroupMaximum(NodeGroupEdit):
     def message(self) -> str:
         return f"{self.change} in node group {self.group}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         noun = "pool" if self.is_pool else "node group"
         return f"raise the maximum of {noun} {self.group} from {self.before} to {self._amount}"
 
@@ -188,9 +190,9 @@ class RaiseGroupMaximum(NodeGroupEdit):
         is_one_zone = pool and pool.kind is GKE and len(zones) > len(self.parts)
         return None if is_one_zone else pool  # gcloud would give the others that maximum too
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        yield from super().rows(words)
-        pool, sizes = self._pool(words.cluster), {target_of([part]) for part in self.parts}
+    def rows(self, wording: Wording) -> Iterator[Row]:
+        yield from super().rows(wording)
+        pool, sizes = self._pool(wording.cluster), {target_of([part]) for part in self.parts}
         if pool and pool.kind is GKE and len(sizes) == 1:  # the status is the same with a total
             total = f"--total-max-nodes {self.after * len(self.parts)}"
             yield Row(Label.NOTE, f"if the pool has a total limit, set {total} instead")
@@ -223,7 +225,7 @@ class AddNodeGroup(NodeGroupEdit):
     @property
     def change(self) -> str:
         needs = [f"in zone {zone}" for _, zone in self.node.labels]
-        if sizes := [f"{exact(name, amount)} {name}" for name, amount in self.node.room]:
+        if sizes := [f"{format_exact(name, amount)} {name}" for name, amount in self.node.room]:
             needs.append(f"of nodes with at least {join_all(sizes)} allocatable")
         maximum = f"a maximum of {format_count(self.after, 'node')}"
         return f"give pool {self.group} another node group, {', '.join(needs)}, with {maximum}"

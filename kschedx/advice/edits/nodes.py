@@ -15,12 +15,12 @@ from kschedx.advice.edits.edit import (
 from kschedx.advice.kubectl.diffs import diff_of
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import few_names, join_names, noun_and_names
+from kschedx.base.words import join_few_names, join_names, noun_and_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.label_syntax import is_label
 from kschedx.model.api.node import Node, Taint
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import PODS, exact
+from kschedx.model.api.quantity import PODS, format_exact
 from kschedx.model.cluster.new_nodes import is_per_node_label
 from kschedx.model.cluster.node_kinds import is_dedicated_control_plane
 from kschedx.model.cluster.printed_commands import join_commands, kubectl
@@ -84,12 +84,12 @@ class Uncordon(NodeEdit):
     def message(self) -> str:
         return f"uncordon {self.node}"
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
-        return f"uncordon {few_names([each.node for each in (self, *others)])}"
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
+        return f"uncordon {join_few_names([each.node for each in (self, *others)])}"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        yield from super().rows(words)
-        if is_dedicated_control_plane(self.node, words.cluster):
+    def rows(self, wording: Wording) -> Iterator[Row]:
+        yield from super().rows(wording)
+        if is_dedicated_control_plane(self.node, wording.cluster):
             yield Row(Label.HARM, "lets workloads run on the control plane")
 
     def apply_to_node(self, node: Node) -> Node:
@@ -111,7 +111,7 @@ class RemoveTaint(NodeEdit):
     def message(self) -> str:
         return f"remove taint {self.taint} from {self.node}"
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         if any(other.node != self.node for other in others):
             return ""
         taints = noun_and_names("taint", [str(each.taint) for each in (self, *others)])
@@ -140,7 +140,7 @@ class LabelNode(NodeEdit):
     def message(self) -> str:
         return f"label {self.node} {self.key}={self.value}"
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         if others and all((other.key, other.value) == (self.key, self.value) for other in others):
             nodes = join_names([each.node for each in (self, *others)])
             return f"label {nodes} with {self.key}={self.value}"
@@ -149,7 +149,7 @@ class LabelNode(NodeEdit):
         labels = join_names([f"{each.key}={each.value}" for each in (self, *others)])
         return f"label {self.node} with {labels}"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
+    def rows(self, wording: Wording) -> Iterator[Row]:
         yield Row(Label.ASK, f"{self.ask}, whether such pods may run there")
 
     def apply_to_node(self, node: Node) -> Node:
@@ -178,14 +178,14 @@ class RaiseMaxPods(NodeEdit):
     def message(self) -> str:
         return f"raise the kubelet's maxPods on {self.node} from {self.before} to {self.after}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         return (
             f"raise maxPods on {self.node} from {self.before} to {self.after}, "
             "and restart the kubelet"
         )
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        yield from super().rows(words)
+    def rows(self, wording: Wording) -> Iterator[Row]:
+        yield from super().rows(wording)
         diff = diff_of(
             f"{KUBELET} of {self.node}", {"maxPods": self.before}, {"maxPods": self.after}
         )
@@ -193,7 +193,7 @@ class RaiseMaxPods(NodeEdit):
         yield Row(Label.IN_GIT, "", (diff.place, *diff.lines))
 
     def apply_to_node(self, node: Node) -> Node:
-        return node.with_capacity(PODS, exact(PODS, self.after))
+        return node.with_capacity(PODS, format_exact(PODS, self.after))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         patch = ({"op": "add", "path": "/maxPods", "value": self.after},)
@@ -220,8 +220,8 @@ class LabelNodes(Edit):
         values = " or ".join(self._by_value())
         return f"label {named} {self.key}={values} (copied from {self.source or 'name'})"
 
-    def describe(self, words: Wording) -> str:
-        nodes = few_names([node for node, _ in self.values])
+    def describe(self, wording: Wording) -> str:
+        nodes = join_few_names([node for node, _ in self.values])
         source = f"the label {self.source}" if self.source else "its name"
         return f"give {nodes} the label {self.key}, with the value of {source}"
 

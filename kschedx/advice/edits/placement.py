@@ -9,7 +9,7 @@ from kschedx.advice.edits.edit import NODE_OWNER, Cost, PodEdit, Wording
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
-from kschedx.base.words import agree, join_names, noun_and_names
+from kschedx.base.words import inflect, join_names, noun_and_names
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import LabelSelector
 from kschedx.model.api.node import Taint
@@ -23,12 +23,12 @@ from kschedx.model.api.pod import (
     TopologySpreadConstraint,
 )
 from kschedx.model.api.workloads.workload import TEMPLATE_HASH_LABEL, Workload
-from kschedx.model.cluster.names import domain_word
+from kschedx.model.cluster.names import topology_word
 from kschedx.model.cluster.ownership import is_one_per_node, pods_of, template_owner
 from kschedx.model.cluster.placement import HOSTNAME, RequiredNodeAffinity, is_hard, tolerates
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.views import ClusterView
-from kschedx.model.ecosystem.taints import GPU, SPOT, Purpose, purpose_of
+from kschedx.model.ecosystem.taints import GPU, SPOT, TaintPurpose, purpose_of
 
 NODE_AFFINITY: Final = "nodeAffinity"
 POD_AFFINITY: Final = "podAffinity"
@@ -68,35 +68,35 @@ class AddToleration(PodEdit):
     def message(self) -> str:
         return f"tolerate {self.taint}"
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         if not others and (purpose := self._purpose):
-            return f"let {words.workload} run on {purpose.kind} nodes, with a toleration"
+            return f"let {wording.workload} run on {purpose.kind} nodes, with a toleration"
         taints = noun_and_names("taint", [str(each.taint) for each in (self, *others)])
-        return f"let {words.workload} tolerate the {taints}"
+        return f"let {wording.workload} tolerate the {taints}"
 
     @property
     def proviso(self) -> str:
         return self._purpose.proviso if self._purpose else ""
 
-    def open_proviso(self, words: Wording) -> str:
+    def open_proviso(self, wording: Wording) -> str:
         if self._purpose is not GPU:
             return self.proviso
-        pod, cluster = words.pod, words.cluster
+        pod, cluster = wording.pod, wording.cluster
         has_choice = has_other_nodes(self.taint.key, pod, cluster)
         return self.proviso if has_choice and not needs_devices(cluster.view(pod)) else ""
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        count = 0 if self._purpose else self._count_pods_there(words)
-        for row in super().rows(words):
+    def rows(self, wording: Wording) -> Iterator[Row]:
+        count = 0 if self._purpose else self._count_pods_there(wording)
+        for row in super().rows(wording):
             yield row.as_detail() if self._purpose or count else row
         if count:
-            runs = agree(count, "runs", "run")
+            runs = inflect(count, "runs", "run")
             yield Row(Label.NOTE, f"{count} of its pods already {runs} there with that toleration")
 
-    def _count_pods_there(self, words: Wording) -> int:
+    def _count_pods_there(self, wording: Wording) -> int:
         """Count the workload's pods that were let onto such nodes, and not just came earlier."""
-        snapshot, nodes = words.cluster.snapshot, words.cluster.nodes
-        item = template_owner(words.pod, snapshot)
+        snapshot, nodes = wording.cluster.snapshot, wording.cluster.nodes
+        item = template_owner(wording.pod, snapshot)
         if not isinstance(item, Workload):
             return 0
         return sum(
@@ -107,14 +107,18 @@ class AddToleration(PodEdit):
         )
 
     @property
-    def _purpose(self) -> Purpose | None:
+    def _purpose(self) -> TaintPurpose | None:
         """The kind of node that the taint marks, if the pod's owner can judge its use."""
         key, value = self.taint.key, self.taint.value
         if self.is_spot:
             return SPOT
         if (purpose := purpose_of(key, value)) is not None and purpose.proviso:
             return purpose
-        return Purpose(value, "if its images are built for them") if key.endswith("/arch") else None
+        return (
+            TaintPurpose(value, "if its images are built for them")
+            if key.endswith("/arch")
+            else None
+        )
 
     @property
     def is_spot(self) -> bool:
@@ -141,9 +145,9 @@ class DropNodeSelector(PodEdit):
     def message(self) -> str:
         return f"remove {self.key}={self.value} from the nodeSelector"
 
-    def describe_with(self, others: Sequence[Self], words: Wording) -> str:
+    def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
         labels = join_names([f"{each.key}={each.value}" for each in (self, *others)])
-        return f"remove {labels} from the nodeSelector of {words.workload}"
+        return f"remove {labels} from the nodeSelector of {wording.workload}"
 
     def lost_data(self, pod: Pod) -> Iterator[str]:
         return _left_behind(pod)
@@ -182,8 +186,8 @@ class DropNodeName(PodEdit):
     def message(self) -> str:
         return f"remove nodeName {self.node}"
 
-    def describe(self, words: Wording) -> str:
-        return f"remove nodeName from {words.workload}, so that the scheduler chooses a node"
+    def describe(self, wording: Wording) -> str:
+        return f"remove nodeName from {wording.workload}, so that the scheduler chooses a node"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_spec(node_name="")
@@ -218,8 +222,8 @@ class DropNodeAffinity(AffinityEdit):
     def message(self) -> str:
         return " ".join(filter(None, ("remove the required node affinity", self.required)))
 
-    def describe(self, words: Wording) -> str:
-        return f"remove the required node affinity of {words.workload}"
+    def describe(self, wording: Wording) -> str:
+        return f"remove the required node affinity of {wording.workload}"
 
     def lost_data(self, pod: Pod) -> Iterator[str]:
         return _left_behind(pod)
@@ -252,8 +256,8 @@ class WidenNodeAffinity(AffinityEdit):
     def lost_data(self, pod: Pod) -> Iterator[str]:
         return _left_behind(pod)
 
-    def describe(self, words: Wording) -> str:
-        return f"let the node affinity of {words.workload} accept {self.key}={self.value} too"
+    def describe(self, wording: Wording) -> str:
+        return f"let the node affinity of {wording.workload} accept {self.key}={self.value} too"
 
     def loosen(self, affinity: Affinity) -> Affinity:
         return affinity.with_accepted_value(self.key, self.value)
@@ -284,13 +288,13 @@ class DropPodAffinity(AffinityEdit):
         rule = f"the required {side} to pods matching {self.selector} by {self.topology_key}"
         return f"remove {rule}, so that it may run {then}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         side = "anti-affinity" if self.anti else "affinity"
-        return f"remove the required {side} to pods with {self.selector} from {words.workload}"
+        return f"remove the required {side} to pods with {self.selector} from {wording.workload}"
 
     @property
     def drawback(self) -> str:
-        domain = domain_word(self.topology_key)
+        domain = topology_word(self.topology_key)
         if self.anti:
             return f"the pods may share one {domain}, and fail together"
         return f"it may no longer share a {domain} with those pods"
@@ -320,8 +324,8 @@ class WidenPodAffinity(AffinityEdit):
             f"{self.topology_key} to {self.wider}"
         )
 
-    def describe(self, words: Wording) -> str:
-        wider, before = domain_word(self.wider), domain_word(self.topology_key)
+    def describe(self, wording: Wording) -> str:
+        wider, before = topology_word(self.wider), topology_word(self.topology_key)
         return (
             f"require only the same {wider} as the pods with {self.selector}, not the same {before}"
         )
@@ -344,8 +348,8 @@ class KeepOnOneNode(PodEdit):
         labels = ",".join(f"{key}={value}" for key, value in self.labels)
         return f"keep all its pods on one node (required pod affinity to {labels})"
 
-    def describe(self, words: Wording) -> str:
-        return f"keep all pods of {words.workload} on one node, with a pod affinity"
+    def describe(self, wording: Wording) -> str:
+        return f"keep all pods of {wording.workload} on one node, with a pod affinity"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         term = PodAffinityTerm(HOSTNAME, LabelSelector(dict(self.labels)))
@@ -368,8 +372,8 @@ class RunBeside(KeepOnOneNode):
     def message(self) -> str:
         return f"run on the same node as {self.other}, with a pod affinity"
 
-    def describe(self, words: Wording) -> str:
-        return f"let {words.workload} {self.message}"
+    def describe(self, wording: Wording) -> str:
+        return f"let {wording.workload} {self.message}"
 
 
 # Topology spread
@@ -416,7 +420,7 @@ class HonorTaints(SpreadEdit):
     def message(self) -> str:
         return f"set nodeTaintsPolicy: Honor in the spread over {self.topology_key}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         return "let the spread rule ignore tainted nodes (nodeTaintsPolicy: Honor)"
 
     def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
@@ -435,7 +439,7 @@ class LowerMinDomains(SpreadEdit):
     def message(self) -> str:
         return f"lower minDomains over {self.topology_key} from {self.before} to {self.after}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         return f"lower minDomains from {self.before} to {self.after}"
 
     def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
@@ -460,7 +464,7 @@ class CountOwnRevision(SpreadEdit):
         where = "required anti-affinity by" if self.apart else "spread over"
         return f"set matchLabelKeys: [{self.label}] in the {where} {self.topology_key}"
 
-    def describe(self, words: Wording) -> str:
+    def describe(self, wording: Wording) -> str:
         rule = "anti-affinity" if self.apart else "spread rule"
         return f"let the {rule} count only the pods of the same revision (matchLabelKeys)"
 

@@ -5,25 +5,25 @@ from collections.abc import Callable, Iterable
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Wording
 from kschedx.advice.fix import Fix
-from kschedx.advice.pipeline import Problem
+from kschedx.advice.pipeline import AdviceProblem
 from kschedx.advice.prices import with_price
 from kschedx.advice.trials.review import Review
-from kschedx.advice.wording.fixes import worded
+from kschedx.advice.wording.fixes import word_candidate
 from kschedx.base.record import cached_property
 
 
-class EditProblem(Problem):
+class EditProblem(AdviceProblem):
     """A problem with one context for the steps, the prices and the words of its fixes."""
 
     @cached_property
-    def words(self) -> Wording:
+    def wording(self) -> Wording:
         raise NotImplementedError
 
     def simulate(self, candidate: Candidate) -> Candidate:
-        return with_price(candidate, self.words)
+        return with_price(candidate, self.wording)
 
     def word(self, candidate: Candidate) -> Fix:
-        return worded(candidate, self.words)
+        return word_candidate(candidate, self.wording)
 
 
 class SolvedProblem(EditProblem):
@@ -33,7 +33,7 @@ class SolvedProblem(EditProblem):
     context: Wording
 
     @cached_property
-    def words(self) -> Wording:
+    def wording(self) -> Wording:
         return self.context
 
     def propose(self, review: Review) -> Iterable[Candidate]:

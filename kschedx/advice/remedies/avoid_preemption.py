@@ -16,11 +16,11 @@ from kschedx.advice.trials.goal import Goal
 from kschedx.advice.trials.incident import Proposal
 from kschedx.advice.trials.search import Trial
 from kschedx.base.record import replace
-from kschedx.changes.risks.risk import RiskCode
-from kschedx.changes.safety.detectors.availability import preemptors_of
+from kschedx.changes.detection.detectors.availability import preemptors_of
+from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.explain.forecasts.higher_priority import MAX_USER_PRIORITY, priority_for
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.quantity import CPU, MEMORY, amount
+from kschedx.model.api.quantity import CPU, MEMORY, scheduler_amount
 from kschedx.model.api.scheduling import PREEMPT_NEVER, PriorityClass
 from kschedx.model.api.workloads.workload import Rollable, Workload
 from kschedx.model.cluster.ownership import Owner, pods_of
@@ -46,8 +46,8 @@ class NeverPreempt(RaisePriority):
     def message(self) -> str:
         return f"use {self.class_words} with preemptionPolicy {PREEMPT_NEVER}"
 
-    def describe(self, words: Wording) -> str:
-        return f"give {words.workload} a PriorityClass that does not preempt"
+    def describe(self, wording: Wording) -> str:
+        return f"give {wording.workload} a PriorityClass that does not preempt"
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
         pod, cluster = super().apply(pod, cluster)
@@ -86,10 +86,10 @@ def _smaller_requests(item: Workload, stored: Workload | None) -> Iterator[Lower
     old = {each.name: each for each in stored.template.spec.containers} if stored else {}
     for new in item.template.spec.containers:
         for name in (CPU, MEMORY):
-            now = amount(name, new.resources.requests.get(name, 0))
+            now = scheduler_amount(name, new.resources.requests.get(name, 0))
             least = now // _SMALLEST_SHARE // smallest_amount(name) * smallest_amount(name)
             if new.name in old:
-                least = amount(name, old[new.name].resources.requests.get(name, 0))
+                least = scheduler_amount(name, old[new.name].resources.requests.get(name, 0))
             if 0 < least < now:
                 yield LowerRequest(name, now, least, new.name)
 

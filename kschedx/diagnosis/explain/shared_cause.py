@@ -152,7 +152,10 @@ def _shown_by_text(evidence: Evidence, _: Any) -> Hashable:
 
 def _lacking_resources(evidence: Evidence, _: Any) -> Hashable:
     shortage = evidence.shortage
-    return shortage and (frozenset(shortage.common or shortage.resources), bool(shortage.common))
+    return shortage and (
+        frozenset(shortage.short_everywhere or shortage.resources),
+        bool(shortage.short_everywhere),
+    )
 
 
 def _last_obstacle(evidence: Evidence, _: Any) -> Hashable:
@@ -165,7 +168,7 @@ def _holders_of_port(evidence: Evidence, diagnosis: Any) -> Hashable:
 
 
 def _obstacle_of_rollout(evidence: Evidence, diagnosis: Any) -> Hashable:
-    pools = tuple(pool.name for pool in evidence.home.pools)
+    pools = tuple(pool.name for pool in evidence.target_pools.pools)
     return (
         _last_obstacle(evidence, diagnosis),
         pools,

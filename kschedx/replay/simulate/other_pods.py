@@ -5,7 +5,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import Final, Self
 
 from kschedx.base.record import Record
-from kschedx.model.cluster.new_nodes import lasting_taints
+from kschedx.model.cluster.new_nodes import permanent_taints
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.placement import RequiredNodeAffinity, untolerated_taints
@@ -71,16 +71,16 @@ def _contested_nodes(world: World) -> Iterator[str]:
         fullest = NodeView(node.node, (*first, *came))
         arrivals = [event.pod.view for event in new if event.node == name]
         for pod in pods:
-            if not may_get(pod, node):
+            if not may_run_on(pod, node):
                 continue
             if not fullest.has_room_for(pod) or any(_interacts(pod, each) for each in arrivals):
                 yield name
             fullest = fullest.with_pod(pod)
 
 
-def may_get(pod: PodView, node: NodeView) -> bool:
+def may_run_on(pod: PodView, node: NodeView) -> bool:
     """Return whether the node's labels and lasting taints allow the pod."""
-    taints = untolerated_taints(lasting_taints(node.node), pod.pod.spec.tolerations)
+    taints = untolerated_taints(permanent_taints(node.node), pod.pod.spec.tolerations)
     return not taints and RequiredNodeAffinity.of(pod.pod).matches(node)
 
 
@@ -104,17 +104,17 @@ class Anyway(Record):
         start = world.events[: world.events_at_start]
         pods = {_identity(event.pod) for event in start if event.code == "preempts"}
         victims: set[str] = set()
-        owed = Counter[Owner | None]()
+        unreplaced = Counter[Owner | None]()
         for event in world.events if pods else ():
             pod = _identity(event.pod)
             if event.code == "preempts" and pod in pods:
                 victims = set(event.facts["victims"])
             elif event.code == "deleted" and event.pod.key in victims and pod not in pods:
                 pods.add(pod)
-                owed[event.pod.owner] += 1
-            elif event.code == "created" and owed[event.pod.owner]:
+                unreplaced[event.pod.owner] += 1
+            elif event.code == "created" and unreplaced[event.pod.owner]:
                 pods.add(pod)
-                owed[event.pod.owner] -= 1
+                unreplaced[event.pod.owner] -= 1
         return cls(frozenset(pods))
 
     def has(self, live: LivePod) -> bool:

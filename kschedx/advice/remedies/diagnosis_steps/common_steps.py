@@ -12,7 +12,7 @@ from kschedx.advice.kubectl.diffs import diff_of
 from kschedx.advice.kubectl.recreation import recreate_command
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import agree, capitalized
+from kschedx.base.words import capitalized, inflect
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.forecasts.if_pods_leave import PreemptionVerdict
 from kschedx.diagnosis.explain.forecasts.outlook import is_worth_waiting
@@ -61,7 +61,7 @@ def wait_step(evidence: Evidence) -> ManualStep | None:
         return advise_waiting("Wait for the preemption", *notes)
     outcome = evidence.waiting_outcome if evidence.is_featured else None
     count = max(outcome.added_count, 1) if outcome else 1
-    return advise_waiting(f"Wait for the new {agree(count, 'node', 'nodes')}")
+    return advise_waiting(f"Wait for the new {inflect(count, 'node', 'nodes')}")
 
 
 def advise_waiting(action: str, *notes: Row) -> ManualStep:
@@ -208,9 +208,9 @@ def with_command(manual: ManualStep, edit: Edit, evidence: Evidence) -> ManualSt
     from kschedx.advice.commands.lasting import make_lasting
     from kschedx.advice.wording.step_rows import place_rows
 
-    words = Wording(evidence.cluster, evidence.pod.namespace, evidence.pod)
-    place = make_lasting(edit.linked_step(evidence.pod, evidence.cluster), words)
-    notes = *manual.notes, *place_rows([place], words), *place.owner_rows
+    wording = Wording(evidence.cluster, evidence.pod.namespace, evidence.pod)
+    place = make_lasting(edit.linked_step(evidence.pod, evidence.cluster), wording)
+    notes = *manual.notes, *place_rows([place], wording), *place.owner_rows
     return replace(manual, command=place.step.command, notes=notes)
 
 

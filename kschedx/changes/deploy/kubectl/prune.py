@@ -12,14 +12,14 @@ from kschedx.changes.deploy.commands import (
     ChangingCommand,
     Command,
     DeleteObjects,
+    KnownResult,
     Progress,
-    Report,
 )
 from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.write_manifests import WriteManifests
-from kschedx.changes.risks.risk import Doubt, DoubtCode
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.meta import Object
 from kschedx.model.api.selectors import Selector
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
@@ -82,7 +82,7 @@ class ApplyAndPrune(ChangingCommand, kw_only=True):
             )
         if unknown:
             doubt = f"it is not known which {join_all(sorted(set(unknown)))} objects it prunes"
-            yield Report(
+            yield KnownResult(
                 line=self.line,
                 verb=self.verb,
                 request=Request(

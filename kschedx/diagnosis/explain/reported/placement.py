@@ -11,9 +11,10 @@ from kschedx.model.api.pod import FAILED, Pod
 from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.attachments import AttachedElsewhere
 from kschedx.model.cluster.events import Reported
-from kschedx.model.cluster.names import top_workload, workload_name
+from kschedx.model.cluster.names import workload_name
 from kschedx.model.cluster.ownership import Owner, owner_of, pods_by_owner, template_owner
 from kschedx.model.cluster.pod_view import PodView
+from kschedx.model.cluster.pod_workload import top_workload
 from kschedx.model.cluster.references import ObjectName, TerminatingPod
 from kschedx.model.cluster.start_progress import StartProgress
 from kschedx.model.cluster.views import ClusterView
@@ -45,7 +46,9 @@ class Placement(Record):
     @published
     def stuck(self) -> bool:
         """Whether the pod is still Pending, and is not simply starting."""
-        return self.progress is not None and (bool(self.volumes) or not self.progress.normal)
+        return self.progress is not None and (
+            bool(self.volumes) or not self.progress.is_starting_normally
+        )
 
     def paragraphs(self, *, ended: bool) -> Iterator[TopicParagraph]:
         """Yield paragraphs on why the pod is not ready and on whether it still fits its node."""

@@ -41,7 +41,7 @@ def usual_steps(evidence: Evidence) -> Iterator[ManualStep]:
         return
     steps: dict[str, ManualStep] = {}
     spec = evidence.pod.spec
-    selected = spec.node_selector and evidence.home.access.selected
+    selected = spec.node_selector and evidence.target_pools.access.selected
     # Taints are checked before the selector, so the nodes of other pools count as tainted.
     has_own_pool = (spec.node_selector or spec.required_nodes) and any(
         recorded.rank(reason) == OWN_NODES for reason in recorded.reasons
@@ -100,7 +100,7 @@ def _step(reason: str, recorded: RecordedMessage, evidence: Evidence) -> ManualS
 def _command(words: list[str], evidence: Evidence) -> str:
     """Return the command that shows more; empty if the input has its output."""
     snapshot, pod, kind = evidence.snapshot, evidence.pod, find_kind("".join(words[1:2]))
-    has_nodes = snapshot.all(Node) and unknown.TAINTS not in snapshot.unknown_in(Node)
+    has_nodes = snapshot.all(Node) and unknown.TAINTS not in snapshot.unknown_fields_in(Node)
     if kind is None or (kind.type is Node and has_nodes):
         return ""
     is_guessed = pod.key == f"default/{unknown.UNNAMED}"

@@ -14,7 +14,7 @@ from kschedx.advice.remedies.diagnosis_steps.common_steps import (
 )
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import agree
+from kschedx.base.words import inflect
 from kschedx.diagnosis.explain.diagnoses.kubelet.not_pending import OnDeadNode
 from kschedx.diagnosis.explain.diagnoses.workloads.dead_nodes import HeldByDeadNode, PodsOnDeadNode
 from kschedx.diagnosis.explain.diagnoses.workloads.states import (
@@ -46,7 +46,6 @@ from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import Scalable, Workload
 from kschedx.model.cluster import workload_progress as progress
 from kschedx.model.cluster.claims import writable_claims
-from kschedx.model.cluster.home import Home
 from kschedx.model.cluster.names import object_name
 from kschedx.model.cluster.printed_commands import (
     delete_command,
@@ -56,6 +55,7 @@ from kschedx.model.cluster.printed_commands import (
     log_command,
 )
 from kschedx.model.cluster.references import ObjectIdentity
+from kschedx.model.cluster.target_pools import TargetPools
 from kschedx.model.snapshot.snapshot import key_of
 
 
@@ -115,7 +115,7 @@ def controller_silent_steps(found: ControllerSilent, evidence: Evidence) -> Iter
 
 def jobs_pile_up_steps(found: JobsPileUp, evidence: Evidence) -> Iterator[ManualStep]:
     if subject_of(evidence).state.pending:
-        jobs = agree(len(found.jobs), "the Job that waits", "the Jobs that wait")
+        jobs = inflect(len(found.jobs), "the Job that waits", "the Jobs that wait")
         command = kubectl("delete", "job", *found.jobs, "-n", evidence.pod.namespace)
         yield ManualStep(
             f"Delete {jobs}, if you change the template",
@@ -141,7 +141,7 @@ def _stop_old_pod_first(new: Pod, evidence: Evidence) -> Iterator[ManualStep]:
 
     Several replicas would show that the app can share the claim.
     """
-    item, pods = subject_of(evidence).item, progress.living(subject_of(evidence).pods)
+    item, pods = subject_of(evidence).item, progress.active_pods(subject_of(evidence).pods)
     if not (isinstance(item, Deployment) and item.desired_pods == 1):
         return
     held = {claim for pod in pods if pod.ready for claim in writable_claims(pod.spec)}
@@ -197,10 +197,12 @@ def wants_no_pods_steps(found: WantsNoPods, evidence: Evidence) -> Iterator[Manu
 
 
 def no_pending_pod_steps(found: NoPendingPod, evidence: Evidence) -> Iterator[ManualStep]:
-    item, pods = subject_of(evidence).item, progress.living(subject_of(evidence).pods)
+    item, pods = subject_of(evidence).item, progress.active_pods(subject_of(evidence).pods)
     node = item.name if isinstance(item, Node) else next((p.spec.node_name for p in pods), "")
     waiting = sorted(evidence.cluster.waiting.items()) if isinstance(item, Node) else ()
-    may_use = (key for key, pod in waiting if node in Home(pod.pod, evidence.cluster).open_nodes)
+    may_use = (
+        key for key, pod in waiting if node in TargetPools(pod.pod, evidence.cluster).open_nodes
+    )
     if key := next(may_use, ""):
         command = kschedx("why", key, options=[f"--node={node}"])
         yield reading_step(f"See why {key} does not get this node", command)
