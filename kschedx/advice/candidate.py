@@ -50,7 +50,8 @@ def steps_for_edits(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> tu
 
     The patch of each step assumes that the earlier steps have been made.
     """
-    made, waiting = [], pod
+    made = []
+    waiting = pod
     for edit in edits:
         made.append(edit.linked_step(pod, cluster))
         if isinstance(edit, PodEdit):

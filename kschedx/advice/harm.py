@@ -176,7 +176,8 @@ def _taint_harm(edit: AddToleration | RemoveTaint, pod: Pod, cluster: ClusterVie
 
 
 def _toleration_price(edit: AddToleration, pod: Pod, cluster: ClusterView) -> Iterator[str]:
-    key, purpose = edit.taint.key, purpose_of(edit.taint.key, edit.taint.value)
+    key = edit.taint.key
+    purpose = purpose_of(edit.taint.key, edit.taint.value)
     if key in CONTROL_PLANE:
         if not _meant_for_control_plane(pod, cluster):
             yield "it runs on a node that is reserved for the control plane"
@@ -197,7 +198,8 @@ def _reserves(taint: Taint, node: NodeView) -> bool:
 
 def _meant_for_control_plane(pod: Pod, cluster: ClusterView) -> bool:
     """Return whether the pod selects control plane nodes, or the cluster has no other nodes."""
-    nodes, others = cluster.nodes.values(), _workers(cluster)
+    nodes = cluster.nodes.values()
+    others = _workers(cluster)
     if not others or any(key in pod.spec.node_selector for key in CONTROL_PLANE):
         return True
     wanted = RequiredNodeAffinity.of(pod)
@@ -269,14 +271,16 @@ def _has_run_with(edit: PodEdit, pod: Pod, cluster: ClusterView) -> bool:
         images = [each.image for each in (*spec.init_containers, *spec.containers)]
         return images, spec.node_selector, spec.required_nodes
 
-    item, wanted = template_owner(pod, cluster.snapshot), traits(edit.apply_to_pod(pod).spec)
+    item = template_owner(pod, cluster.snapshot)
+    wanted = traits(edit.apply_to_pod(pod).spec)
     siblings = pods_of(cluster.snapshot.as_read or cluster.snapshot, item) if item else ()
     has_images = all(each.image for each in pod.spec.containers)
     return has_images and any(each.ready and traits(each.spec) == wanted for each in siblings)
 
 
 def _label_harm(edit: LabelNode, pod: Pod, cluster: ClusterView) -> Iterator[str]:
-    now, domain = cluster.nodes[edit.node].labels.get(edit.key), edit.key.partition("/")[0]
+    now = cluster.nodes[edit.node].labels.get(edit.key)
+    domain = edit.key.partition("/")[0]
     if now is not None:
         yield f"the label would be false: {edit.node} has {edit.key}={now}"
     elif (

@@ -35,7 +35,8 @@ def _repetition(
     candidate: Candidate, problem: ProblemFacts, repeat: Repeat, *, is_wanted: bool
 ) -> Repetition | None:
     """Simulate what can show a relapse. Only what has led to the problem proves that none comes."""
-    is_shown, found = not candidate.rule, None
+    is_shown = not candidate.rule
+    found = None
     can_prove = is_wanted or (is_shown and problem.can_be_repeated)
     may_return = HoldPods.code in candidate.codes or (is_shown and MovePod.code in candidate.codes)
     if (can_prove or may_return) and candidate.complete and candidate.outcome:

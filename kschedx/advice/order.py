@@ -65,7 +65,8 @@ def _priority(one: Candidate, _: Candidate, problem: ProblemFacts) -> bool:
     That does not hold if it needs a new class above the class of the other pod, or if the
     DaemonSet would evict a pod that has no controller.
     """
-    takers, edit = pods_in_its_place(problem), one.edits[0]
+    takers = pods_in_its_place(problem)
+    edit = one.edits[0]
     if not isinstance(edit, RaisePriority) or one.edits[1:] or outbids(edit, takers):
         return False
     loses_pod = any(each.is_harmed and each.workload.kind == BARE_POD for each in one.effects)

@@ -41,14 +41,17 @@ def restart_of(edits: Sequence[Edit], wording: Wording) -> RestartPrice:
 
 def with_price(candidate: Candidate, wording: Wording) -> Candidate:
     """Add the steps of a candidate, its kind, and what it costs beyond its outcome."""
-    pod, cluster, step = wording.pod, wording.cluster, candidate.manual_step
+    pod = wording.pod
+    cluster = wording.cluster
+    step = candidate.manual_step
     if step and not step.in_template:
         return candidate
     if step and not step.edits:
         return replace(candidate, dips=tuple(filter(None, [restart_of((step,), wording).dip])))
     if step:
         candidate = replace(candidate, edits=step.edits, steps=(), advice=step)
-    edits, dip = candidate.edits, None
+    edits = candidate.edits
+    dip = None
     if candidate.outcome:
         dip = Dip.of(candidate.outcome, wording, wording.baseline)
     elif not wording.new or any(edit.changes_strategy for edit in edits):  # else it dips anyway

@@ -135,7 +135,8 @@ def _is_last_resort(candidate: Candidate, problem: ProblemFacts) -> bool:
         return False
     if corrects_mistake(candidate) or candidate.edits == (problem.asked_priority,):
         return False
-    losses, kind = losses_of(candidate, problem), candidate.remedy_kind
+    losses = losses_of(candidate, problem)
+    kind = candidate.remedy_kind
     is_doubtful = candidate.replayed and not (candidate.reaches_goal or candidate.is_partial)
     # Harm that happens anyway is excused, unless more of the same remedy prevents it.
     alike = (e for e in problem.others if e.complete and set(e.codes) == set(candidate.codes))

@@ -105,11 +105,13 @@ class Admissions:
 
         Raises KschedxError unless exactly one object has the name.
         """
-        snapshot, index = self.kueue.snapshot, self.kueue.index
+        snapshot = self.kueue.snapshot
+        index = self.kueue.index
         word, *names = target.split("/")
         if len(names) not in (1, 2) or not all(names):
             return []
-        name, namespace = names[-1], names[0] if names[1:] else namespace
+        name = names[-1]
+        namespace = names[0] if names[1:] else namespace
         kind = kind_meant(snapshot, target, namespace)
         if kind is not None and kind.type is KueueWorkload:
             found = find_named(snapshot, kind, name, namespace, noun=kind.kind)
@@ -204,8 +206,10 @@ class Admissions:
         self, group: Sequence[_Diagnosed], pod: Pod | None = None
     ) -> AdmissionExplanation:
         """Merge a group, and add whether Kueue is at fault and what the objects report."""
-        merged, (evidence, diagnosis) = _merge(group), group[0]
-        reported, need = merged.diagnosis, _need_of(evidence, diagnosis)
+        merged = _merge(group)
+        (evidence, diagnosis) = group[0]
+        reported = merged.diagnosis
+        need = _need_of(evidence, diagnosis)
         items = [pod, *(o for e, _ in group for o in (e.queued.item, e.queued.workload))]
         items += [each for e, _ in group for each in e.queued.pods if each.pending]
         known = [item for item in items if item is not None]
@@ -236,7 +240,8 @@ class Admissions:
 
     @cached_property
     def _nodes(self) -> NodeCheck:
-        setup, snapshot = self._replays.setup, self._replays.snapshot
+        setup = self._replays.setup
+        snapshot = self._replays.snapshot
         make = autoscaler_of(snapshot, setup.scheduler, setup.autoscaler)
         scale_up = (lambda c: make(c).answer) if make else None
         cluster = self._replays.of(Pod()).cluster
@@ -316,12 +321,15 @@ def _explain_admission(
     evidence: AdmissionEvidence, diagnosis: AdmissionDiagnosis
 ) -> AdmissionExplanation:
     """Make the rows and collect the facts about one Workload."""
-    queued, verdict, workload = evidence.queued, evidence.verdict, evidence.workload
+    queued = evidence.queued
+    verdict = evidence.verdict
+    workload = evidence.workload
     has_quota = verdict.had_quota and not evidence.waits
     starts = not (has_quota and verdict.state is AdmissionState.ADMITTED)
     starts &= all(part.gap not in _TOPOLOGY for part in verdict.not_checked)
     fit = evidence.fit if starts else None
-    rows, outlook = [*diagnosis.rows(evidence)], diagnosis.outlook(evidence)
+    rows = [*diagnosis.rows(evidence)]
+    outlook = diagnosis.outlook(evidence)
     is_in_reason = isinstance(diagnosis, AdmissibleNow) and fit and fit.is_blocked
     if starts and not is_in_reason:
         rows += node_rows(evidence)
@@ -362,5 +370,6 @@ def _explain_admission(
 
 def _holder(evidence: AdmissionEvidence, key: str) -> QuotaHolder:
     other = evidence.about(key)
-    queue, priority = other.verdict.cluster_queue, other.workload.spec.priority
+    queue = other.verdict.cluster_queue
+    priority = other.workload.spec.priority
     return QuotaHolder(str(other.queued.owner), key, queue, priority, other.queued.owner)

@@ -69,7 +69,8 @@ def check(  # noqa: PLR0913
         new += (each for each in more if each.object in workloads and each.key not in keys)
         in_base += (each for each in known if each.object in workloads and each.key not in keys)
     plan = applied.plan
-    manifests, snapshot = plan.manifests, plan.before
+    manifests = plan.manifests
+    snapshot = plan.before
     enabled = settings.apply_to(new)
     reported = worse_than(enabled, with_current_names(accepted, enabled, manifests.items))
     accepted_count = len(enabled) - len(reported)

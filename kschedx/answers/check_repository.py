@@ -63,7 +63,8 @@ class RenderedRepository:
 
         Raises KschedxError if a plain manifest is not valid, or the user has to choose a cluster.
         """
-        self.question, repository = question, question.repository
+        self.question = question
+        repository = question.repository
         self.renderer: Renderer = (
             like.renderer if like else repository.renderer(question.server, question.namespace)
         )
@@ -88,7 +89,8 @@ class RenderedRepository:
         self.changes = list(_without_notes_on_broken_files(changes))
 
     def _change(self, number: int, cluster: ClusterBuilds) -> ManifestChange:
-        question, repository = self.question, self.question.repository
+        question = self.question
+        repository = self.question.repository
         is_last = number == len(self.clusters) - 1
         read = partial(self._reader.read, cluster, repository.others if is_last else ())
         manifests = read()

@@ -91,14 +91,13 @@ def simulate_drain(
 
 def drain_report(result: ChangeResult, setup: Setup, plan: DrainPlan) -> DrainReport:
     """Return the report on the drain of an assessed change."""
-    analysis, summary = result.drain, result.drain_summary
+    analysis = result.drain
+    summary = result.drain_summary
     assert analysis is not None
-    simulated, worst, blockers, seen = (
-        analysis.worst,
-        analysis.run,
-        analysis.blockers,
-        analysis.seen,
-    )
+    simulated = analysis.worst
+    worst = analysis.run
+    blockers = analysis.blockers
+    seen = analysis.seen
     maintenance = simulated.maintenance
     nodes = maintenance.nodes
     outcome = analysis.outcome

@@ -99,7 +99,8 @@ class EachCase(Record, dict=True):
         return plane
 
     def _by_value(self, label: str) -> Mapping[str, Sequence[str]]:
-        nodes, groups = self.snapshot.all(Node), dict[str, list[str]]()
+        nodes = self.snapshot.all(Node)
+        groups = dict[str, list[str]]()
         for name in (name for name in self.nodes if label in nodes[name].labels):
             groups.setdefault(nodes[name].labels[label], []).append(name)
         if not groups:

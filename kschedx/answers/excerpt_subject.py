@@ -105,7 +105,8 @@ def _lack_of_room(node: NodeView) -> str:
     if 0 < (slots := node.allocatable.get(PODS, 0)) <= len(node.pods):
         return f"runs its maximum of {format_count(slots, 'pod')}"
     for name in (CPU, MEMORY):
-        total, free = node.allocatable.get(name, 0), max(node.free(name), 0)
+        total = node.allocatable.get(name, 0)
+        free = max(node.free(name), 0)
         if total and free < _NEARLY_FULL * total:
             left = f"only {Unit.of(name, free, [total]).amount(free)}" if free else f"no {name}"
             return f"has {left} free"

@@ -63,7 +63,9 @@ def simulate_failure(
         return assess(failure_of_nodes(control_plane_of(setup, cluster), cluster, nodes, plan))
 
     result = assess_with_use(assess_in, snapshot, setup)
-    run, effects, assessment = result.worst, result.effects, result.assessment
+    run = result.worst
+    effects = result.effects
+    assessment = result.assessment
     assert isinstance(run, SimulatedFailure)
     step = run.scenario.step
     report = FailureReport(

@@ -36,7 +36,9 @@ class FindingPlaces:
     """Searches the lines for the findings of one answer."""
 
     def __init__(self, origins: Origins, patcher: Patcher, findings: Sequence[Finding]) -> None:
-        self._origins, self._patcher, self._findings = origins, patcher, findings
+        self._origins = origins
+        self._patcher = patcher
+        self._findings = findings
         self._searches = 0
 
     def placed(self, finding: Finding, cluster: ClusterBuilds) -> Finding:
@@ -56,13 +58,16 @@ class FindingPlaces:
         )
 
     def _field(self, field: ManifestField, subject: RenderedObject) -> ManifestField:
-        build, whole, address = subject.chain[0], subject.item.value, _culprit(field, subject)
+        build = subject.chain[0]
+        whole = subject.item.value
+        address = _culprit(field, subject)
         if address != field.address:
             path = "".join(f"[{s}]" if isinstance(s, int) else f".{s}" for s in address)
             field = replace(field, path=path[1:], address=address)
         elif _is_as_written(subject):
             return field
-        value, template = value_in(whole, address), subject.item.template
+        value = value_in(whole, address)
+        template = subject.item.template
         inner = list(scalar_addresses(value, address))
         is_scalar = address in inner
         shown = f" {format_scalar(value)}"[:_MAX_SHOWN] if is_scalar else ""
@@ -70,7 +75,8 @@ class FindingPlaces:
             return self._excerpt(field, place if is_scalar else self._key(place, address), shown)
         source = subject.item.source or build.source
         source = replace(source, file=self._origins.repository.shown(source.file))
-        text, template = f"{address[-1]}:{shown}", "" if subject.item.source else template
+        text = f"{address[-1]}:{shown}"
+        template = "" if subject.item.source else template
         return replace(
             field, place=source, template=template, before="", text=text, after="", line=0
         )
@@ -87,7 +93,8 @@ class FindingPlaces:
     def _excerpt(self, field: ManifestField, place: FilePlace, value: str) -> ManifestField:
         """Return the field at a place. Of its line, only the key and the value are shown."""
         start = place.before.rfind(place.key) if place.key else len(place.before)
-        before, key = place.before[:start], place.before[start:]
+        before = place.before[:start]
+        key = place.before[start:]
         quote = key[-1:] if key.endswith(("'", '"')) else ""
         if not re.fullmatch(rf"[ -]{{0,{_MAX_SHOWN}}}", before):
             before = f"{' ' * min(len(before) - len(before.lstrip()), _MAX_SHOWN)}... "
@@ -126,7 +133,9 @@ class FindingPlaces:
 
 def _culprit(field: ManifestField, subject: RenderedObject) -> Address:
     """Return the value in or beside a field that the change has set; else the field's address."""
-    whole, base, own = subject.item.value, subject.in_base, field.address
+    whole = subject.item.value
+    base = subject.in_base
+    own = field.address
     if base is None:
         return own
     group = next((own[:n] for n, step in enumerate(own, start=1) if step in _GROUPS), own)
@@ -161,7 +170,8 @@ def first_wish(
     finding: Finding, cluster: ClusterBuilds, findings: Sequence[Finding]
 ) -> Wish | None:
     """Return what fix 1 changes in the repository; None if it does more than that."""
-    fix, field = finding.fixes[0], finding.field
+    fix = finding.fixes[0]
+    field = finding.field
     if finding.correction and field and (subject := find_subject(cluster, Name(*field.object))):
         parent = "".join(f"/{escape_key(str(step))}" for step in field.address[:-1])
         operations: list[Operation] = [

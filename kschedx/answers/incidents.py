@@ -59,7 +59,8 @@ def with_incidents(rows: Sequence[OverviewRow], cluster: ClusterView) -> list[Ov
 
 
 def _joined(rows: Sequence[OverviewRow], found: _Found) -> OverviewRow:
-    row, incident = OverviewRow.joined(rows), found.incident
+    row = OverviewRow.joined(rows)
+    incident = found.incident
     if isinstance(outage := found.variant, _Outage):
         row = replace(row, reason=outage.reason, fix_for_all=outage.repair)
     elif rows[1:]:
@@ -105,7 +106,8 @@ class _Outage(Record):
 
     @property
     def reason(self) -> str:
-        count, names = len(self.nodes), join_few_names(self.nodes)
+        count = len(self.nodes)
+        names = join_few_names(self.nodes)
         if self.zone:
             names = f"{format_all_nodes(count)} of zone {self.zone}"
         elif self.pool:
@@ -177,7 +179,8 @@ class _Finder:
         first = next(iter(row.explanations), None)
         if first is None or row.code not in _FULL or len(row.pools) != 1:
             return None
-        lack, pool = first.lacking_room, next(iter(first.pools), None)
+        lack = first.lacking_room
+        pool = next(iter(first.pools), None)
         if lack is None or lack.preempts or lack.gets_new_node or lack.has_cordon:
             return None
         if pool is None or not pool.is_labelled:

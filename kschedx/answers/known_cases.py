@@ -43,12 +43,14 @@ class KnownCases:
     """Collects the results of simulated cases, and puts those of others together from them."""
 
     def __init__(self, plane: ControlPlane, snapshot: Snapshot) -> None:
-        self._plane, self._state = plane, plane.initial_state(snapshot)
+        self._plane = plane
+        self._state = plane.initial_state(snapshot)
         self._cluster, self._store = self._state.cluster, self._state.store
         self._sources: dict[Hashable, SimulatedCase] = {}
         self._parts = cache(self._parts_of)
         self._fits_elsewhere = cache(self._has_ample_room)
-        waiting, nodes = self._cluster.waiting.values(), self._cluster.nodes.values()
+        waiting = self._cluster.waiting.values()
+        nodes = self._cluster.nodes.values()
         self._rivals = len(waiting) + max((len(node.pods) for node in nodes), default=0)
         """The most pods that look for a node at the same time."""
         self._is_calm = not (
@@ -69,7 +71,8 @@ class KnownCases:
     def add(self, result: SimulatedCase) -> None:
         """Keep a result, if nothing in it can depend on the node or on the other workloads."""
         report = result.report
-        parts, assessment = self._parts(report.nodes, report.domain), report.assessment
+        parts = self._parts(report.nodes, report.domain)
+        assessment = report.assessment
         owners = frozenset[Owner]().union(*parts.values())
         only_dips = all(
             risk.code is RiskCode.OUTAGE and risk.effect and not risk.cause
@@ -145,9 +148,12 @@ class KnownCases:
 
     def _has_ample_room(self, owner: Owner) -> bool:
         """Return whether a ReplicaSet's new pod finds a node, wherever all rivals have gone."""
-        store, top = self._store, self._store.top_owner(owner)
-        item, pods = store.workloads.get(owner), store.pods_of_workload(top)
-        pod, keys = pods[0].pod, {live.key for live in pods}
+        store = self._store
+        top = self._store.top_owner(owner)
+        item = store.workloads.get(owner)
+        pods = store.pods_of_workload(top)
+        pod = pods[0].pod
+        keys = {live.key for live in pods}
         covered = (self._state.covered_keys(key) for key in self._state.budgets.of(pod))
         if (
             not (item and item.holds_one_revision)

@@ -143,7 +143,8 @@ def queries_for(pods: Iterable[Pod], cluster: ClusterView) -> list[MetricsQuery]
     for pod in pods:
         if len(values) >= MAX_REQUESTS:
             break
-        place, namespace = pod.namespace, namespaces[pod.namespace]
+        place = pod.namespace
+        namespace = namespaces[pod.namespace]
         if not (own := namespace.unasked[namespace.workload_of(pod)]):
             continue
         shared = set(own[0].labels.items()).intersection(*(each.labels.items() for each in own))

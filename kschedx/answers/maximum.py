@@ -153,7 +153,8 @@ class _Search(Record, dict=True):
     def _current(self) -> int:
         if self._is_scaling:
             return self.question.item.replicas
-        resource, stated = self.question.resource, self._container.resources
+        resource = self.question.resource
+        stated = self._container.resources
         request = {**stated.limits, **stated.requests}.get(resource, "0")
         return scheduler_amount(resource, request) // smallest_amount(resource)
 
@@ -166,7 +167,8 @@ class _Search(Record, dict=True):
         )
 
     def _changed(self, steps: int) -> Rollable:
-        item, resource = self.question.item, self.question.resource
+        item = self.question.item
+        resource = self.question.resource
         if self._is_scaling:
             return with_replicas(item, steps)
 
@@ -174,7 +176,8 @@ class _Search(Record, dict=True):
             item = with_replicas(item, 1)
 
         def resized(container: Container) -> Container:
-            stated, new = container.resources, dict[str, Quantity]({resource: self._text(steps)})
+            stated = container.resources
+            new = dict[str, Quantity]({resource: self._text(steps)})
             limit = stated.limits.get(resource)
             is_above = limit is not None and scheduler_amount(resource, limit) < scheduler_amount(
                 resource, new[resource]
@@ -198,7 +201,8 @@ class _Search(Record, dict=True):
                 recovery=Recovery.FULL,
                 deletes_old_pods=True,
             )
-            run, resource = rollout.simulate(), self.question.resource
+            run = rollout.simulate()
+            resource = self.question.resource
             completes = run.complete and run.world.settled and not run.world.not_checked
             guesses = (run.updated,) if self._is_scaling else _within_quota(run, resource, steps)
             self._probes[steps] = _Probe(completes, _evicts(run.result.effects), tuple(guesses))
@@ -228,7 +232,8 @@ class _Search(Record, dict=True):
     @cached_property
     def _server_limit(self) -> int | None:
         """The largest request that the API server takes beside a request of the whole pod."""
-        resource, spec = self.question.resource, self.question.item.template.spec
+        resource = self.question.resource
+        spec = self.question.item.template.spec
         stated = {**spec.resources.limits, **spec.resources.requests} if spec.resources else {}
         if resource not in stated:
             return None
@@ -364,7 +369,8 @@ class _Search(Record, dict=True):
     def _rows(
         self, calm: Limit, most: Limit, failing: RolloutReport | None, steps: int
     ) -> Iterator[Row]:
-        item, resource = self.question.item, self.question.resource
+        item = self.question.item
+        resource = self.question.resource
         yield Row(Label.FOUND, f"it has {self._with_unit(self._text(self._current))} now")
         for limit in dict.fromkeys((calm, most)):
             if limit.failing is not None:

@@ -80,10 +80,12 @@ class Case(Record):
     ) -> list[FragileWorkload]:
         """Simulate the case again, to find the causes and first fixes of these workloads."""
         found = {identity_of(each): each for each in wanted}
-        open_keys, for_all_blockers = set(found), None
+        open_keys = set(found)
+        for_all_blockers = None
         for stage in (each for each in self.stages() if not _routine_refusals(each)):
             for each, risk in self._workloads(stage):
-                key, blocks = identity_of(each), each.fragility is Fragility.BLOCKS
+                key = identity_of(each)
+                blocks = each.fragility is Fragility.BLOCKS
                 if key not in open_keys or each.fragility is not found[key].fragility:
                     continue
                 open_keys.remove(key)
@@ -119,9 +121,11 @@ class Case(Record):
     def _report(self, result: ChangeResult) -> NodeCase:
         assessment = result.assessment
         if result.drain is None:
-            outcome, cause = outcome_of_failure(result), assessment.reason
+            outcome = outcome_of_failure(result)
+            cause = assessment.reason
         else:
-            outcome, summary = change_outcome(assessment), result.drain_summary
+            outcome = change_outcome(assessment)
+            summary = result.drain_summary
             cause = ": ".join(filter(None, (summary.place, summary.reason or assessment.reason)))
             if outcome is ChangeOutcome.COMPLETES and assessment.risks:
                 cause = assessment.risks[0].clause
@@ -174,7 +178,8 @@ def _without_first_blocker(result: ChangeResult) -> Maintenance | None:
     blockers = result.drain.blockers if result.drain else None
     if blockers is None:
         return None
-    plan, refusals = blockers.stuck.maintenance, _routine_refusals(result)
+    plan = blockers.stuck.maintenance
+    refusals = _routine_refusals(result)
     budgets = [key for each in blockers.with_options.blocked[:1] for key in each.budgets]
     if budgets and not refusals:
         unblocked = without_budgets(plan, budgets)

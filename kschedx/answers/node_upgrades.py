@@ -45,7 +45,8 @@ def upgrade_plan(
     The copy has the upgrade's drain options and its strategy for replacing nodes. Raises UsageError
     if the settings allow no node to be drained.
     """
-    surge, max_unavailable = settings.surge, settings.max_unavailable
+    surge = settings.surge
+    max_unavailable = settings.max_unavailable
     service = SERVICES.get(settings.like)
     zones = {snapshot.all(Node)[name].labels.get(ZONE, "") for name in nodes}
     if service is None:

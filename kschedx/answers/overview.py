@@ -120,7 +120,8 @@ class _Ranking:
             shortest_wait=min((max(own) for own in by_owner.values() if own), default=None),
             down=() if lacks_status else self._down(by_owner),
         )
-        is_effect, urgency = _is_effect(row), self._urgency(pods[0])
+        is_effect = _is_effect(row)
+        urgency = self._urgency(pods[0])
         row = replace(row, is_old=urgency.is_old, is_critical=urgency.signs < -1)
         urgency = urgency._replace(signs=0) if is_effect else urgency
         return (urgency, is_effect, -row.pod_count, min(ages, default=0)), row

@@ -99,7 +99,8 @@ def _merged(report: WhyReport, full: WhyReport, target: str, other_pods: int) ->
         # A pod without a controller is named as its own workload.
         is_counted = other_pods and any(owner.kind != BARE_POD for owner in others)
         who = f"{format_count(other_pods, 'more pod')} of " if is_counted else ""
-        count, names = other_pods or len(others), join_few_names(row.workloads[1:])
+        count = other_pods or len(others)
+        names = join_few_names(row.workloads[1:])
         if report.explanations and all(each.lacks_status for each in report.explanations):
             text = f"{who}{names} {inflect(count, 'has', 'have')} no status either"
         else:

@@ -54,12 +54,14 @@ def with_remedies(rows: Sequence[OverviewRow], replays: AllReplays) -> tuple[Ove
 def _with_remedy(row: OverviewRow, replays: AllReplays) -> OverviewRow:
     if not row.explanations or row.fix_for_all is not None:
         return row
-    first, pods = row.explanations[0], pods_of_row(row, replays.snapshot)
+    first = row.explanations[0]
+    pods = pods_of_row(row, replays.snapshot)
     if not first.was_replayed and replays.snapshot.unknown:
         manual = Proposals(investigate(replays.of(pods[0]).evidence(pods[0]))).manual_steps
         fixes = advise(ManualProblem([step for step in manual if not step.saves_input]))
         return replace(row, fix_for_all=next(iter(fixes.items), None))
-    lack, scale_up = first.lacking_room, first.scale_up
+    lack = first.lacking_room
+    scale_up = first.scale_up
     if lack is None and row.placed_count is None:
         return row
     if lack is not None and lack.has_cordon:
@@ -95,7 +97,8 @@ def _forecast(row: OverviewRow, pods: Sequence[Pod], replays: AllReplays) -> For
 def _fix_for_all(row: OverviewRow, pods: Sequence[Pod], replays: AllReplays) -> Fix | None:
     replay = replays.of(pods[0])
     pods = [pod for pod in pods if replays.of(pod) is replay]
-    cluster, scheduler = replay.cluster, replay.scheduler
+    cluster = replay.cluster
+    scheduler = replay.scheduler
     can_search = Ability.FILTER_NODE in scheduler.abilities and not replay.is_batch
     if not can_search or is_one_computer(cluster):
         return None

@@ -115,7 +115,9 @@ def _why_group(
     session: _Session, group: PodGroup, question: WhyQuestion, asked: str = ""
 ) -> PodGroupReport:
     """Explain a PodGroup. `asked` is the job or pod that the user named instead of the group."""
-    scheduler, cluster, batch = session.scheduler, session.cluster, session.batch
+    scheduler = session.scheduler
+    cluster = session.cluster
+    batch = session.batch
     key = key_of(group)
     victims = scheduler.victims(key, cluster)
     explanation = explain_group(batch.groups[key], batch, cluster, victims, asked)
@@ -149,7 +151,8 @@ def _why_group(
 
 def _leads(session: _Session, group: PodGroup, explanation: GroupExplanation) -> tuple[Lead, ...]:
     """Return whether the scheduler is broken if it is due to act, and what the objects report."""
-    cluster, snapshot = session.cluster, session.cluster.snapshot
+    cluster = session.cluster
+    snapshot = session.cluster.snapshot
     waiting = (view.pod for view in cluster.waiting.values())
     pods = [pod for pod in waiting if _group_of_pod(pod, snapshot) is group]
     need = None

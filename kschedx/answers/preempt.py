@@ -127,7 +127,9 @@ def _at_priority(
     assumed: RaisePriority | None, attempt: Attempt, trials: PriorityTrials
 ) -> PreemptReport:
     """Return the report on the pod's own or assumed priority, without rows and fixes."""
-    pod, replay, outcomes = trials.pod, trials.replay, trials.outcomes
+    pod = trials.pod
+    replay = trials.replay
+    outcomes = trials.outcomes
     evidence = Evidence(attempt, trials.cluster)
     edits = (assumed,) if assumed and assumed.class_name != pod.spec.priority_class_name else ()
     resize = ("its deferred resize",) if resize_may_evict(pod, trials.setup.server) else ()
@@ -159,7 +161,8 @@ def _at_priority(
 
 def _too_small(evidence: Evidence, nothing_to_evict: Sequence[str]) -> tuple[str, ...]:
     """Return what the nodes with possible victims lack when empty, if other nodes are larger."""
-    usable, priority = set(evidence.funnel.remaining_nodes), evidence.pod.priority
+    usable = set(evidence.funnel.remaining_nodes)
+    priority = evidence.pod.priority
     lacks: dict[str, set[str]] = {name: set() for name in usable}
     for name, cause in evidence.causes.on_nodes(InsufficientResource):
         if name in usable and cause.requested > cause.allocatable:
@@ -203,7 +206,8 @@ def _investigate(attempt: Attempt, trials: PriorityTrials, *, with_fixes: bool) 
 
 
 def _priority_fix(edit: RaisePriority, report: PreemptReport, trials: PriorityTrials) -> Candidate:
-    fix, higher = Candidate((edit,)), report.higher_priority
+    fix = Candidate((edit,))
+    higher = report.higher_priority
     if higher is not None or report.is_class_assumed:
         fix = replace(fix, nodes=(higher.node,) if higher else report.nominated[:1])
         outcome = report.outcome_of_evictions

@@ -113,7 +113,8 @@ class PriorityTrials(Record, dict=True):
 
     def lost_partner(self, attempt: Attempt) -> str:
         """Return a workload that the pod's affinity needs and the dry run evicts; else empty."""
-        snapshot, partners = self.cluster.snapshot, lost_partners(attempt, self.cluster)
+        snapshot = self.cluster.snapshot
+        partners = lost_partners(attempt, self.cluster)
         return next((workload_name(p.pod, snapshot, self.pod.namespace) for p in partners), "")
 
     def victims(self, attempt: Attempt) -> Iterator[EvictedPod]:

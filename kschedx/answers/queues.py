@@ -58,7 +58,8 @@ def _of_kueue(snapshot: Snapshot, namespace: str | None) -> QueuesReport:
     from kschedx.diagnosis.explain.kueue.clauses import KUEUE, gap, inactivity
     from kschedx.replay.kueue.replay import replay_admission
 
-    replay, local = replay_admission(snapshot), dict[str, list[str]]()
+    replay = replay_admission(snapshot)
+    local = dict[str, list[str]]()
     for key, local_queue in sorted(snapshot.all(LocalQueue).items()):
         local.setdefault(local_queue.spec.cluster_queue, []).append(key)
     named = {

@@ -224,7 +224,8 @@ class AllReplays:
         self, items: Sequence[Object], need: Need | None, cluster: ClusterView
     ) -> tuple[Lead, ...]:
         """Investigate what waits in a queue: who should act, and what its objects report."""
-        snapshot, pod = cluster.snapshot, Pod(metadata=ObjectMeta(namespace=items[0].namespace))
+        snapshot = cluster.snapshot
+        pod = Pod(metadata=ObjectMeta(namespace=items[0].namespace))
         evidence = Evidence(
             Attempt(cluster.view(pod), ""),
             cluster,

@@ -34,7 +34,8 @@ class ResourcePods(Record):
 
     def subject(self, snapshot: Snapshot, server: Release) -> Subject:
         """Count the pods. The resource and its workloads tell how many are missing, and why."""
-        owner, namespace = self.owner, self.namespace
+        owner = self.owner
+        namespace = self.namespace
         living = [pod for pod in self.pods if not pod.terminal and not pod.terminating]
         owned = {
             (item.kind, item.name): item
@@ -100,7 +101,8 @@ def find_resource(snapshot: Snapshot, target: str, namespace: str | None) -> Res
         return None
     if kind is not None and kind not in OPERATED and (not kind.custom or snapshot.all(kind.type)):
         return None
-    name, namespace = rest[-1], rest[0] if rest[1:] else namespace
+    name = rest[-1]
+    namespace = rest[0] if rest[1:] else namespace
     words = [word, *([kind.resource] if kind is not None and word.lower() in kind.short else [])]
     resources = _resources(snapshot).items()
     of_kind = {key: pods for key, pods in resources if any(map(key[1].is_called, words))}
@@ -143,10 +145,8 @@ def _resources(snapshot: Snapshot) -> _Found:
 def _ambiguous(keys: Sequence[tuple[str, Operated]]) -> KschedxError:
     namespace, first = keys[0]
     if all(owner == first for _, owner in keys):
-        names, hint = (
-            [f"{its_namespace}/{first.name}" for its_namespace, _ in keys],
-            f"-n {namespace}",
-        )
+        names = [f"{its_namespace}/{first.name}" for its_namespace, _ in keys]
+        hint = f"-n {namespace}"
     else:
         names = [
             f"{owner.kind}.{owner.group} {its_namespace}/{owner.name}"
@@ -160,7 +160,8 @@ def _ambiguous(keys: Sequence[tuple[str, Operated]]) -> KschedxError:
 def _not_found(
     snapshot: Snapshot, of_kind: _Found, word: str, name: str, namespace: str | None
 ) -> KschedxError:
-    kind, asked = find_kind(word), f"{namespace}/{name}" if namespace else name
+    kind = find_kind(word)
+    asked = f"{namespace}/{name}" if namespace else name
     keys = {owner.name: f"{word}/{its_namespace}/{owner.name}" for its_namespace, owner in of_kind}
     hint = did_you_mean([keys[close] for close in closest_names(name, keys)]) or None
     shown = kind.kind if kind is not None else next(owner.kind for _, owner in of_kind)

@@ -53,7 +53,8 @@ def try_script(
 ) -> ScriptReport:
     """Simulate the commands. Raises KschedxError if one fails, and none sends a request."""
     result = assess_with_use(partial(_assess, script, setup, options), snapshot, setup)
-    run, assessment = as_script_run(result.worst), result.assessment
+    run = as_script_run(result.worst)
+    assessment = result.assessment
     assert run is not None
     commands = run.commands
     for command in commands:
@@ -184,7 +185,9 @@ def _tried(command: Command, ends: Sequence[CommandEnd]) -> TriedCommand:
 
 
 def _outcome_and_objects(end: CommandEnd) -> tuple[ChangeOutcome, list[ObjectName]]:
-    command, request, outcome = end.command, end.request, ChangeOutcome.COMPLETES
+    command = end.command
+    request = end.request
+    outcome = ChangeOutcome.COMPLETES
     if end.refusal is not None:
         outcome = ChangeOutcome.REFUSED
     elif end.is_stuck:

@@ -62,7 +62,8 @@ _PROVISIONING: Final = ("ExternalProvisioning", "ProvisioningFailed")
 
 def find_other_subject(snapshot: Snapshot, target: str, namespace: str | None) -> Object | None:
     """Find the object "KIND/NAME" or "KIND/NAMESPACE/NAME" of one of those kinds; else None."""
-    kind, names = kind_meant(snapshot, target, namespace), target.split("/")[1:]
+    kind = kind_meant(snapshot, target, namespace)
+    names = target.split("/")[1:]
     if kind is None or kind.type not in OTHER_SUBJECTS:
         return None
     if not all(names) or len(names) > 1 + kind.namespaced:
@@ -202,7 +203,8 @@ def _explain_unused_claim(subject: Subject, replays: AllReplays) -> ExplainedWor
 
 def effect_on_cron_job(pod: Pod, replays: AllReplays) -> tuple[str, ...]:
     """Return a clause if a Pending pod belongs to a CronJob whose runs pile up or are skipped."""
-    snapshot, owner = replays.snapshot, pod.metadata.controller
+    snapshot = replays.snapshot
+    owner = pod.metadata.controller
     job = snapshot.get(Job, f"{pod.namespace}/{owner.name}") if owner and pod.pending else None
     cron = cron_job_of(job, snapshot) if job is not None else None
     if cron is None:

@@ -134,7 +134,8 @@ def _check_redaction(
     before = setup.view_of(snapshot, setup.scheduler)
     after = setup.view_of(redaction.snapshot, setup.scheduler)
     renamed = setup.with_pseudonyms(redaction.name)
-    old_sessions, new_sessions = _run_session(before, setup), _run_session(after, renamed)
+    old_sessions = _run_session(before, setup)
+    new_sessions = _run_session(after, renamed)
     if old_sessions.groups != new_sessions.groups:
         raise _verdict_changed_error("a PodGroup")
     messages: dict[str, str] = {}
@@ -185,7 +186,8 @@ def _run_session(cluster: ClusterView, setup: Setup) -> _Session:
 
     The result is empty if there are no PodGroups, or if there is no batch scheduler.
     """
-    scheduler, keys = setup.scheduler_with(Ability.BATCH), cluster.snapshot.all(PodGroup)
+    scheduler = setup.scheduler_with(Ability.BATCH)
+    keys = cluster.snapshot.all(PodGroup)
     if Ability.BATCH not in scheduler.abilities or not keys:
         return _Session({}, ())
     served_pods = [

@@ -309,7 +309,8 @@ def scaled_target(snapshot: Snapshot, target: str, namespace: str | None) -> str
 
     Any other target stays as it is. Raises KschedxError unless exactly one autoscaler matches.
     """
-    kind, names = kind_meant(snapshot, target, namespace), target.split("/")[1:]
+    kind = kind_meant(snapshot, target, namespace)
+    names = target.split("/")[1:]
     if kind is not BY_TYPE[HorizontalPodAutoscaler] or not all(names) or names[2:]:
         return target
     if snapshot.get(Pod, target) is not None:

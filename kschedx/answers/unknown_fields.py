@@ -62,13 +62,13 @@ def within_known(evidence: Evidence) -> Evidence:
 
 
 def _gap(evidence: Evidence) -> Gap | None:
-    pod, diagnosis = evidence.pod, diagnose(evidence)
-    lacks, unknown_of_pod = (
-        lacking(pod, evidence.snapshot),
-        evidence.snapshot.unknown_fields_of(pod),
-    )
+    pod = evidence.pod
+    diagnosis = diagnose(evidence)
+    lacks = lacking(pod, evidence.snapshot)
+    unknown_of_pod = evidence.snapshot.unknown_fields_of(pod)
     if isinstance(diagnosis, KindsNotRead) and unknown_of_pod and quoted_reason(pod):
-        recorded, kinds = quoted_reason(pod), diagnosis.kinds
+        recorded = quoted_reason(pod)
+        kinds = diagnosis.kinds
         if PersistentVolumeClaim.kind_name not in kinds or any(claims_of(pod, evidence.snapshot)):
             return Gap.of((f"the list of all {join_few_names(kinds)} objects",))
         rules = (AFFINITY,) if "affinity rules" in recorded else ()
@@ -100,8 +100,12 @@ def _gap(evidence: Evidence) -> Gap | None:
 
 def _gap_in_replay(diagnosis: Diagnosis, evidence: Evidence) -> Gap | None:
     """Return why the recorded message does not confirm the diagnosis of a pod without a node."""
-    pod, snapshot, attempt, code = evidence.pod, evidence.snapshot, evidence.attempt, diagnosis.code
-    gap, recorded = gap_in(attempt, snapshot), evidence.agreement.recorded
+    pod = evidence.pod
+    snapshot = evidence.snapshot
+    attempt = evidence.attempt
+    code = diagnosis.code
+    gap = gap_in(attempt, snapshot)
+    recorded = evidence.agreement.recorded
     needed = _CONFIRMED_BY.get(code, "").format(getattr(diagnosis, "resource", ""))
     lacks_nodes = gap is not None and gap.lacking == OTHER_NODES
     is_whole = unknown.CONTAINERS not in snapshot.unknown_fields_of(pod) and not lacks_nodes
@@ -130,7 +134,8 @@ def _gap_in_related(code: str, evidence: Evidence) -> Gap | None:
     """Return what the diagnosis needs to know about the pod's claims or workload, and cannot."""
     from kschedx.diagnosis.explain.diagnoses.storage.provisioners import free_volume
 
-    pod, snapshot = evidence.pod, evidence.snapshot
+    pod = evidence.pod
+    snapshot = evidence.snapshot
     claims = [claim for _, claim in claims_of(pod, snapshot) if claim.status.phase != "Bound"]
     if any(unknown.CLAIM_CLASS in snapshot.unknown_fields_of(claim) for claim in claims):
         return Gap.of(("the class of its claim",))

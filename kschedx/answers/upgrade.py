@@ -124,9 +124,13 @@ def simulate_upgrade(
 def rollout_report(result: ChangeResult, setup: Setup, options: UpgradeOptions) -> RolloutReport:
     """Return the report on the rollout with the worst outcome in an assessed change."""
     rollout = RolloutResult(result)
-    analysis, worst = rollout.analysis, rollout.worst
-    simulated, stuck, old = analysis.worst, analysis.stuck, analysis.stored
-    snapshot, scheduler = simulated.rollout.snapshot, analysis.scheduler
+    analysis = rollout.analysis
+    worst = rollout.worst
+    simulated = analysis.worst
+    stuck = analysis.stuck
+    old = analysis.stored
+    snapshot = simulated.rollout.snapshot
+    scheduler = analysis.scheduler
     return RolloutReport(
         assessment=result.assessment,
         prediction=analysis.prediction(result.effects),

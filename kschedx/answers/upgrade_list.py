@@ -207,7 +207,8 @@ def _unlisted_owners(
     state: InitialState, items: Sequence[Rollable], namespace: str | None
 ) -> dict[ObjectName, str]:
     """Return the owners of lasting pods that no listed rollout has, each with the reason."""
-    snapshot, found = state.snapshot, dict[ObjectName, str]()
+    snapshot = state.snapshot
+    found = dict[ObjectName, str]()
     listed = {live.key for item in items for live in active_pods_of(Owner.of(item), state.store)}
     for owner, keys in keys_by_controller(snapshot.all(Pod)).items():
         if owner is None or namespace not in (None, owner.namespace) or listed.intersection(keys):
@@ -301,7 +302,8 @@ def not_simulated(setup: Setup, workloads: Iterable[ObjectName], why: str) -> Ro
 def _summary(
     item: Rollable, report: RolloutReport, cluster: ClusterView, setup: Setup
 ) -> RolloutSummary:
-    run, finding = report.worst, report.outcome.finding
+    run = report.worst
+    finding = report.outcome.finding
     reason = run.reason or (report.strategy if finding else "")
     if report.new_pod is not None:
         reason = f"{report.condition}, {run.reason}"

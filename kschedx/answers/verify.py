@@ -67,7 +67,8 @@ class _Verifier:
 
     def compare_pending(self, pods: Sequence[Pod]) -> None:
         for done, pod in enumerate(pods, 1):
-            reference, (agreement, replayed) = PodReference.of(pod), self._compare(pod)
+            reference = PodReference.of(pod)
+            (agreement, replayed) = self._compare(pod)
             self._pending[agreement.status] += 1
             if agreement.status is AgreementStatus.DIFFERS:
                 self._disagreements.append(

@@ -100,7 +100,8 @@ def watch(
 def _summarize(replay: Replay, pod: Pod, add_node: _AddNode) -> PendingWorkload:
     """Return the cause of one pod and what would help it, without its workload and age."""
     evidence = replay.evidence(pod, with_drift=False)
-    found, obstacles = investigate(evidence), obstacles_of(evidence) or Obstacles()
+    found = investigate(evidence)
+    obstacles = obstacles_of(evidence) or Obstacles()
     return PendingWorkload(
         namespace=pod.namespace,
         workload="",

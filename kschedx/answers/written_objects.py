@@ -65,7 +65,8 @@ def with_more_pods(writes: Sequence[Write]) -> Iterator[Write]:
 
 
 def _gets_more_pods(write: Write) -> bool:
-    old, new = write.old, write.new
+    old = write.old
+    new = write.new
     if not (isinstance(old, Workload) and isinstance(new, Workload)):
         return False
     return write.named is None or new.replicas > old.replicas

@@ -113,7 +113,8 @@ def updated_mapping(
     """Return the mapping without the `removed` keys, and then with the `changed` entries."""
     if type(items) is not Overlay and len(items) <= MAX_COPIED:
         return _copy_with(items, changed, removed)
-    old, gone = _as_overlay(items), {key for key in removed if key in items}
+    old = _as_overlay(items)
+    gone = {key for key in removed if key in items}
     size = len(old) - len(gone) + sum([key in gone or key not in old for key in changed])
     of_base = old.removed.union(filter(old.base.__contains__, gone)) if gone else old.removed
     new = Overlay(old.base, _copy_with(old.changed, changed, gone), of_base, size)
@@ -125,7 +126,8 @@ def changed_keys(before: Mapping[str, V], after: Mapping[str, V]) -> list[str]:
     """Return the keys that have another object, or none. New ones are in the order of `after`."""
     if before is after:
         return []
-    old, new = _as_overlay(before), _as_overlay(after)
+    old = _as_overlay(before)
+    new = _as_overlay(after)
     if old.base is not new.base:
         return _compare(before, after)
     source, keys = new.last_step

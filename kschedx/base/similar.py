@@ -93,7 +93,8 @@ def _mistakes(ours: str, theirs: str) -> int | None:
 
 def _within(ours: str, theirs: str, mistakes: int) -> bool:
     while ours and ours[:1] == theirs[:1]:
-        ours, theirs = ours[1:], theirs[1:]
+        ours = ours[1:]
+        theirs = theirs[1:]
     if not mistakes or abs(len(ours) - len(theirs)) > mistakes:
         return ours == theirs
     rests = [(ours[1:], theirs), (ours, theirs[1:]), (ours[1:], theirs[1:])]

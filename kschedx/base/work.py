@@ -103,7 +103,8 @@ class WorkLimit:
     @contextmanager
     def applied(self) -> Iterator[Self]:
         """Let the searches in the `with` block share this limit."""
-        before, _meter.limit = _meter.limit, self
+        before = _meter.limit
+        _meter.limit = self
         try:
             yield self
         finally:
@@ -176,7 +177,8 @@ def extra_work_limit(times: float = 1) -> Callable[[], bool]:
 @contextmanager
 def less_extra_work() -> Iterator[None]:
     """Let the loops that refine an answer stop early, as for a fix that comes after others."""
-    before, _meter.effort = _meter.effort, _EFFORT_FOR_LATER_FIX
+    before = _meter.effort
+    _meter.effort = _EFFORT_FOR_LATER_FIX
     try:
         yield
     finally:
@@ -213,7 +215,8 @@ class Allowance:
 
     def __init__(self, kind: SearchKind) -> None:
         stop_if_out_of_work()
-        self._kind, self._outer = kind, _meter.allowance
+        self._kind = kind
+        self._outer = _meter.allowance
         limit = self._outer._limit if self._outer else _meter.limit or WorkLimit()
         self._limit: WorkLimit = limit
         left = self._outer.left if self._outer else limit.total - limit.spent[None]
@@ -253,10 +256,12 @@ def all_or_nothing(kind: SearchKind) -> Iterator[Allowance]:
     """Return an allowance that runs out with any search in it that has not yet found its fix 1."""
     with Allowance(kind) as allowance:
         limit = allowance._limit
-        before, limit.cut_short = limit.cut_short, set()
+        before = limit.cut_short
+        limit.cut_short = set()
         try:
             yield allowance
         finally:
-            inner, limit.cut_short = limit.cut_short, before
+            inner = limit.cut_short
+            limit.cut_short = before
         if inner - {SearchKind.FURTHER_FIXES}:
             raise _OutOfWorkError

@@ -36,8 +36,12 @@ class AnswerWriter:
         details: bool,
         source: str,
     ) -> None:
-        self._snapshot, self._sources, self._source = snapshot, sources, source
-        self._display, self._output, self._details = display, output, details
+        self._snapshot = snapshot
+        self._sources = sources
+        self._source = source
+        self._display = display
+        self._output = output
+        self._details = details
         self._bar = ExitStack()
         self._on_progress: OnProgress = no_progress
         self._written = ""
@@ -97,5 +101,6 @@ class AnswerWriter:
 
     def _unwritten(self, text: str) -> str:
         """Return the rest of the text. If it began otherwise, all of it follows as a correction."""
-        written, self._written = self._written, text
+        written = self._written
+        self._written = text
         return text.removeprefix(written) if text.startswith(written) else f"\n{text}"

@@ -84,7 +84,8 @@ def _with_dry_runs(
     of_writes = [question for write in writes if (question := write.dry_run.question)]
     of_pods = {w.name.parts: question_for_next_pod(w, snapshot) for w in with_more_pods(writes)}
     asked = {question.key: question for question in (*of_writes, *of_pods.values())}
-    answers, written = _answers(cluster, asked, on_progress), {w.name for w in writes}
+    answers = _answers(cluster, asked, on_progress)
+    written = {w.name for w in writes}
     next_pods = {
         name: result_for_next_pod(q, answers[q.key], written) for name, q in of_pods.items()
     }
@@ -94,7 +95,8 @@ def _with_dry_runs(
 def _answers(
     cluster: ClusterConnection, questions: Mapping[bytes, DryRunQuestion], on_progress: OnProgress
 ) -> dict[bytes, DryRunAnswer]:
-    asked, done = list(questions.values())[:_MAX_OBJECTS], itertools.count(1)
+    asked = list(questions.values())[:_MAX_OBJECTS]
+    done = itertools.count(1)
     versions = list({str(each.document.get("apiVersion")): None for each in asked})
     served = dict(
         zip(versions, in_parallel(partial(kinds_in, cluster), versions, AT_A_TIME), strict=True)
@@ -146,9 +148,11 @@ class _Asking(Record):
         return send(self.cluster, "POST", path, (_JSON, document), {}) if path else _NOT_SENT
 
     def _write(self, kind: ServedKind) -> Reply:
-        question, document = self.question, trial_object(self.question)
+        question = self.question
+        document = trial_object(self.question)
         name = str(value_at(document, "metadata.name"))
-        collection, path = kind.path(question.namespace), kind.path(question.namespace, name)
+        collection = kind.path(question.namespace)
+        path = kind.path(question.namespace, name)
         if not (collection and path):
             return _NOT_SENT
         if question.verb == "get":
@@ -170,7 +174,8 @@ class _Asking(Record):
         return reply
 
     def _update(self, path: str, query: Mapping[str, str]) -> Reply:
-        question, document = self.question, self.question.document
+        question = self.question
+        document = self.question.document
         is_secret = document.get("kind") == "Secret"  # it is never read
         live = Reply(HTTPStatus.OK, value={}) if is_secret else get(self.cluster, path)
         if not live.succeeds:

@@ -94,7 +94,8 @@ class CheckRun(Record, dict=True):
 
     def _answer(self, rendering: RenderingOptions) -> "tuple[CheckReport, RepositoryPatch | None]":
         later = (*(self.sources.filenames or ()), *(self.sources.with_files or ()))
-        limit, base = max_bytes(self.sources), None
+        limit = max_bytes(self.sources)
+        base = None
         with reading_bar([*self.paths, *self.base], self.display, later) as on_read:
             read_all = partial(
                 manifest_documents, max_bytes=limit, on_read=on_read, is_excluded=self._is_skipped
@@ -305,7 +306,8 @@ class CheckRun(Record, dict=True):
         documents = (item for each in inputs for item in each.documents.values())
         refusals = (not_served(each.api_version, each.kind, Release()) for each in documents)
         if meant := next((each for each in refusals if each and each.remedy), None):
-            notes, hint = f" ({meant.why})", meant.remedy.action if meant.remedy else ""
+            notes = f" ({meant.why})"
+            hint = meant.remedy.action if meant.remedy else ""
         if unread := [item for each in inputs for item in each.unread]:
             notes = f" ({'; '.join(dict.fromkeys(item.why for item in unread[:_MAX_REASONS]))})"
             hint = f"--allow-empty lists what is not checked, such as {unread[0].source}"

@@ -47,7 +47,8 @@ class LiveCluster:
         """The connection settings of the cluster. Raises UsageError for an invalid option."""
         from kschedx.model.snapshot.live.access import ClusterAccess, ClusterOptions
 
-        sources, timeout = self._sources, self._sources.request_timeout
+        sources = self._sources
+        timeout = self._sources.request_timeout
         seconds = None if timeout is None else parse_duration_option(timeout) or math.inf
         overrides = overrides_of(sources.kubectl)
         return ClusterAccess(

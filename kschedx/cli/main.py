@@ -236,7 +236,8 @@ def _invoke(program: str, arguments: Sequence[str], context_object: dict[str, An
     words = list(arguments)
     if words and words[0] in COMMANDS:  # for the group's own options, typer would load pydantic
         name = words.pop(0)
-        program, command = f"{program} {name}", command.commands[name]
+        program = f"{program} {name}"
+        command = command.commands[name]
     before = ARGUMENTS.set(arguments)
     try:
         with command.make_context(program, words, obj=context_object, **SETTINGS) as context:

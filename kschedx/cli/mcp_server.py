@@ -44,7 +44,8 @@ class _Messages:
     """The SDK's stream of incoming messages. A line that is not JSON gets a parse error."""
 
     def __init__(self, incoming: Any, outgoing: Any) -> None:
-        self._incoming, self._outgoing = incoming, outgoing
+        self._incoming = incoming
+        self._outgoing = outgoing
 
     async def receive(self) -> Any:
         return await self._answered(await self._incoming.receive())

@@ -414,7 +414,8 @@ class Tools:
 
     def _require_own_cluster(self, script: Script) -> None:
         """Raise KschedxError if commands name another cluster than the live one that is served."""
-        cluster, stated = self._cluster, self._cluster.sources.kubeconfig
+        cluster = self._cluster
+        stated = self._cluster.sources.kubeconfig
         is_other_context = script.context and cluster.name != f"context {script.context}"
         if cluster.live and (is_other_context or script.kubeconfig not in (None, stated)):
             raise UnreadableError(
@@ -438,7 +439,8 @@ class Tools:
         `about` is the (namespace, target) that the client asks about. Pass it only if the report
         can be computed without the cluster's nodes.
         """
-        key, what_if = (key, idea.text, tuple(idea.without or ())), ""
+        key = (key, idea.text, tuple(idea.without or ()))
+        what_if = ""
         with self._one_at_a_time:
             try:
                 report = self._reports.get(key) if proof is not None else None

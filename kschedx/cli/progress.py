@@ -78,7 +78,8 @@ def progress_bar(
 
 
 def _log_lines(stream: TextIO, doing: str) -> Iterator[OnProgress]:
-    finished, count = threading.Event(), ""
+    finished = threading.Event()
+    count = ""
 
     def on_progress(what: str, done: int, total: int) -> None:
         nonlocal count

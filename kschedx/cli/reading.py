@@ -408,7 +408,8 @@ def _request(sources: Sources) -> "SchedulerChoice":
         except KschedxError as error:
             error.exit_code = EXIT_USAGE
             raise
-    path, configuration = sources.scheduler_config, None
+    path = sources.scheduler_config
+    configuration = None
     if path is not None:
         from kschedx.model.snapshot.files.yaml_values import read_value
 

@@ -38,8 +38,11 @@ class Rereader:
                 "standard input cannot be read again",
                 hint="save it to a file and use -f FILE",
             )
-        self.sources, self._display, self._autoscaler = sources, display, autoscaler
-        self._cluster, self._asking = LiveCluster(sources), asking or AskingOptions()
+        self.sources = sources
+        self._display = display
+        self._autoscaler = autoscaler
+        self._cluster = LiveCluster(sources)
+        self._asking = asking or AskingOptions()
         with suppress(KschedxError):  # reading reports it
             self.name  # noqa: B018 - the context is that of the start, not of the first question
         self._read: tuple[_FileState, ...] | None = None

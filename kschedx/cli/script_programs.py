@@ -35,7 +35,8 @@ class ScriptPrograms:
         return HelmReader(self._workstation)
 
     def helm(self, line: Line) -> Script:
-        sources, script = self._sources, self._helm_reader.read(line)
+        sources = self._sources
+        script = self._helm_reader.read(line)
         # With --server, --as and the like, helm might reach another cluster than kschedx does.
         if not sources.filenames and sources.kubectl == KubectlOptions():
             self._workstation.connect(

@@ -235,7 +235,8 @@ def simulate_upgrade(
       kschedx simulate-upgrade --all -n prod -f cluster.json
       kschedx simulate-upgrade --nodes pool=workers --like gke
     """
-    no_fixes, no_new_pods = no_fixes or no_remedies, no_new_pods or no_arrivals
+    no_fixes = no_fixes or no_remedies
+    no_new_pods = no_new_pods or no_arrivals
     timing = timing_of(stop_seconds, start_seconds)
     writing = SimulationOutput(output, details, fix, strictness_of(fail_on, accept), display)
     writing.validate(no_fixes=no_fixes)
@@ -390,7 +391,8 @@ def parse_maximum(
     from kschedx.answers.maximum import RequestedMaximum
     from kschedx.answers.upgrade_target import RequestedChange
 
-    sought, fixed = [("", "replicas")] if replicas == MAX else [], []
+    sought = [("", "replicas")] if replicas == MAX else []
+    fixed = []
     for text in requests:
         container, colon, amounts = text.rpartition(":")
         parts = amounts.split(",")

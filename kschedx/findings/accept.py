@@ -47,7 +47,8 @@ class Acceptance(Record):
     def names(self, name: ObjectName) -> bool:
         if (own := self.object) is None or (own.namespace, own.name) != (name.namespace, name.name):
             return False
-        word, kind = own.kind.lower().partition(".")[0], name.kind.partition(".")[0]
+        word = own.kind.lower().partition(".")[0]
+        kind = name.kind.partition(".")[0]
         known = find_kind(own.kind)
         return word in kind_spellings(kind) or (known is not None and known.kind == kind)
 

@@ -92,7 +92,8 @@ def own_clusters(
     for name, pods in by_workload.items():
         if not any(map(_keeps_apart, pods)):
             continue
-        rules, pools = [*map(RequiredNodeAffinity.of, pods)], _pools(pods)
+        rules = [*map(RequiredNodeAffinity.of, pods)]
+        pools = _pools(pods)
         usable = sum(any(rule.matches(node) for rule in rules) for node in nodes)
         machines = _nodes(every, pools, cluster.assumed_nodes)
         far = [other for other in every if _pools([other]) != pools]
@@ -150,7 +151,8 @@ def with_base(cluster: Snapshot, base: Manifests, control_plane: ControlPlane) -
 
 def assumption(cluster: Snapshot) -> str:
     """Return the note that says what the cluster is assumed to be."""
-    nodes, zones = cluster.assumed_nodes, min(cluster.assumed_nodes, len(_USUAL[ZONE]))
+    nodes = cluster.assumed_nodes
+    zones = min(cluster.assumed_nodes, len(_USUAL[ZONE]))
     each = " for each node selector" if len(cluster.all(Node)) > nodes else ""
     return (
         f"assumed {format_count(nodes, 'node')} (--nodes) in {format_count(zones, 'zone')}{each}, "
@@ -281,7 +283,8 @@ def _neighbours(pods: Sequence[Pod], nodes: Iterable[Node]) -> Iterator[Object]:
             continue
         namespace = (*terms[0].namespaces, pod.namespace)[0]
         if terms[0].namespace_selector is not None:
-            namespace, labels = f"other-{number}", _labels_for([terms[0].namespace_selector])
+            namespace = f"other-{number}"
+            labels = _labels_for([terms[0].namespace_selector])
             namespace = labels.get("kubernetes.io/metadata.name", namespace)
             yield Namespace(metadata=ObjectMeta(namespace, labels=labels))
         for node in nodes:

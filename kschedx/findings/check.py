@@ -53,7 +53,8 @@ def find(
     **changes: Any,
 ) -> tuple[list[Finding], SimulatedApply]:
     """Assess a delivery, and return its findings and its simulation. `changes` are to `depth`."""
-    applied, manifests = ManifestApply.of(plan, plane).simulate(), plan.manifests
+    applied = ManifestApply.of(plan, plane).simulate()
+    manifests = plan.manifests
     analysis = NewPodAnalysis(applied, replace(options, undo=with_fixes, **changes))
     result = assess_manifests(analysis)
     places = places_of(plan.base or manifests) | places_of(manifests)
@@ -73,7 +74,8 @@ def _findings(result: ChangeResult, applied: SimulatedApply, *, with_fixes: bool
         return [finding_of(*group) for group in by_origin(issues)]
     from kschedx.advice.problems.manifests import with_corrected_origins  # rarely needed
 
-    blamed, shared = with_corrected_origins(result, applied.plan, issues), OriginSearch(applied)
+    blamed = with_corrected_origins(result, applied.plan, issues)
+    shared = OriginSearch(applied)
     searches = {id(issue): FindingSearch(shared, corrected) for issue, corrected in blamed}
     groups = by_origin(issue for issue, _ in blamed)
     return [replace(finding_of(*group), search=searches[id(group[0])]) for group in groups]
@@ -124,7 +126,8 @@ def _is_refused_change(finding: Finding) -> bool:
 def _unless_field_is_kept(finding: Finding, manifests: Manifests) -> Finding:
     """Turn a refused change into a doubt, if the deploy tool may leave that field as it is."""
     deployer = manifests.deployer(finding.object.parts)
-    tool, kept = deployer.tool, deployer.kept_fields if _is_refused_change(finding) else ()
+    tool = deployer.tool
+    kept = deployer.kept_fields if _is_refused_change(finding) else ()
     if not tool or not any(not path or f"{finding.about}.".startswith(f"{path}.") for path in kept):
         return finding
     unsure = f"whether {tool.name} applies that field: {tool.ignored_fields} may have it"
@@ -179,7 +182,8 @@ def _unless_variable(finding: Finding, field: ManifestField | None) -> Finding:
     variable = field and VARIABLE.search(field.value.replace(finding.object.name, ""))
     if not variable:
         return finding
-    name, why = finding.object, f"it depends on {variable[0]}, whose value is not known"
+    name = finding.object
+    why = f"it depends on {variable[0]}, whose value is not known"
     headline = f"{name} is not checked"
     return _as_doubt(finding, RiskOrigin(name, headline, why, about="variable"))
 

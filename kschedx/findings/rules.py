@@ -262,7 +262,8 @@ def by_origin(issues: Iterable[Issue]) -> list[list[Issue]]:
 
 def finding_of(issue: Issue, *others: Issue) -> Finding:
     """Return the finding for a risk or a doubt, and for others with its origin."""
-    origin, topic = issue.origin, issue.topic
+    origin = issue.origin
+    topic = issue.topic
     assert origin is not None
     rule = RULE_OF_TOPIC[None if isinstance(issue, Doubt) and topic is RiskTopic.OTHER else topic]
     at_most = Severity.WARNING if topic is RiskTopic.UNFILLED_VALUE else None

@@ -85,7 +85,9 @@ def make_lasting(step: Step, wording: Wording, earlier: Sequence[Edit] = ()) -> 
     The step loses its command if an operator or a deployment tool would revert the change.
     `earlier` holds the edits that the fix has already made in a custom resource.
     """
-    edit, target, snapshot = step.edit, step.target, wording.cluster.snapshot
+    edit = step.edit
+    target = step.target
+    snapshot = wording.cluster.snapshot
     if target is None or target.kind in ("Node", KUBELET):
         return Lasting(step)
     if edit is not None and (other := edit.for_neighbour(snapshot)):
@@ -137,7 +139,8 @@ def _only_adds_fields(step: Step, item: Object) -> bool:
     """Return whether a patch gives a pod template only fields that it lacks, and no list items."""
     if not isinstance(item, Rollable):
         return False
-    spec, start = as_document(item.template.spec), "/spec/template/spec/"
+    spec = as_document(item.template.spec)
+    start = "/spec/template/spec/"
     changes = [(each["op"], each["path"]) for each in step.patch if each["op"] != "test"]
     names = [path.removeprefix(start) if op == "add" else "/" for op, path in changes]
     return bool(names) and all("/" not in name and name not in spec for name in names)
@@ -148,14 +151,18 @@ def with_deletion(places: list[Lasting], edits: Sequence[Edit], wording: Wording
 
     The deletion waits until the operator has passed the change on to the pod's StatefulSet.
     """
-    pod, snapshot = wording.pod, wording.cluster.snapshot
-    item, top = template_owner(pod, snapshot), operator_of_pod(pod, snapshot)
-    real, changes = snapshot.get(Pod, pod.key), [e for e in edits if isinstance(e, PodEdit)]
+    pod = wording.pod
+    snapshot = wording.cluster.snapshot
+    item = template_owner(pod, snapshot)
+    top = operator_of_pod(pod, snapshot)
+    real = snapshot.get(Pod, pod.key)
+    changes = [e for e in edits if isinstance(e, PodEdit)]
     if not (top and changes and real and real.pending):
         return places
     if job := RecreateJob.of(pod, snapshot):
         return [*places, Lasting(job.step(pod, wording.cluster))]
-    row, wait = REPLACEMENTS.get((top.group, top.kind), UNLISTED), ""
+    row = REPLACEMENTS.get((top.group, top.kind), UNLISTED)
+    wait = ""
     may_keep_pod = top.known.then is not TakesEffect.BY_ITSELF
     if isinstance(item, StatefulSet) and may_keep_pod and not item.replaces_waiting_pods:
         wait = await_revision_command(item.namespace, item.name, item.status.update_revision)
@@ -178,7 +185,9 @@ def _is_refused(step: Step, item: Object, wording: Wording) -> bool:
 
 def template_source(manual: ManualStep, wording: Wording) -> Lasting:
     """Return where to make a manual change of a template that an operator or a tool manages."""
-    pod, snapshot, step = wording.pod, wording.cluster.snapshot, manual.instructions
+    pod = wording.pod
+    snapshot = wording.cluster.snapshot
+    step = manual.instructions
     if operated := operator_of_pod(pod, snapshot):
         if manual.prefers_anti_affinity:
             step = replace(step, target=ObjectIdentity.of(pod))
@@ -197,7 +206,8 @@ def _in_autoscaler(
     step: Step, replicas: int | None, item: Object | None, wording: Wording
 ) -> Lasting | None:
     """Redirect a change of replicas to the autoscaler that would revert it; None without one."""
-    target, snapshot = step.target, wording.cluster.snapshot
+    target = step.target
+    snapshot = wording.cluster.snapshot
     if replicas is None or target is None or not (scaler := scaler_of(target, snapshot)):
         return None
     grows = isinstance(item, Workload) and replicas > item.replicas
@@ -215,7 +225,9 @@ def _in_operator(
     assert step.target is not None
     holder, places = _holder(edits[-1], wording) if is_pods_owner and edits else (None, ())
     operated = holder or operated
-    known, pod, snapshot = operated.known, wording.pod, wording.cluster.snapshot
+    known = operated.known
+    pod = wording.pod
+    snapshot = wording.cluster.snapshot
     if known.instead:
         advice = f"{operated} has no field for that, so {known.instead}"
         rows = [Row(Label.NOTE, advice)]
@@ -225,7 +237,9 @@ def _in_operator(
     resource = snapshot.custom_resource(operated.group, operated.kind, pod.namespace, operated.name)
     source = managed_by(resource, snapshot) if resource is not None else None
     # A patch changes one set of pods as it is stored, and has no effect while an old Job stays.
-    patch, whole, job = None, None, RecreateJob.of(pod, snapshot)
+    patch = None
+    whole = None
+    job = RecreateJob.of(pod, snapshot)
     job_stays = job and not job.step(pod, wording.cluster).command
     is_partial = job_stays or wording.planned or (wording.several_sets and known.parts)
     if is_pods_owner and edits and resource and not (resource.metadata.controller or is_partial):
@@ -284,11 +298,14 @@ def _resource_change(
 ) -> _ResourceChange:
     from kschedx.advice.commands.resource_patch import ResourceFields, changed_settings
 
-    known, pod, snapshot = operated.known, wording.pod, wording.cluster.snapshot
+    known = operated.known
+    pod = wording.pod
+    snapshot = wording.cluster.snapshot
     fields = ResourceFields.of(operated, pod, snapshot)
     if wording.several_sets and known.parts:  # the field then has a placeholder for the set
         fields = replace(fields, pods=None)
-    diff, settings = None, [REPLICAS] if edit is not None and edit.scales_to is not None else []
+    diff = None
+    settings = [REPLICAS] if edit is not None and edit.scales_to is not None else []
     before = after = dict[str, Any]()
     if isinstance(edit, PodEdit):
         written = pod.with_spec(priority=None)  # computed from the class, in no manifest
@@ -307,7 +324,8 @@ def _resource_change(
     if diff is not None:
         names = ""
     elif places:
-        names, notes = " and ".join(places), []
+        names = " and ".join(places)
+        notes = []
     notes += (known.notes[each] for each in settings if each in known.notes)
     rows = [Row(Label.IN_GIT, note) for note in notes]
     if settings == [REPLICAS] and not known.scales_down:
@@ -317,7 +335,8 @@ def _resource_change(
 
 def _pod_diff(edit: PodEdit, pod: Pod, heading: str) -> Diff | None:
     written = pod.with_spec(priority=None)
-    before, after = as_document(written.spec), as_document(edit.apply_to_pod(written).spec)
+    before = as_document(written.spec)
+    after = as_document(edit.apply_to_pod(written).spec)
     return diff_of(heading, before, after, "spec") if before != after else None
 
 
@@ -338,8 +357,11 @@ def _with_effect(
     place: Lasting, edit: Edit | None, settings: Sequence[str], operated: Operated, wording: Wording
 ) -> Lasting:
     """Add how a change of the resource reaches the pod, and what it does to the running pods."""
-    effect, pod, snapshot = operated.known.then, wording.pod, wording.cluster.snapshot
-    rows, may_keep_pod = list(place.rows), False
+    effect = operated.known.then
+    pod = wording.pod
+    snapshot = wording.cluster.snapshot
+    rows = list(place.rows)
+    may_keep_pod = False
     changes_pod = isinstance(edit, PodEdit) and not wording.new
     if not wording.new and (job := RecreateJob.of(pod, snapshot)):
         rows.append(Row(Label.HARM, f"Job {job.job} must be deleted, as it keeps its old settings"))

@@ -110,7 +110,8 @@ class NewPool(Record, dict=True):
     @cached_property
     def _options(self) -> list[PoolOption]:
         marks = {*_pairs(self._required), *self._resources, *dict(self.edit.room)}
-        labels, keys = self.node.labels, (taint.key for taint in self.node.spec.taints)
+        labels = self.node.labels
+        keys = (taint.key for taint in self.node.spec.taints)
         marks.update(_pairs({k: labels.get(k, "") for k in (*OS_LABELS, *MACHINE_LABELS, *keys)}))
         marks.update(_pairs({k.removeprefix("beta."): v for k, v in self.edit.labels}))
         by_flag: dict[str, PoolOption] = {}
@@ -151,7 +152,8 @@ class NewPool(Record, dict=True):
         """Yield the edits for a pod that selects the old pool by its name."""
         if self.name != NEW_POOL:
             return
-        pod, is_too_small = self.wording.pod, dict(self.edit.room).keys() - {PODS}
+        pod = self.wording.pod
+        is_too_small = dict(self.edit.room).keys() - {PODS}
         has_others = pod.metadata.controller and len([*replicas(pod, self.wording.cluster)]) != 1
         # Other pods of the workload may depend on the old pool's room or zones.
         keeps_old = bool(
@@ -164,7 +166,8 @@ class NewPool(Record, dict=True):
 
     def fill(self, step: Step, maximum: int = 0) -> Step:
         """Give the step its command. With a `maximum`, the pool is left to the autoscaler."""
-        edit, kind = self.edit, self.model.kind
+        edit = self.edit
+        kind = self.model.kind
         zone = edit.added_nodes(self.wording).zone
         if kind.cloud is GOOGLE:  # or else each of the cluster's zones gets that many nodes
             zone = zone or self.node.labels.get(ZONE, NEW_DOMAIN)
@@ -186,7 +189,8 @@ class NewPool(Record, dict=True):
         return replace(step, hints=(*self._rows(), *step.hints))
 
     def _machine_values(self) -> Values:
-        changed, room = dict(self.edit.labels), dict(self.edit.room)
+        changed = dict(self.edit.labels)
+        room = dict(self.edit.room)
         has_flag = any(PODS in option.marks for option in self._options)
         is_other = room.keys() - ({PODS} if has_flag else set()) or changed.keys() & MACHINE_LABELS
         machine = (changed if is_other else self.node.labels).get(INSTANCE_TYPE, "")
@@ -292,7 +296,8 @@ def _autoscaler(namespace: str, maximum: int) -> dict[str, Any]:
 
 def _machine(edit: AddNode, wording: Wording) -> dict[str, Any] | None:
     """Return what the new Machines have in place of the old ones' settings."""
-    labels, node = dict(edit.labels), edit.empty_node(wording.cluster).node
+    labels = dict(edit.labels)
+    node = edit.empty_node(wording.cluster).node
     machine_type = labels.pop(INSTANCE_TYPE, "MACHINE_TYPE" if edit.room else "")
     # A zone needs its subnet, and a platform its image.
     is_elsewhere = any(is_zone_label(key) or key in (*OS_LABELS, *MACHINE_LABELS) for key in labels)

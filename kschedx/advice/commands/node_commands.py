@@ -30,7 +30,8 @@ def with_node_commands(
     given: Sequence[Step], edits: Edits, wording: Wording
 ) -> tuple[list[Step], list[Row]]:
     """Complete the steps that add nodes. Also return the rows on what their commands do."""
-    made, rows = list[Step](), list[Row]()
+    made = list[Step]()
+    rows = list[Row]()
     added = [edit for edit in edits if isinstance(edit, AddNode)]
     for step, following in zip_longest(given, given[1:]):
         if isinstance(edit := step.edit, AddNodeGroup):
@@ -46,7 +47,8 @@ def with_node_commands(
                 )
             made += [done, *labelling]
         else:
-            made, more = [*made, step], []
+            made = [*made, step]
+            more = []
         rows += more
     return made, list(dict.fromkeys(rows))
 
@@ -63,7 +65,8 @@ def _add(step: Step, edit: AddNode, added: Sequence[AddNode], wording: Wording) 
         e for e in added if _group(e, wording) == _group(edit, wording) and joins_pool(e, wording)
     ]
     parts = [each.added_nodes(wording) for each in same]  # one command must add them all
-    growth, count = edit.growth(parts, wording), sum(part.count for part in parts)
+    growth = edit.growth(parts, wording)
+    count = sum(part.count for part in parts)
     pool = CloudPool.of(edit.like, wording.cluster, growth.group, has_total=growth.has_total)
     by_minimum = bool(growth.group) and (edit.by_minimum or growth.limit <= growth.maximum)
     if pool is None or edit.count_at_once:
@@ -110,9 +113,11 @@ def _with_unknown_size(
     step: Step, edit: AddNode, count: int, pool: CloudPool, wording: Wording
 ) -> Step:
     """Leave the size to the user, with the check that tells it."""
-    confirm, size = _list_nodes(edit, wording), f"the node count plus {count}"
+    confirm = _list_nodes(edit, wording)
+    size = f"the node count plus {count}"
     if pool.kind.sizes:
-        confirm, size = cloud_command(pool.kind.sizes, pool.names), f"its size, plus {count}"
+        confirm = cloud_command(pool.kind.sizes, pool.names)
+        size = f"its size, plus {count}"
     elif pool.kind.cloud is GOOGLE:
         zones = len(wording.target_pools.all_pools.by_node[edit.like].zones) or 1
         each = count if edit.added_nodes(wording).zone else math.ceil(count / zones)

@@ -24,7 +24,9 @@ def _patched(step: Step) -> object:
         return None
     if step.resource_patch is not None:
         return step.owner or None  # without an owner, each patch has only its own edit
-    kind, namespace, name = step.target.kind, step.target.namespace, step.target.name
+    kind = step.target.kind
+    namespace = step.target.namespace
+    name = step.target.name
     is_plain = step.command == patch_command(kind, namespace, name, step.patch)
     return step.target if step.patch and (is_plain or isinstance(step.edit, PodEdit)) else None
 

@@ -75,7 +75,8 @@ class ResourceFields(Record):
 
     def without_copies(self, spec: Spec, snapshot: Snapshot) -> dict[str, Any]:
         """Return a pod spec without the init containers whose resources the operator fills in."""
-        pod, stated = self.pod, self.pods.spec.get(INIT_CONTAINERS, ()) if self.pods else ()
+        pod = self.pod
+        stated = self.pods.spec.get(INIT_CONTAINERS, ()) if self.pods else ()
         copies = {name for c in pod.spec.containers for name in followers_of(pod, c.name, snapshot)}
         copies -= {container.get("name") for container in stated if container.get(RESOURCES)}
         kept = [
@@ -90,8 +91,10 @@ class ResourceFields(Record):
 
         Both are empty unless all those fields are known.
         """
-        known, exact = self.operated.known, list[str]()
-        notes, legend = list[str](), ""
+        known = self.operated.known
+        exact = list[str]()
+        notes = list[str]()
+        legend = ""
         for setting in dict.fromkeys(settings):
             changes = list(_changes(setting, before, after))
             names = [self._field(*change) for change in changes]
@@ -109,7 +112,8 @@ class ResourceFields(Record):
 
     def _field(self, path: FieldPath, details: Sequence[FieldPath]) -> str:
         """Return the field that holds one of the details, or else the field that would hold it."""
-        pods, known = self.pods, self.operated.known
+        pods = self.pods
+        known = self.operated.known
         if pods is None:
             return ""
         if path == (REPLICAS,):  # of a single set, the table names the field that scales it
@@ -185,12 +189,14 @@ def _set_of(pod: Pod, resource: CustomResource, whole_name: str) -> PodSet | Non
 
 def _outline(operated: Operated, pod: Pod) -> CustomResource | None:
     """Return a resource with only the sets that the pod may belong to; None if it has just one."""
-    key, parts = (operated.group, operated.kind), operated.known.parts
+    key = (operated.group, operated.kind)
+    parts = operated.known.parts
     if key not in TYPES or not parts:
         return None
     spec: dict[str, Any] = {}
     for part in parts:
-        field, item = part.partition("[")[0], key_of_items(part)
+        field = part.partition("[")[0]
+        item = key_of_items(part)
         name = part_of(operated, pod, field)
         if name or not item:
             spec = with_value(spec, field, [{item: name}] if item else {field: None})
@@ -254,7 +260,8 @@ class _Editor:
     """Carries edits of a pod over to a copy of its custom resource."""
 
     def __init__(self, resource: CustomResource, part: str, pod: Pod) -> None:
-        known, self._rules = resource.known, POD_RULES[resource.group, resource.kind]
+        known = resource.known
+        self._rules = POD_RULES[resource.group, resource.kind]
         row = REPLACEMENTS.get((resource.group, resource.kind), UNLISTED)
         self._copies = row.init_containers_follow
         self._zones = [test for _, test in zone_requirement(ResourcePart(resource), self._rules)]
@@ -337,7 +344,8 @@ class _Editor:
     def _placement_path(self, setting: str) -> str:
         if setting not in PLACEMENT:
             raise _InexactError
-        path, embedded = self._paths.get(setting, ""), f"{self._paths.get(POD_SPEC)}.{setting}"
+        path = self._paths.get(setting, "")
+        embedded = f"{self._paths.get(POD_SPEC)}.{setting}"
         if path and self._get(embedded):  # it overrides the field
             if self._get(path) and setting != TOLERATIONS:
                 raise _InexactError  # the pod has a mix of both
@@ -392,7 +400,8 @@ class _Editor:
 
     def _main_container(self) -> str:
         """Return the path of the main container's resources in the embedded pod spec."""
-        listed, main = f"{self._pod_spec()}.containers", self._rules.container
+        listed = f"{self._pod_spec()}.containers"
+        main = self._rules.container
         containers = self._get(listed) or []
         names = [container.get("name") for container in containers]
         if main not in names:

@@ -65,7 +65,8 @@ def _blocks(steps: Sequence[Step]) -> list[_Block]:
 
 
 def _parts(steps: Sequence[Step]) -> Iterator[tuple[Label, str]]:
-    done, pairs = {""}, [_commands_of(step, steps[n:]) for n, step in enumerate(steps, 1)]
+    done = {""}
+    pairs = [_commands_of(step, steps[n:]) for n, step in enumerate(steps, 1)]
     for place, step in enumerate(steps):
         for command in pairs[place]:
             if command not in done:

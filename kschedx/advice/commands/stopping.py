@@ -66,7 +66,8 @@ def with_removal(step: ManualStep, item: Object | None, snapshot: Snapshot) -> M
     """Add the command that deletes a workload, once the user is sure."""
     if item is None or _is_managed(item):
         return step
-    target, name = ObjectIdentity.of(item), object_name(item)
+    target = ObjectIdentity.of(item)
+    name = object_name(item)
     command = kubectl("delete", target.kind.lower(), item.name, "-n", item.namespace)
     step = replace(step, until=f"until you are sure that nothing needs {name}")
     return _lasting(step, item, command, Diff(name, "", ("- (the whole manifest)",)), snapshot)
@@ -76,15 +77,21 @@ def with_looser_budget(
     step: ManualStep, budget: PodDisruptionBudget, pods: Sequence[Pod], snapshot: Snapshot
 ) -> ManualStep:
     """Add the patch that lets these pods go, even if none of their replacements becomes Ready."""
-    spec, status, name = budget.spec, budget.status, object_name(budget)
+    spec = budget.spec
+    status = budget.status
+    name = object_name(budget)
     left = max(0, status.current_healthy - sum(pod.ready for pod in pods))
     # A budget that needs no healthy pod, and has none, still keeps a pod that is not Ready.
     keeps_unready = not left and not all(pod.ready for pod in pods)
     if _is_managed(budget) or status.sync_failed or not status.expected_pods or keeps_unready:
         return step
-    field, old, new = "minAvailable", spec.min_available, left
+    field = "minAvailable"
+    old = spec.min_available
+    new = left
     if spec.max_unavailable is not None:
-        field, old, new = "maxUnavailable", spec.max_unavailable, status.expected_pods - left
+        field = "maxUnavailable"
+        old = spec.max_unavailable
+        new = status.expected_pods - left
     command = patch_command("pdb", budget.namespace, budget.name, {"spec": {field: new}})
     diff = diff_of(name, {} if old is None else {field: old}, {field: new}, "spec")
     undo = [] if old is None else [Row(Label.NOTE, f"after the drain, set {field} back to {old}")]

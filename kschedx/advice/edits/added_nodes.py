@@ -132,7 +132,8 @@ class AddNode(Edit):
 
         The node also gets room for its DaemonSet pods.
         """
-        taken, size = self.empty_node(cluster).requested, cluster.nodes[self.like].allocatable
+        taken = self.empty_node(cluster).requested
+        size = cluster.nodes[self.like].allocatable
         size = {**resources_of_devices(self.like, cluster.snapshot), **size}
         needed = [(name, amount + taken.get(name, 0)) for name, amount in sorted(asked.items())]
         room = (
@@ -242,9 +243,11 @@ class AddNode(Edit):
 
     def _action(self, parts: Sequence[AddedNodes], wording: Wording) -> str:
         """Return words such as "add 2 nodes to pool general (m6i.2xlarge)"."""
-        like, target_pools = wording.cluster.nodes[self.like].node, wording.target_pools
+        like = wording.cluster.nodes[self.like].node
+        target_pools = wording.target_pools
         count = sum(part.count for part in parts)
-        pool, nodes = target_pools.all_pools.by_node[self.like], format_count(count, "node")
+        pool = target_pools.all_pools.by_node[self.like]
+        nodes = format_count(count, "node")
         if pool.maximum is not None:  # Cluster Autoscaler would remove a node that is added by hand
             if any(part.zone not in ("", *pool.zones) for part in parts):
                 return f"give pool {pool.name} another node group, with a minimum of {nodes}"
@@ -280,10 +283,8 @@ class AddNode(Edit):
 
     def extra_labels(self, wording: Wording) -> dict[str, str]:
         """Return the labels that the nodes need, and that their pool does not give."""
-        labels, target_pools = (
-            {key: value for key, value in self.labels if key != ZONE},
-            wording.target_pools,
-        )
+        labels = {key: value for key, value in self.labels if key != ZONE}
+        target_pools = wording.target_pools
         if labels or not target_pools.prefers_pool_names:
             return labels
         like = wording.cluster.nodes[self.like].labels
@@ -302,7 +303,8 @@ class AddNode(Edit):
 
     def _describe_new_kind(self, wording: Wording, place: str) -> str:
         """Describe nodes that no pool has, with all that they need."""
-        like, labels = wording.cluster.nodes[self.like], dict(self.labels)
+        like = wording.cluster.nodes[self.like]
+        labels = dict(self.labels)
         labels.pop(ZONE, None)
         pool, needs = _take_machine(labels)
         if self.untainted:  # the sentence does not name the copied node
@@ -354,7 +356,8 @@ class AddNode(Edit):
 
     def _large_requests(self, wording: Wording, like: NodeView) -> dict[str, int]:
         """Return the cpu and memory that a new node needs, if a usual node may lack them."""
-        asked, taken = wording.cluster.view(wording.pod).requests, self.empty_node(wording.cluster)
+        asked = wording.cluster.view(wording.pod).requests
+        taken = self.empty_node(wording.cluster)
         selected = [wording.cluster.nodes[name] for name in wording.target_pools.open_nodes]
         large = {}
         for name in (CPU, MEMORY):
@@ -379,7 +382,8 @@ class AddNode(Edit):
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield from super().rows(wording)
-        pool, added = wording.target_pools.all_pools.by_node[self.like], self.added_nodes(wording)
+        pool = wording.target_pools.all_pools.by_node[self.like]
+        added = self.added_nodes(wording)
         is_plain = pool.is_labelled and pool.maximum is None
         if is_local(wording.cluster.nodes[self.like].node):
             yield Row(Label.NOTE, "the cluster's computer must have that much to spare")
@@ -449,7 +453,8 @@ def _within_quotas(objects: Iterable[Object], cluster: ClusterView) -> Iterator[
             if item.namespace not in used:
                 pods = pods_in_namespace(cluster.snapshot, item.namespace)
                 used[item.namespace] = [cluster.view(pod) for pod in pods if not pod.terminal]
-            view, owner = cluster.view(item), item.metadata.controller
+            view = cluster.view(item)
+            owner = item.metadata.controller
             is_static = owner is None or owner.kind == Node.kind_name
             if not is_static and any(quota_refusals(view, quotas, used[item.namespace])):
                 continue
@@ -493,7 +498,8 @@ def needs_zone(pod: Pod, cluster: ClusterView) -> bool:
 
 def required_label_keys(pod: Pod, cluster: ClusterView) -> Iterator[str]:
     """Yield the keys of the node labels that the pod's required rules and its volumes name."""
-    spec, selectors = pod.spec, [pod.spec.required_nodes]
+    spec = pod.spec
+    selectors = [pod.spec.required_nodes]
     yield from spec.node_selector
     yield from (rule.topology_key for rule in spec.topology_spread_constraints if is_hard(rule))
     sides = (spec.affinity.pod_affinity, spec.affinity.pod_anti_affinity) if spec.affinity else ()
@@ -529,7 +535,8 @@ class AcceptNewPool(PodEdit):
         return f"let {wording.workload} also select the nodes with {self.key}={self.name}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
-        selector, affinity = dict(pod.spec.node_selector), pod.spec.affinity
+        selector = dict(pod.spec.node_selector)
+        affinity = pod.spec.affinity
         if self.key in selector and self.keeps_old:
             rule = NodeSelectorRequirement(self.key, IN, (selector.pop(self.key),))
             affinity = _with_rule(affinity or Affinity(), rule)

@@ -79,7 +79,8 @@ class NarrowAntiAffinity(AffinityEdit):
         return replace(affinity, pod_anti_affinity=replace(apart, required=required))
 
     def _narrow(self, term: PodAffinityTerm) -> PodAffinityTerm:
-        selector, labels = term.label_selector, dict(self.labels)
+        selector = term.label_selector
+        labels = dict(self.labels)
         if selector is None or not may_match(selector, labels):
             return term
         rule = LabelSelectorRequirement(self.key, "NotIn", (labels[self.key],))

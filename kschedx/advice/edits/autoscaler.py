@@ -116,7 +116,8 @@ class AllowValues(NodePoolEdit):
         return f"allow {self.more.label.rpartition('/')[2]} {join_names(self.more.added)}"
 
     def apply_to_node_pool(self, node_pool: NodePool) -> NodePool:
-        requirements, place = list(node_pool.requirements), self.more.place
+        requirements = list(node_pool.requirements)
+        place = self.more.place
         requirements[place] = replace(requirements[place], values=self.more.values)
         return node_pool.with_requirements(*requirements)
 
@@ -192,7 +193,8 @@ class RaiseGroupMaximum(NodeGroupEdit):
 
     def rows(self, wording: Wording) -> Iterator[Row]:
         yield from super().rows(wording)
-        pool, sizes = self._pool(wording.cluster), {target_of([part]) for part in self.parts}
+        pool = self._pool(wording.cluster)
+        sizes = {target_of([part]) for part in self.parts}
         if pool and pool.kind is GKE and len(sizes) == 1:  # the status is the same with a total
             total = f"--total-max-nodes {self.after * len(self.parts)}"
             yield Row(Label.NOTE, f"if the pool has a total limit, set {total} instead")

@@ -109,7 +109,8 @@ class KeepReplicas(Edit):
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         """Take the field out of the last applied manifest, so that no apply removes it."""
-        step, owners = super().step(pod, cluster), self._owners(cluster)
+        step = super().step(pod, cluster)
+        owners = self._owners(cluster)
         change: Operation = {"op": "add", "path": "/spec/replicas", "value": self.replicas}
         if not self.is_autoscaled:
             return replace(step, target=ObjectIdentity(*self.owner), patch=(change,))

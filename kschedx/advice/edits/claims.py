@@ -165,10 +165,8 @@ class RecreateClaim(Edit):
         made this one for a pod that has probably used it.
         """
         classes = cluster.snapshot.all(StorageClass)
-        former, volume = (
-            classes.get(storage_class_name(claim)),
-            volume_of(key_of(claim), cluster.snapshot),
-        )
+        former = classes.get(storage_class_name(claim))
+        volume = volume_of(key_of(claim), cluster.snapshot)
         if former is None or volume is None or former.provisioner == NO_PROVISIONER:
             return None
         late = sorted(
@@ -217,7 +215,8 @@ class RecreateClaim(Edit):
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         if not (self.unused and is_own_claim(self.claim, pod)):
             return Step(self.code, self.message)
-        name, create = self.storage_class, ""
+        name = self.storage_class
+        create = ""
         if _binding_late(name, cluster):
             name = f"{name}-late"
             late = {"volumeBindingMode": WAIT_FOR_FIRST_CONSUMER}
@@ -399,7 +398,8 @@ class ProvideClaim(KeyedEdit):
         namespace, _, name = self.claim.partition("/")
         if self.former is None:
             return Step(self.code, self.message, command=self._creation_command())
-        keys, spec = (self.claim, *self.others), {"storageClassName": self.storage_class}
+        keys = (self.claim, *self.others)
+        spec = {"storageClassName": self.storage_class}
         template = _template_of(self.claim, pod, cluster)
         if not self.former:
             body = compact_json({"spec": spec})

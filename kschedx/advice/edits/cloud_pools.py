@@ -102,7 +102,8 @@ def lookup_rows(cloud: Cloud, command: str, values: Values) -> Iterator[Row]:
 
 
 def _kind(node: Node, group: str, *, has_total: bool) -> PoolKind | None:
-    labels, texts = node.labels, _texts(node, group)
+    labels = node.labels
+    texts = _texts(node, group)
     is_managed = any(labels.get(key) == value for key, value in MADE_BY_PROVIDER)
     if is_managed or NODE_POOL in labels or AUTOPILOT_LABEL in kind_labels(node):
         return None

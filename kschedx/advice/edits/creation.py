@@ -189,7 +189,8 @@ class ProvideKeys(Edit):
         return f"add the {keys} to {item}" if self.exists else f"create {item} with the {keys}"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        snapshot, address = cluster.snapshot, (self.kind, self.namespace, self.name)
+        snapshot = cluster.snapshot
+        address = (self.kind, self.namespace, self.name)
         contents = Contents(keys=dict.fromkeys(self.keys, True), is_assumed=not self.exists)
         rewritten = {**snapshot.rewritten, address: contents}
         return cluster.with_snapshot(replace(snapshot, rewritten=rewritten))
@@ -201,7 +202,8 @@ class ProvideKeys(Edit):
     def command(self) -> str:
         if self.is_in_change:
             return ""  # the object may not exist yet, and the change would undo a patch
-        is_secret, place = self.kind == "Secret", (self.name, "-n", self.namespace)
+        is_secret = self.kind == "Secret"
+        place = (self.name, "-n", self.namespace)
         if self.exists:
             data = {"stringData" if is_secret else "data": dict.fromkeys(self.keys, "VALUE")}
             return patch_command(self.kind, self.namespace, self.name, data)
@@ -230,6 +232,7 @@ class Resume(Edit):
         return replace(workload, spec=replace(changed.spec, **{self.field: False}))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        target, patch = self.target, {"spec": {self.field: False}}
+        target = self.target
+        patch = {"spec": {self.field: False}}
         command = patch_command(target.kind, target.namespace, target.name, patch)
         return Step(self.code, self.message, command=command)

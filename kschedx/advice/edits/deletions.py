@@ -42,7 +42,8 @@ class DeletePods(Edit):
         they = inflect(len(self.pods), "it has", "they have")
         pods = noun_and_names("pod", [*map(wording.name, self.pods)])
         if self._has_more_alike(wording.cluster):
-            pods, they = f"pods such as {wording.name(self.pods[0])}", "they have"
+            pods = f"pods such as {wording.name(self.pods[0])}"
+            they = "they have"
         return f"Do not delete {pods}: {they} no controller and would not come back."
 
     def _has_more_alike(self, cluster: ClusterView) -> bool:

@@ -97,7 +97,8 @@ class DeviceEdit(Edit):
         recreate = replace_command(_arguments("resourceclaimtemplate", template), patch)
         # The pod's claim was made from the old template.
         delete = delete_command([pod.key]) if pod.metadata.controller is not None else ""
-        command, target = join_commands([recreate, delete]), ObjectIdentity.of(template)
+        command = join_commands([recreate, delete])
+        target = ObjectIdentity.of(template)
         return Step(self.code, self.message, target, patch, command, deleted_pods=(pod.key,))
 
 
@@ -180,7 +181,9 @@ class TolerateDeviceTaint(DeviceEdit):
         return f"add a toleration for {self.taint} to request {self.request}"
 
     def apply_to_request(self, request: R) -> R:
-        key, value, effect = self.taint.key, self.taint.value, self.taint.effect
+        key = self.taint.key
+        value = self.taint.value
+        effect = self.taint.effect
         toleration = DeviceToleration(key, "Equal" if value else "Exists", value, effect)
         return replace(request, tolerations=(*request.tolerations, toleration))
 

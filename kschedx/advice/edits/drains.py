@@ -316,7 +316,8 @@ class SetOperatorField(Edit):
         return (self.group, self.target.kind) in COMPARED
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        target, change = self.target, nested(f"spec.{self.path}", self.value)
+        target = self.target
+        change = nested(f"spec.{self.path}", self.value)
         patch = ResourcePatch(self.group, target.kind, target.namespace, target.name, change)
         step = Step(self.code, self.message, target, prerequisite=cordon(self.nodes, cluster))
         if not self._is_compared:

@@ -465,7 +465,8 @@ def _guard_containers(patch: Sequence[Operation], workload: Templated) -> tuple[
 
     The patch then fails if a container is no longer at the expected index.
     """
-    spec, start = workload.template.spec, "/".join(("/spec", *workload.template_path, "spec"))
+    spec = workload.template.spec
+    start = "/".join(("/spec", *workload.template_path, "spec"))
     container = re.compile(rf"{start}/(containers|initContainers)/(\d+)")
     lists = {"containers": spec.containers, "initContainers": spec.init_containers}
     places = (operation.get(key, "") for operation in patch for key in ("from", "path"))
@@ -527,7 +528,8 @@ class PodEdit(Edit):
         if workload is None or workload.metadata.controller is not None:
             return self._manifest_step(pod, cluster.snapshot)
         step = self.workload_step(workload)
-        original, path = cluster.snapshot.original(workload), POD_SPEC_PATHS.get(workload.kind)
+        original = cluster.snapshot.original(workload)
+        path = POD_SPEC_PATHS.get(workload.kind)
         if not step.patch and path and (patch := self.unread_patch(original, path)):
             command = patch_command(workload.kind, workload.namespace, workload.name, patch)
             step = replace(step, patch=patch, command=command)

@@ -30,10 +30,8 @@ class PodCounts(Record):
 
 def count_pods(pod: Pod, cluster: ClusterView) -> PodCounts:
     """Return how many pods of this pod's workload have a node, and how many are Ready."""
-    counts, key = (
-        cluster.cached_for_pods(_count_all, pod.namespace),
-        top_controller_key(pod, cluster.snapshot),
-    )
+    counts = cluster.cached_for_pods(_count_all, pod.namespace)
+    key = top_controller_key(pod, cluster.snapshot)
     return PodCounts(
         counts.get((key, True), 0) + counts.get((key, False), 0), counts.get((key, True), 0)
     )

@@ -163,7 +163,8 @@ def move_rows(edits: Edits, wording: Wording) -> Iterator[Row]:
 
 
 def _by_workload(moves: Iterable[MovePod], wording: Wording) -> dict[str, list[MovePod]]:
-    snapshot, groups = wording.cluster.snapshot, dict[str, list[MovePod]]()
+    snapshot = wording.cluster.snapshot
+    groups = dict[str, list[MovePod]]()
     for move in moves:
         name = workload_name(snapshot.all(Pod)[move.pod], snapshot, wording.namespace)
         groups.setdefault(name, []).append(move)
@@ -173,7 +174,8 @@ def _by_workload(moves: Iterable[MovePod], wording: Wording) -> dict[str, list[M
 def _workload_rows(workload: str, moves: Sequence[MovePod], wording: Wording) -> Iterator[Row]:
     """Yield what one workload loses. Its pods move one at a time."""
     pods = [wording.cluster.snapshot.all(Pod)[move.pod] for move in moves]
-    price, ready = moves[0].price, count_ready(pods[0], wording.cluster)
+    price = moves[0].price
+    ready = count_ready(pods[0], wording.cluster)
     if price is Price.LOST_WORK:
         seconds = max(work_seconds(pod, wording.cluster) for pod in pods)
         work = f"{format_roughly(seconds)} of work" if seconds else "the work so far"
@@ -310,7 +312,8 @@ class _Hold(Record):
         return sum(not each.spec.node_name or each.key in self.running for each in pods)
 
     def action(self, wording: Wording) -> str:
-        pod, item = self.pod, self._item
+        pod = self.pod
+        item = self._item
         if pod.metadata.controller is None:
             return f"remove pod {wording.name(pod.key)}"
         if self._job:
@@ -336,7 +339,9 @@ class _Hold(Record):
 
     def change(self, namespace: str) -> _Change:
         """Return how to remove the pods; nothing if a queue or an operator would undo that."""
-        pod, item, snapshot = self.pod, self._item, self.cluster.snapshot
+        pod = self.pod
+        item = self._item
+        snapshot = self.cluster.snapshot
         name = workload_name(pod, snapshot, namespace)
         is_queued = any(gate.queue_label in item.metadata.labels for gate in GATES.values())
         if is_queued or operator_of_pod(pod, snapshot):
@@ -367,8 +372,10 @@ class _Hold(Record):
 
     def _removal(self) -> _Change:
         """Save and delete a bare pod. A second run stops before it would empty the file."""
-        pod, snapshot = self.pod, self.cluster.snapshot
-        source, file = managed_by(pod, snapshot), f"saved-{pod.namespace}.{pod.name}.json"
+        pod = self.pod
+        snapshot = self.cluster.snapshot
+        source = managed_by(pod, snapshot)
+        file = f"saved-{pod.namespace}.{pod.name}.json"
         if not recreatable(ObjectIdentity.of(pod), pod, snapshot) or (source and source.reverts):
             return _Change()
         save = kubectl("get", "pod", pod.name, "-n", pod.namespace, "-o", "json")

@@ -54,7 +54,8 @@ class LowerOtherRequest(Edit):
         return f"in {self.owner}, {' and '.join(each.message for each in self.parts)}"
 
     def describe(self, wording: Wording) -> str:
-        name, pod = name_owner(self.owner, wording.namespace), self.pod_in(wording.cluster.snapshot)
+        name = name_owner(self.owner, wording.namespace)
+        pod = self.pod_in(wording.cluster.snapshot)
         clause = self.cut.describe(replace(wording, pod=pod, source=name))
         if pod.spec.containers[1:] or pod.spec.init_containers:  # it names only the container
             clause += f" in {name}"

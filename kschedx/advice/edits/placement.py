@@ -81,7 +81,8 @@ class AddToleration(PodEdit):
     def open_proviso(self, wording: Wording) -> str:
         if self._purpose is not GPU:
             return self.proviso
-        pod, cluster = wording.pod, wording.cluster
+        pod = wording.pod
+        cluster = wording.cluster
         has_choice = has_other_nodes(self.taint.key, pod, cluster)
         return self.proviso if has_choice and not needs_devices(cluster.view(pod)) else ""
 
@@ -95,7 +96,8 @@ class AddToleration(PodEdit):
 
     def _count_pods_there(self, wording: Wording) -> int:
         """Count the workload's pods that were let onto such nodes, and not just came earlier."""
-        snapshot, nodes = wording.cluster.snapshot, wording.cluster.nodes
+        snapshot = wording.cluster.snapshot
+        nodes = wording.cluster.nodes
         item = template_owner(wording.pod, snapshot)
         if not isinstance(item, Workload):
             return 0
@@ -109,7 +111,8 @@ class AddToleration(PodEdit):
     @property
     def _purpose(self) -> TaintPurpose | None:
         """The kind of node that the taint marks, if the pod's owner can judge its use."""
-        key, value = self.taint.key, self.taint.value
+        key = self.taint.key
+        value = self.taint.value
         if self.is_spot:
             return SPOT
         if (purpose := purpose_of(key, value)) is not None and purpose.proviso:
@@ -126,7 +129,9 @@ class AddToleration(PodEdit):
         return bool(_SPOT.search(str(self.taint)))
 
     def apply_to_pod(self, pod: Pod) -> Pod:
-        key, value, effect = self.taint.key, self.taint.value, self.taint.effect
+        key = self.taint.key
+        value = self.taint.value
+        effect = self.taint.effect
         toleration = Toleration(key, "Equal" if value else "Exists", value, effect)
         return pod.with_spec(tolerations=(*pod.spec.tolerations, toleration))
 
@@ -325,7 +330,8 @@ class WidenPodAffinity(AffinityEdit):
         )
 
     def describe(self, wording: Wording) -> str:
-        wider, before = topology_word(self.wider), topology_word(self.topology_key)
+        wider = topology_word(self.wider)
+        before = topology_word(self.topology_key)
         return (
             f"require only the same {wider} as the pods with {self.selector}, not the same {before}"
         )

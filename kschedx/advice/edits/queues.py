@@ -69,10 +69,8 @@ class RaiseQueueAmount(QueueEdit, AmountEdit):
 
     @property
     def message(self) -> str:
-        before, after = (
-            format_exact(self.resource, self.before),
-            format_exact(self.resource, self.after),
-        )
+        before = format_exact(self.resource, self.before)
+        after = format_exact(self.resource, self.after)
         return f"raise {self.phrase.format(self.queue)}: {self.resource} from {before} to {after}"
 
     def describe_with(self, others: Sequence[Self], wording: Wording) -> str:
@@ -160,12 +158,16 @@ class GroupEdit(KeyedEdit):
         field is immutable in a Job.
         """
         group = self._group(cluster)
-        item, name, owner = _GROUP, group.name, group.metadata.controller
+        item = _GROUP
+        name = group.name
+        owner = group.metadata.controller
         if owner is not None:
             if owner.kind != JOB or in_job is None:
                 target = ObjectIdentity(owner.kind, group.namespace, owner.name)
                 return Step(self.code, self.message, target)
-            item, name, spec = "job.batch.volcano.sh", owner.name, in_job
+            item = "job.batch.volcano.sh"
+            name = owner.name
+            spec = in_job
         command = merge_patch(item, name, group.namespace, spec)
         return Step(self.code, self.message, command=command)
 
@@ -182,7 +184,8 @@ class LowerMinMember(GroupEdit, CountEdit):
     after: int
 
     def message_in(self, namespace: str) -> str:
-        group, pods = relative_name(self.group, namespace), format_count(self.after, "pod")
+        group = relative_name(self.group, namespace)
+        pods = format_count(self.after, "pod")
         return f"let PodGroup {group} start with {pods} instead of {self.before}"
 
     def _resources(self, group: PodGroup) -> dict[str, str] | None:

@@ -144,7 +144,8 @@ class LowerRequest(LowerAmount, PodEdit):
         return f"lower container {self.container}'s {self.resource} request {self.change}"
 
     def describe(self, wording: Wording) -> str:
-        whose, fields = self._whose(wording), self._fields(wording)
+        whose = self._whose(wording)
+        fields = self._fields(wording)
         if self.corrects_unit:
             return f"correct the {self.resource} {fields} of {whose} {self.change}"
         before, after = wording.amounts(self.resource, self.before, self.after)
@@ -233,7 +234,8 @@ class LowerRequest(LowerAmount, PodEdit):
         elsewhere = stated is not None and scheduler_amount(self.resource, stated) != self.before
         if container.name not in (self.container, *self.followers) or elsewhere:
             return container  # a template whose pods get other requests, such as from a VPA
-        current, lowered = container.resources, {self.resource: self.quantity}
+        current = container.resources
+        lowered = {self.resource: self.quantity}
         limits = {**current.limits, **lowered} if self._limit_follows(container) else current.limits
         resources = replace(current, requests={**current.requests, **lowered}, limits=limits)
         return replace(container, resources=resources)
@@ -278,7 +280,8 @@ def largest_request(
 
     if before <= 0 or not fits(0):
         return None
-    amounts, usual = lower_requests(resource, before), before - excess(pod)
+    amounts = lower_requests(resource, before)
+    usual = before - excess(pod)
     is_usual = 0 < usual < before and fits(usual) and not fits(usual + 1)  # it spares the trials
     place = bisect_left(amounts, x=True, key=usual.__ge__ if is_usual else fits)
     return next(map(lower_request, amounts[place:]), None)

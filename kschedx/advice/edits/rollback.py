@@ -69,8 +69,10 @@ class UndoRollout(Edit):
     def _to_revision(
         cls, previous: Revision, item: Workload, snapshot: Snapshot, namespace: str
     ) -> Self:
-        template, source = template_of_revision(previous), managed_by(item, snapshot)
-        kind, name = ObjectIdentity.of(item).kind, object_name(item, namespace or item.namespace)
+        template = template_of_revision(previous)
+        source = managed_by(item, snapshot)
+        kind = ObjectIdentity.of(item).kind
+        name = object_name(item, namespace or item.namespace)
         step = Step(cls.code, f"undo the last change of {kind} {item.namespace}/{item.name}")
         is_release = source and source.is_helm and RELEASE_NAME in item.metadata.annotations
         if source and is_release and not _was_patched(item, snapshot):
@@ -138,7 +140,8 @@ def _with_helm(step: Step, item: Workload) -> Step:
     The releases are in Secrets, which kschedx does not read.
     """
     notes = item.metadata.annotations
-    release, namespace = notes[RELEASE_NAME], notes.get(RELEASE_NAMESPACE, item.namespace)
+    release = notes[RELEASE_NAME]
+    namespace = notes.get(RELEASE_NAMESPACE, item.namespace)
     return replace(
         step,
         command=helm("rollback", release, REVISION, "-n", namespace),

@@ -187,7 +187,8 @@ class ScaleDown(WorkloadEdit):
         return f"Do not {self.describe(wording)}: {harm}."
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        first, fewer = cluster.snapshot.all(Pod)[self.pods[0]], len(self.pods)
+        first = cluster.snapshot.all(Pod)[self.pods[0]]
+        fewer = len(self.pods)
         scaled = [
             item.with_replicas(item.replicas - fewer)
             for item in controller_chain(first, cluster.snapshot)

@@ -66,7 +66,9 @@ def diff_of(owner: str, before: Any, after: Any, path: str = "") -> Diff:
     To keep the diff short, it starts at the deepest field that contains all changes.
     """
     while len(keys := changed_keys(before, after)) == 1:
-        step, old, new = keys[0], before.get(keys[0]), after.get(keys[0])
+        step = keys[0]
+        old = before.get(keys[0])
+        new = after.get(keys[0])
         if step in ("containers", "initContainers") and (pair := _only_changed_item(old, new)):
             old, new = pair
             step += f"[{old.get('name', '')}]"
@@ -114,7 +116,8 @@ def _only_changed_item(before: Any, after: Any) -> tuple[Any, Any] | None:
 
 def _object_lines(before: dict[str, Any], after: dict[str, Any]) -> Iterator[tuple[str, str]]:
     for key in changed_keys(before, after):
-        old, new = before.get(key, _ABSENT), after.get(key, _ABSENT)
+        old = before.get(key, _ABSENT)
+        new = after.get(key, _ABSENT)
         if isinstance(old, dict) and isinstance(new, dict):
             yield " ", f"{_flow(key)}:"
             yield from ((mark, f"  {text}") for mark, text in _object_lines(old, new))
@@ -132,7 +135,8 @@ def _list_lines(before: list[Any], after: list[Any]) -> Iterator[tuple[str, str]
     reordered = len(before) == len(after) and all(item in after for item in before)
     matcher = SequenceMatcher(None, list(map(repr, before)), list(map(repr, after)), autojunk=False)
     for operation, start, end, new_start, new_end in matcher.get_opcodes():
-        old, new = before[start:end], after[new_start:new_end]
+        old = before[start:end]
+        new = after[new_start:new_end]
         if operation == "equal":
             yield from ((" ", f"- {_identity(item, item)}") for item in old if reordered)
             continue

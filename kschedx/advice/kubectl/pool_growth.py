@@ -54,7 +54,8 @@ class PoolResize(Record):
             statuses,
             key=lambda s: (zone in s.name, s.health.max_size - s.health.cloud_provider_target),
         )
-        health, is_part = status.health, bool(statuses[1:])
+        health = status.health
+        is_part = bool(statuses[1:])
         now = health.cloud_provider_target if is_part else pool.target_size
         limits = health.min_size, health.max_size
         return cls(status.name, now, now + count, 1, *limits, is_part=is_part)
@@ -70,7 +71,8 @@ class PoolResize(Record):
         size = max(even, *(now + (more.get(zone, 0) if zone else 0) for zone, now in sizes.items()))
         if not groups:
             return cls("", sizes.total(), size, len(sizes))
-        status, total = groups[0].statuses[0], pool.total_maximum
+        status = groups[0].statuses[0]
+        total = pool.total_maximum
         minimum = status.health.min_size
         maximum = total or max(part.health.max_size for group in groups for part in group.statuses)
         if total:  # like the maximum, it is reported without the nodes of the other zones

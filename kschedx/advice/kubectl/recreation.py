@@ -107,7 +107,8 @@ def renew_claim_command(claim: str, template: str, unused_by: Pod | None = None)
     Nothing waits for a deletion, as kubectl hangs if the object is recreated before it looks.
     """
     namespace, _, name = claim.partition("/")
-    item, pod = ("pvc", name, "-n", namespace), name.removeprefix(f"{template}-")
+    item = ("pvc", name, "-n", namespace)
+    pod = name.removeprefix(f"{template}-")
     return join_commands(
         [
             still_waits(unused_by) if unused_by else still_unbound(item),

@@ -38,7 +38,8 @@ def in_sequence(commands: Iterable[str]) -> str:
 
 def script_lines(command: str) -> list[str]:
     """Split a command line into one command per line. A shell reads both in the same way."""
-    lines, start = [], 0
+    lines = []
+    start = 0
     for match in _BREAK.finditer(command):
         is_end_of_cleanup = command.startswith("[ $result ", match.end())
         if match.lastgroup and not is_end_of_cleanup:

@@ -51,10 +51,12 @@ class AdmissionProblem(AdviceProblem):
         return *repairs, *(step for step in own if step.changes)
 
     def word(self, candidate: Candidate) -> Fix:
-        change, outcome = candidate.edits[0], candidate.outcome
+        change = candidate.edits[0]
+        outcome = candidate.outcome
         if not (isinstance(change, QueueingChange) and outcome and outcome.queue):
             return Fix.of(candidate)
-        step, rows = change.made, [*queue_rows(outcome, outcome.queue), *change.notes]
+        step = change.made
+        rows = [*queue_rows(outcome, outcome.queue), *change.notes]
         if change.ask:
             rows.append(Row(Label.ASK, change.ask))
         if change.item and (source := managed_by(change.item, self.evidence.snapshot)):

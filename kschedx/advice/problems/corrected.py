@@ -83,7 +83,8 @@ class RefusedFieldProblem(ManualProblem):
 
 def _worded_way_out(candidate: Candidate) -> Fix:
     """Return a workaround with its result and its harm. Any other step has its own words."""
-    step, outcome = candidate.manual_step, candidate.outcome
+    step = candidate.manual_step
+    outcome = candidate.outcome
     if not isinstance(step, WorkAroundRefusal):
         return Fix.of(candidate)
     from kschedx.advice.wording.outcome_rows import recreation_rows  # rarely needed

@@ -57,7 +57,8 @@ def _for_rollout(facts: AssessedRollout, _: OriginSearch) -> AdviceProblem | Non
 
 
 def _against_harm(facts: HarmByApply, _: OriginSearch) -> AdviceProblem | None:
-    applied, risks = facts.applied, facts.risks
+    applied = facts.applied
+    risks = facts.risks
     if not (risks and has_remedies(risks[0].code) and risks[0].effect):
         return None
     change = replace(applied.scenario.change(), subjects=frozenset(facts.changed))
@@ -98,7 +99,8 @@ def _for_stuck(applied: SimulatedApply, target: Target) -> AdviceProblem | None:
     """Return the problem of a written workload as a rollout; None if that completes."""
     if target.rollable is None:
         return None
-    also, plane = tuple(workloads_of(applied.new_or_scaled)), applied.control_plane
+    also = tuple(workloads_of(applied.new_or_scaled))
+    plane = applied.control_plane
     simulated = Rollout(plane, applied.with_non_workloads, [target.rollable], also=also).simulate()
     if simulated.succeeds:
         return None
@@ -109,8 +111,10 @@ def _for_node_name(facts: WrongNodeName, search: OriginSearch) -> AdviceProblem 
     """Return the changes of a pod's nodeName with which its workload starts."""
     from kschedx.diagnosis.explain.diagnoses.nodes.near_labels import likely_intended_node
 
-    live, outcomes = facts.live, search.outcomes(facts.applied)
-    pod, cluster = live.pod, outcomes.cluster
+    live = facts.live
+    outcomes = search.outcomes(facts.applied)
+    pod = live.pod
+    cluster = outcomes.cluster
     meant = (
         ""
         if live.node in cluster.nodes
@@ -132,9 +136,11 @@ def _for_node_name(facts: WrongNodeName, search: OriginSearch) -> AdviceProblem 
 def _for_refused_pods(facts: PodsNotCreated, _: OriginSearch) -> AdviceProblem | None:
     from kschedx.advice.remedies.refusal_search import RefusalSolver
 
-    target, applied = facts.target, facts.applied
+    target = facts.target
+    applied = facts.applied
     assert target.workload is not None
-    owner, snapshot = recorded_for(target, applied.before), applied.after
+    owner = recorded_for(target, applied.before)
+    snapshot = applied.after
     if target.before is None:  # the fix comes before its first pod
         for item in (
             *pods_of(snapshot, target.workload),

@@ -219,7 +219,8 @@ class _ValueSearch(Record, dict=True):
         """Yield the first value whose earlier state removes the issue."""
         if not may_be_corrected(self.issue):
             return
-        values, may_print = self.upgrade.values, self._printer({})
+        values = self.upgrade.values
+        may_print = self._printer({})
         earlier = sorted(
             (each for each in self.upgrade.earlier_values if may_print(*each)),
             key=lambda each: not self._may_be_at_fault(each[0]),
@@ -279,7 +280,8 @@ class _ValueSearch(Record, dict=True):
         rows.append(Row(Label.VALUES, "add this to the helm command", (shlex.join(arguments),)))
         action = fix.action
         if isinstance(edit, KeepReplicas):  # Helm resets a field that leaves the chart
-            action, rows = f"Give {edit.owner} {edit.replicas} replicas", rows[-1:]
+            action = f"Give {edit.owner} {edit.replicas} replicas"
+            rows = rows[-1:]
         fix = replace(fix, helm_arguments=arguments, title=action, notes=tuple(rows))
         if isinstance(edit, CorrectChange | KeepReplicas):
             fix = replace(fix, notes=tuple(rows[-1:]))

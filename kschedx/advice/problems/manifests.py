@@ -31,7 +31,8 @@ def with_corrected_origins(
     result: ChangeResult, plan: ApplyPlan, issues: Sequence[Issue]
 ) -> list[tuple[Issue, Corrected | None]]:
     """Return each issue with the corrections of its mistake, whose field it then blames."""
-    plane, options = result.worst.scenario.control_plane, replace(result.options, undo=False)
+    plane = result.worst.scenario.control_plane
+    options = replace(result.options, undo=False)
 
     def reassess(corrections: Sequence[FieldCorrection], _: bool) -> ChangeResult:  # noqa: FBT001
         return assess_manifests(

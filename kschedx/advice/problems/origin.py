@@ -108,7 +108,8 @@ def _way_out(
 
 def _from_now(fix: Fix, name: ObjectName, applied: SimulatedApply) -> Fix:
     """Count the Ready pods of today. Fixes are simulated once the change has got stuck."""
-    target, end = applied.by_name.get(name), fix.outcome
+    target = applied.by_name.get(name)
+    end = fix.outcome
     if end is None or target is None or not isinstance(target.before, Workload):
         return fix
     now = sum(pod.ready for pod in pods_of(applied.before, target.before))

@@ -109,7 +109,8 @@ class RiskProblem(AdviceProblem):
     def _for_goal(self, goal: Goal, review: Review) -> list[Candidate]:
         """Return what the solver finds for one goal, with the steps that are not simulated."""
         self._solved.append(goal)
-        solved, stuck = solve(goal, review), goal.rollout
+        solved = solve(goal, review)
+        stuck = goal.rollout
         found = [self._priced(each, goal) for each in solved if not each.harm]
         if stuck is not None:
             found += advice_for_rollout(stuck, tuple(found))
@@ -183,7 +184,8 @@ class RiskProblem(AdviceProblem):
 
     def with_remarks(self, fixes: Fixes) -> ChangeFixes:
         """Add what the trials have shown about a rollout or a drain that is stuck."""
-        found, goal = ChangeFixes.of(fixes), next(iter(self._solved), None)
+        found = ChangeFixes.of(fixes)
+        goal = next(iter(self._solved), None)
         if goal is None:
             return found
         helping = {fix.codes for fix in fixes.items}
@@ -240,7 +242,8 @@ def _facts_of(goal: Goal) -> ProblemFacts:
 
 def _culprit_of(stuck: StuckRollout) -> Culprit | None:
     """Return the pods that will take the place of an old pod, as the culprit."""
-    cluster, world = stuck.cluster, stuck.worst.world
+    cluster = stuck.cluster
+    world = stuck.worst.world
     takers = [live.pod for live in world.store.pods.with_keys(e.pod for e in stuck.run.thieves)]
     if not takers:
         return None
@@ -259,7 +262,8 @@ def first_fix(result: ChangeResult, risk: Risk) -> Fix | None:
 
 def goals_of(result: ChangeResult, *, wants_all: bool) -> Iterator[Goal]:
     """Yield a goal for each risk that has proposers. What is stuck comes first."""
-    risks, drain = result.assessment.risks, result.drain
+    risks = result.assessment.risks
+    drain = result.drain
     made = (run.world.choices for run in result.runs[1:MAX_RUNS] if run is not result.worst)
     goal = partial(
         Goal, options=result.options, known=risks, orders=list(made), wants_all=wants_all

@@ -67,7 +67,9 @@ class SharedProblem(EditProblem):
 
     def _new_nodes(self, views: Sequence[PodView]) -> Iterator[Candidate]:
         """Yield the new nodes that may give room to all the pods."""
-        cluster, scheduler, pods = self.cluster, self.scheduler, self.pods
+        cluster = self.cluster
+        scheduler = self.scheduler
+        pods = self.pods
         for node in islice(node_copy_edits(views[0], TargetPools(pods[0], cluster)), _MAX_MODELS):
             if node.needs_new_pool:
                 continue
@@ -99,9 +101,11 @@ def for_all_workloads(fix: Fix, pods: Sequence[Pod], outcomes: Outcomes | None) 
     is_rule = all(isinstance(e, PodEdit) and not isinstance(e, LowerAmount) for e in fix.edits)
     if is_rule and all(new != old for new, old in zip(changed, pods, strict=True)):
         again = Outcomes(outcomes.control_plane, cluster.with_objects(changed))
-        outcome, start = again.of_group((), changed), "with the same change in each workload, "
+        outcome = again.of_group((), changed)
+        start = "with the same change in each workload, "
     elif fix.remedy_kind.side is Side.CLUSTER and changed == pods:
-        outcome, start = outcomes.of_group(fix.edits, pods), ""
+        outcome = outcomes.of_group(fix.edits, pods)
+        start = ""
     else:
         return None
     if outcome is None or outcome.not_checked:

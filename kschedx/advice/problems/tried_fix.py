@@ -91,7 +91,8 @@ class TriedFix(Record, dict=True):
 
     def priced(self, candidate: Candidate) -> Candidate:
         """Return its candidate with the steps, and with the facts that the rules read."""
-        tried, goal = self.tried, self.tried.goal
+        tried = self.tried
+        goal = self.tried.goal
         candidate = replace(
             candidate,
             steps=self._steps_before_drain() if goal.drain else self._steps(),
@@ -125,7 +126,9 @@ class TriedFix(Record, dict=True):
 
     def repeat(self) -> Repetition | None:
         """Simulate the next drain or rollout, if the risk is that one gets stuck or does harm."""
-        tried, goal, edits = self.tried, self.tried.goal, self._edits
+        tried = self.tried
+        goal = self.tried.goal
+        edits = self._edits
         if tried.drain and goal.blockers:
             blocked = *goal.blockers.pods.values(), *goal.blockers.stuck.blocked
             store = goal.blockers.stuck.world.store
@@ -137,7 +140,8 @@ class TriedFix(Record, dict=True):
             goal.rollout or goal.risk.code is RiskCode.NO_ROLLOUT or HoldPods in map(type, edits)
         ):
             return None
-        plane, before = goal.run.scenario.control_plane, goal.run.world.initial
+        plane = goal.run.scenario.control_plane
+        before = goal.run.world.initial
         found = repeat_rollout(edits, goal.owner, plane, before, lambda: tried.run.result)
         if found is None and tried.next_rollout:
             return Repetition(Occasion.ROLLOUT, lasts=False, stop=tried.next_rollout)
@@ -156,7 +160,8 @@ class TriedFix(Record, dict=True):
         return replace(fix, steps=(*fix.steps, *_wait_for_rollout(fix, self.tried)))
 
     def _worded_for_one(self, candidate: Candidate) -> Fix:
-        tried, goal = self.tried, self.tried.goal
+        tried = self.tried
+        goal = self.tried.goal
         if goal.blockers is not None:
             fix = _in_working_order(word_candidate(_with_duration(candidate, tried), self._words))
             fix = with_node_steps(fix, goal.blockers.stuck)
@@ -224,7 +229,8 @@ class TriedFix(Record, dict=True):
     @cached_property
     def _cluster(self) -> ClusterView:
         """The cluster for the steps, with the objects of the change that they edit."""
-        goal, item = self.tried.goal, self._item
+        goal = self.tried.goal
+        item = self._item
         cluster = goal.cluster
         if cron_job := goal.cron_job(self.tried.owner):
             cluster = cluster.with_objects([cron_job])
@@ -239,7 +245,8 @@ class TriedFix(Record, dict=True):
 
     @cached_property
     def _words(self) -> Wording:
-        tried, goal = self.tried, self.tried.goal
+        tried = self.tried
+        goal = self.tried.goal
         if goal.drain is not None:
             return wording_for(self._pod, goal.cluster, "", baseline=_drain_baseline(tried))
         if (stuck := goal.rollout) is None:
@@ -271,7 +278,8 @@ class TriedFix(Record, dict=True):
         return *made, _MAKE_CHANGE, *later_steps
 
     def _steps_before_drain(self) -> tuple[Step, ...]:
-        tried, cluster = self.tried, self.tried.goal.cluster
+        tried = self.tried
+        cluster = self.tried.goal.cluster
         assert tried.drain is not None
         made = tried.trial.steps or steps_for_edits(self._edits, self._pod, cluster)
         return tuple(
@@ -285,7 +293,9 @@ class TriedFix(Record, dict=True):
 
 def _with_duration(candidate: Candidate, tried: Tried) -> Candidate:
     """Give the outcome of a drain its duration only if it is known where that comes from."""
-    drain, outcome, run = tried.drain, tried.outcome, tried.drain_run
+    drain = tried.drain
+    outcome = tried.outcome
+    run = tried.drain_run
     assert tried.goal.blockers is not None
     assert drain is not None
     without_time = replace(outcome, drain=replace(run.end_state, seconds=None))
@@ -294,14 +304,16 @@ def _with_duration(candidate: Candidate, tried: Tried) -> Candidate:
         outcome = replace(without_time, assumptions=assumed)
     elif run.seconds > _LONG_SECONDS:
         slow = list(long_grace_period(drain, run, run.seconds // 2))
-        candidate, outcome = candidate.with_rows(*slow), outcome if slow else without_time
+        candidate = candidate.with_rows(*slow)
+        outcome = outcome if slow else without_time
     return replace(candidate, outcome=outcome)
 
 
 def _drain_baseline(tried: Tried) -> Outcome:
     """Return the drain without the fix. Data that the user's own flag gives up is lost anyway."""
     assert tried.goal.blockers is not None
-    baseline, plan = tried.goal.without_edits.outcome, tried.goal.blockers.stuck.maintenance
+    baseline = tried.goal.without_edits.outcome
+    plan = tried.goal.blockers.stuck.maintenance
     is_typed = plan.replacement is None  # an upgrade only implies its flags
     if baseline.drain and is_typed and plan.options.delete_emptydir_data:
         lost = tried.drain_run.end_state.lost_data
@@ -398,7 +410,8 @@ def _in_working_order(fix: Fix) -> Fix:
 
 
 def _result(tried: Tried) -> Iterator[Row]:
-    goal, effect = tried.goal, tried.run.result.reader.effect(tried.goal.owner)
+    goal = tried.goal
+    effect = tried.run.result.reader.effect(tried.goal.owner)
     after, lowest = (format_count(each.min, "Ready pod") for each in (effect.after, effect.lowest))
     lets_scale = isinstance(tried.trial.edits[0], SetScalerLimits)  # the pods still go
     result = _RESULTS[RiskCode.UNDONE if lets_scale else goal.risk.code]
@@ -462,7 +475,8 @@ def _is_rest_of_loss(risk: Risk, goal: Goal) -> bool:
 
 def _pod_for(stuck: StuckRollout, edits: Edits) -> Pod:
     """Return its pod, or one of the stuck pod's template if only that has the edited field."""
-    item, live = stuck.worst.rollout.steps[-1], stuck.worst.stuck_pod
+    item = stuck.worst.rollout.steps[-1]
+    live = stuck.worst.stuck_pod
     if live is None or _changes(edits, stuck.pod):
         return stuck.pod
     new_pod = pod_from_template(
@@ -473,7 +487,8 @@ def _pod_for(stuck: StuckRollout, edits: Edits) -> Pod:
 
 def _changed_sets(stuck: StuckRollout, edits: Edits) -> dict[str, Pod]:
     """Return a pod of each of an operator's sets that the edits change, by its controller."""
-    item, sets = stuck.worst.rollout.steps[-1], dict[str, Pod]()
+    item = stuck.worst.rollout.steps[-1]
+    sets = dict[str, Pod]()
     for named in item.named_pods:
         pod = pod_from_template(named.template, item, item.name, {}, "")
         if named.selected and _changes(edits, pod):

@@ -47,7 +47,8 @@ class WorkloadProblem(AdviceProblem):
 
     @cached_property
     def facts(self) -> ProblemFacts:
-        evidence, is_refused = self.found.evidence, isinstance(self.found.diagnosis, Refused)
+        evidence = self.found.evidence
+        is_refused = isinstance(self.found.diagnosis, Refused)
         subject = subject_of(evidence)
         return ProblemFacts(
             cluster=evidence.cluster,
@@ -87,7 +88,8 @@ class WorkloadProblem(AdviceProblem):
         return plane
 
     def _tested(self, manual: list[Candidate], review: Review) -> list[Candidate]:
-        evidence, diagnosis = self.found.evidence, self.found.diagnosis
+        evidence = self.found.evidence
+        diagnosis = self.found.diagnosis
         item = _with_next_run(subject_of(evidence).item, evidence.snapshot)
         if isinstance(diagnosis, PodsNotReady):
             found = list(map(self._with_patch, manual))
@@ -96,7 +98,8 @@ class WorkloadProblem(AdviceProblem):
             from kschedx.advice.remedies.refusal_search import RefusalSolver
 
             solver = RefusalSolver(item, evidence.snapshot, self._plane)
-            solved, words = solver.solve(review, self.found), solver.wording(new=False)
+            solved = solver.solve(review, self.found)
+            words = solver.wording(new=False)
             found = [price_for_own_pod(each, words) for each in solved]
             may_roll_back = isinstance(diagnosis, Refused)
         elif isinstance(diagnosis, SelectsNoNode):
@@ -110,7 +113,8 @@ class WorkloadProblem(AdviceProblem):
 
     def _with_patch(self, candidate: Candidate) -> Candidate:
         """Give a corrected value or a strategy its command, which is made for one of the pods."""
-        evidence, step = self.found.evidence, candidate.manual_step
+        evidence = self.found.evidence
+        step = candidate.manual_step
         pod = next(iter(unready(subject_of(evidence).pods)), None)
         if pod and step and any(edit.corrects or edit.changes_strategy for edit in step.edits):
             return price_for_own_pod(candidate, wording_for(pod, evidence.cluster))
@@ -121,7 +125,8 @@ class WorkloadProblem(AdviceProblem):
         from kschedx.advice.remedies.roll_back import rollback_fix
         from kschedx.replay.simulate.controllers.templates import pod_from_template
 
-        cluster, pods = self.found.evidence.cluster, subject_of(self.found.evidence).pods
+        cluster = self.found.evidence.cluster
+        pods = subject_of(self.found.evidence).pods
         undo = UndoRollout.of(item, cluster.snapshot)
         previous = previous_revision(item, cluster.snapshot)
         # A rollout may have stopped all old pods before its first new one was refused.

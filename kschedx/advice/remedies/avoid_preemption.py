@@ -65,7 +65,8 @@ def for_preemption(goal: Goal) -> Iterator[Proposal]:
     """Yield smaller requests or no preemption for the newcomer, and a priority for the victim."""
     world = goal.run.world
     for live in preemptors_of(goal.owner, world)[:1]:
-        newcomer, priority = world.store.workload_of(live), live.view.priority
+        newcomer = world.store.workload_of(live)
+        priority = live.view.priority
         if newcomer in world.subjects and (item := goal.item(newcomer)) is not None:
             if newcomer == goal.owner and isinstance(item, Rollable):  # it evicts its old pods
                 yield from ((each,) for each in islice(strategies_without_surge(item), 1))

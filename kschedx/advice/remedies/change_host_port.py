@@ -28,7 +28,8 @@ def _other_host_port(cause: HostPortTaken, on: PodAndRejectingNode) -> Iterator[
 
     Nothing is yielded if a pod of the same workload has taken the port.
     """
-    holder, snapshot = on.cluster.find(cause.holder), on.cluster.snapshot
+    holder = on.cluster.find(cause.holder)
+    snapshot = on.cluster.snapshot
     owner = top_controller_of(on.pod.pod, snapshot)
     if holder is None or (owner is not None and owner == top_controller_of(holder.pod, snapshot)):
         return

@@ -169,7 +169,9 @@ def _injected_elsewhere(
 
 
 def _injections(pod: Pod, snapshot: Snapshot) -> Iterator[dict[str, Container]]:
-    webhooks, examples, done = set(mutators_of(pod, snapshot)), examples_in(snapshot), set()
+    webhooks = set(mutators_of(pod, snapshot))
+    examples = examples_in(snapshot)
+    done = set()
     if any(map(examples.has_pods, filter(None, [example_workload_of(pod, snapshot)]))):
         return  # its own pods show what it gets
     if not webhooks:

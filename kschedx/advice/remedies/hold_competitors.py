@@ -55,17 +55,16 @@ def _pending_competitors(stuck: StuckRollout, run: RolloutRun) -> tuple[str, ...
 
     A pod is left out if kschedx knows no way to hold it back, such as suspending its Job.
     """
-    keys, cluster = (
-        dict.fromkeys(competitor.pod for competitor in run.thieves),
-        stuck.cluster,
-    )
+    keys = dict.fromkeys(competitor.pod for competitor in run.thieves)
+    cluster = stuck.cluster
     pods = (cluster.waiting[key].pod for key in keys if key in cluster.waiting)
     return tuple(pod.key for pod in pods if HoldPods.can_hold(pod, cluster))
 
 
 def _supports_gates(stuck: StuckRollout) -> bool:
     gated = stuck.pod.with_spec(scheduling_gates=(PodSchedulingGate("example.com/wait"),))
-    scheduler, cluster = stuck.worst.world.scheduler, stuck.cluster
+    scheduler = stuck.worst.world.scheduler
+    cluster = stuck.cluster
     return scheduler.hold_verdict(cluster.view(gated), cluster) is not None
 
 

@@ -117,10 +117,12 @@ class StartNewPodsFirst(SetStrategy):
 
 def _for_outage(goal: Goal) -> Iterator[Edits]:
     """Yield the ways to keep a Ready pod: a strategy, a budget, a restart, spreading, a replica."""
-    item, world = goal.item(), goal.run.world
+    item = goal.item()
+    world = goal.run.world
     if not isinstance(item, Rollable) or item.members or item.one_per_node or not item.selector:
         return
-    key, labels = key_of(item), tuple(sorted(item.selector.match_labels.items()))
+    key = key_of(item)
+    labels = tuple(sorted(item.selector.match_labels.items()))
     is_deployment = item.uses_replica_sets and not is_custom_workload(item.kind)
     if goal.owner in world.subjects:
         if is_deployment:

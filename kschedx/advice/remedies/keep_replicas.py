@@ -20,7 +20,8 @@ from kschedx.model.snapshot.snapshot import key_of
 
 def _for_replicas(goal: Goal) -> Iterator[Edits]:
     """Yield the ways to settle who sets the replicas: the manifest or the autoscaler."""
-    old, new = goal.run.world.initial.store.workloads.get(goal.owner), goal.item()
+    old = goal.run.world.initial.store.workloads.get(goal.owner)
+    new = goal.item()
     if old is None or not isinstance(new, Scalable) or old.replicas == new.replicas:
         return
     script = as_script_run(goal.run)

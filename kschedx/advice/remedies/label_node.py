@@ -76,13 +76,15 @@ def missing_labels(key: str, cluster: ClusterView) -> Iterator[LabelNodes]:
     there is nothing to copy.
     """
     nodes = [node for node in cluster.nodes.values() if key not in node.labels]
-    source, values = "", tuple[tuple[str, str], ...]()
+    source = ""
+    values = tuple[tuple[str, str], ...]()
     if key == HOSTNAME:
         values = tuple((node.name, node.name) for node in nodes)
     for label in _SAME_LABELS.get(key, ()):
         copied = tuple((n.name, n.labels[label]) for n in nodes if n.labels.get(label))
         if copied:
-            source, values = label, copied
+            source = label
+            values = copied
             break
     if 0 < len({value for _, value in values}) <= _MAX_LABEL_VALUES:
         yield LabelNodes(key, values, source)
@@ -113,12 +115,14 @@ def labels_for_all(edit: LabelNode, pod: Pod, cluster: ClusterView, scheduler: S
 
     All these pods get the same answer, so that no fix overwrites the label of another.
     """
-    key, waiting = edit.key, (view.pod for view in cluster.waiting.values())
+    key = edit.key
+    waiting = (view.pod for view in cluster.waiting.values())
     pods = {e.spec.node_selector[key]: e for e in waiting if key in e.spec.node_selector}
     pods[edit.value] = pod
     if not 1 < len(pods) <= _MAX_VALUES or any(key in n.labels for n in cluster.nodes.values()):
         return ()
-    free, edits = sorted(cluster.nodes)[:_MAX_NODES_TRIED], []
+    free = sorted(cluster.nodes)[:_MAX_NODES_TRIED]
+    edits = []
     for value, selecting in sorted(pods.items()):
         labels = (LabelNode(name, key, value) for name in free)
         if label := next((e for e in labels if _opens(e, selecting, cluster, scheduler)), None):

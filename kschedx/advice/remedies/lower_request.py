@@ -107,7 +107,8 @@ def _where_request_is_set(edit: LowerRequest, on: PodAndRejectingNode) -> Edit |
     Normally that is `edit` itself. If a VerticalPodAutoscaler would overwrite the lower request, it
     is an edit that limits the autoscaler instead. Nothing limits its startup boost.
     """
-    pod, updates = on.pod.pod, VpaUpdates.of(on.pod.pod)
+    pod = on.pod.pod
+    updates = VpaUpdates.of(on.pod.pod)
     if not updates.has_set(pod, edit.container, edit.resource):
         return edit
     if edit.resource == CPU and has_startup_boost(pod):
@@ -176,9 +177,12 @@ def cut_for_quota(
     refusal: QuotaRefusal, item: Workload, admission: Admission, count: int
 ) -> LowerRequest | None:
     """Return the cut of the largest container with which `count` pods fit into the quota."""
-    snapshot, resource = admission.snapshot, refusal.resource
-    name, new = resource.removeprefix("requests."), next_pod_of(item, admission)
-    spec, overwritten = new.spec, {addition.container for addition in additions_of(new)}
+    snapshot = admission.snapshot
+    resource = refusal.resource
+    name = resource.removeprefix("requests.")
+    new = next_pod_of(item, admission)
+    spec = new.spec
+    overwritten = {addition.container for addition in additions_of(new)}
     written = [container for container in spec.containers if container.name not in overwritten]
     if name not in (CPU, MEMORY) or not written:
         return None
@@ -253,13 +257,16 @@ def cuts_request(candidate: Candidate, problem: ProblemFacts) -> bool:
 
 def cuts_into_use(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether it lowers a request whose use is known, and does not show that room."""
-    pod, cluster = problem.pod, problem.cluster
+    pod = problem.pod
+    cluster = problem.cluster
     if not (pod and cluster and cluster.snapshot.all(PodMetrics)):
         return False
     for edit in candidate.all_edits:
-        cut, whose = edit, pod
+        cut = edit
+        whose = pod
         if isinstance(edit, LowerOtherRequest):
-            cut, whose = edit.cut, edit.pod_in(cluster.snapshot)
+            cut = edit.cut
+            whose = edit.pod_in(cluster.snapshot)
         if not isinstance(cut, LowerAmount):
             continue
         container = cut.container if isinstance(cut, LowerRequest | CapRequest) else ""
@@ -276,7 +283,8 @@ def cuts_into_use(candidate: Candidate, problem: ProblemFacts) -> bool:
 
 def cuts_unmeasured(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether it guesses a lower request for running pods, whose metrics have failed."""
-    pod, cluster = problem.pod, problem.cluster
+    pod = problem.pod
+    cluster = problem.cluster
     if not (pod and cluster and have_metrics_failed(cluster.snapshot)):
         return False
     if (edited := _facts_of_edited(candidate, problem)) is None:

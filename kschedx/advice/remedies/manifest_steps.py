@@ -164,13 +164,15 @@ def _keep_forced_claim(facts: ForcedClaim, _: ObjectName) -> tuple[Candidate, ..
 
 def _keep_pruned_claim(facts: PrunedClaim, name: ObjectName) -> tuple[Candidate, ...]:
     """Return the advice that keeps a claim. No tool honours the annotation of another."""
-    action, result = "Keep it in the manifests, or first annotate it", "the claim and its data stay"
+    action = "Keep it in the manifests, or first annotate it"
+    result = "the claim and its data stay"
     if facts.tool is UNKNOWN:
         notes = (
             Row(Label.NOTE, f"for {each.name}: {each.keep[0]}") for each in (HELM, ARGO_CD, FLUX)
         )
         return manual_fixes(f"{action} for the tool that deploys it", result, *notes)
-    key, value = facts.tool.keep[0].key, facts.tool.keep[0].word
+    key = facts.tool.keep[0].key
+    value = facts.tool.keep[0].word
     diff = diff_of(f"{name.kind} {name.name}", {}, {key: value}, "metadata.annotations")
     return manual_fixes(f"{action} with {key}={value}", result, diff=diff)
 
@@ -178,7 +180,8 @@ def _keep_pruned_claim(facts: PrunedClaim, name: ObjectName) -> tuple[Candidate,
 def _retain_claims(facts: ClaimsNotRetained, name: ObjectName) -> tuple[Candidate, ...]:
     field = f"persistentVolumeClaimRetentionPolicy.{facts.policy}"
     diff = field_diff(f"{name.kind} {name.name}", f"spec.{field}", "Delete", "Retain")
-    action, result = f"Set {field} to Retain first", "the claims and their data stay"
+    action = f"Set {field} to Retain first"
+    result = "the claims and their data stay"
     if not facts.without_pod:
         return manual_fixes(action, result, diff=diff)
     claims = noun_and_names("claim", [claim.name for claim in facts.without_pod])
@@ -274,8 +277,10 @@ def _avoid_conflict(facts: ApplyConflict, name: ObjectName) -> tuple[Candidate, 
 
 def _use_served_version(facts: UnservedKind, name: ObjectName) -> tuple[Candidate, ...]:
     assert facts.refused.remedy is not None
-    manifest, ((field, new),) = facts.manifest, facts.refused.remedy.values
-    old, is_removed = manifest.value[field], not is_stable(manifest.api_version)
+    manifest = facts.manifest
+    ((field, new),) = facts.refused.remedy.values
+    old = manifest.value[field]
+    is_removed = not is_stable(manifest.api_version)
     return manual_fixes(
         facts.refused.remedy.action,
         "the API server accepts the manifests" if is_removed else "the object is checked",

@@ -25,7 +25,8 @@ def for_missing_keys(goal: Goal) -> Iterator[Trial]:
     """Yield the edits that provide all that the change refers to, and that does not exist."""
     wanted: dict[tuple[str, str, str], ProvideKeys] = {}
     for _ in range(_MAX_ROUNDS):
-        before, world = dict(wanted), goal.simulate(Trial(tuple(wanted.values()))).run.world
+        before = dict(wanted)
+        world = goal.simulate(Trial(tuple(wanted.values()))).run.world
         for live in world.store.pods.values():
             obstacle = world.cannot_start.get(live.pod.metadata.uid)
             if obstacle and obstacle.is_certain and (needed := obstacle.requirement):

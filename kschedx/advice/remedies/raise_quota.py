@@ -74,7 +74,8 @@ def _needs_surge(item: Workload) -> bool:
 
 def _largest_surge_pod(refusal: QuotaRefusal, item: Workload, admission: Admission) -> int:
     """Return the quota that the next rollout in the namespace needs at least, to start at all."""
-    snapshot, quota = admission.snapshot, admission.snapshot.all(ResourceQuota)[refusal.quota]
+    snapshot = admission.snapshot
+    quota = admission.snapshot.all(ResourceQuota)[refusal.quota]
     others = snapshot.in_namespace(Deployment, item.namespace).values()
     # Only a quota without scopes surely counts the pods of the others.
     is_shared = not (quota.spec.scopes or quota.spec.scope_selector)

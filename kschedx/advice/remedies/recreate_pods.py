@@ -104,7 +104,8 @@ def _stuck_pod_edits(stuck: StuckRollout) -> Iterator[Edits]:
 
     These are StatefulSet pods that are not Ready, and pods that never finish terminating.
     """
-    waiting, ending = [], []
+    waiting = []
+    ending = []
     for key, pod in stuck.cluster.snapshot.all(Pod).items():
         live = stuck.worst.world.store.pods.get(key)
         if live is None or not stuck.belongs_to_workload(live.owner) or live.created > 0:

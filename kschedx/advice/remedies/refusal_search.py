@@ -121,13 +121,16 @@ class RefusalSolver(Solver[_Trial]):
 
         `recorded_for` is the workload whose record applies, such as an earlier Job of a CronJob.
         """
-        self._item, self._plane, self._cluster = item, plane, plane.initial_state(snapshot).cluster
+        self._item = item
+        self._plane = plane
+        self._cluster = plane.initial_state(snapshot).cluster
         self._written = (
             self._cluster.with_objects([item]) if item.kind_name in BY_NAME else self._cluster
         )
         pod = pod_from_template(item.template, item, item.name, {}, "")
         self._pod = replace(pod, metadata=replace(pod.metadata, uid=item.metadata.uid))
-        pods, nodes = min(item.desired_pods, MAX_PODS_PER_CONTROLLER), len(self._cluster.nodes)
+        pods = min(item.desired_pods, MAX_PODS_PER_CONTROLLER)
+        nodes = len(self._cluster.nodes)
         is_affordable = work_to_place(pods, nodes) <= Allowance(SearchKind.FIXES).left
         self._simulates = bool(nodes) and is_affordable and not why_not_simulated(item)
         self._recorded_for = recorded_for or Owner.of(item)
@@ -146,7 +149,8 @@ class RefusalSolver(Solver[_Trial]):
         """Whether a lower request is known to work with the workload's strategy as it is."""
 
     def _own_goal(self, snapshot: Snapshot) -> Goal:
-        item, owner = self._item, Owner.of(self._item)
+        item = self._item
+        owner = Owner.of(self._item)
         also = self._competitors
         if isinstance(item, Rollable):
             rollout = Rollout(self._plane, snapshot, [item], also=also, deletes_old_pods=True)
@@ -458,7 +462,8 @@ def for_refused_pod(goal: Goal, owner: Owner, review: Review) -> Iterator[Candid
     if item is None:
         return
     # Admission sees the limits and classes as the change leaves them.
-    before, now = goal.cluster.snapshot, goal.run.world.snapshot
+    before = goal.cluster.snapshot
+    now = goal.run.world.snapshot
     kinds = LimitRange, Namespace, PriorityClass, ResourceQuota, ServiceAccount
     snapshot = replace(
         before, objects={**before.objects, **{kind: now.all(kind) for kind in kinds}}

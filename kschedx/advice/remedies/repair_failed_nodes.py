@@ -36,7 +36,8 @@ def for_held_pods(goal: Goal) -> Iterator[Trial]:
     run = goal.run
     if not isinstance(run, SimulatedFailure):
         return
-    world, failure = run.world, run.scenario
+    world = run.world
+    failure = run.scenario
     if world.never_tainted or goal.owner in map(world.store.workload_of, run.held_pods):
         repaired = replace(failure, step=replace(failure.step, out_of_service=True))
         yield Trial((RepairFailedNodes(),), scenario=repaired)
@@ -81,7 +82,8 @@ def _for_volume_on_cordoned_node(owner: Owner, world: World) -> Iterator[Candida
     """Yield the two ways out if only cordoned nodes reach a volume: wait for them, or copy it."""
     pods = active_pods_of(owner, world.initial.store)
     for claim, volume in (e for live in pods for e in bound_volumes(live.pod, world.snapshot)):
-        terms, all_nodes = volume_node_affinity(volume), world.snapshot.all(Node).values()
+        terms = volume_node_affinity(volume)
+        all_nodes = world.snapshot.all(Node).values()
         nodes = [
             node for node in all_nodes if terms and satisfies_volume_affinity(terms, node.labels)
         ]

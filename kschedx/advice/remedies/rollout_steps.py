@@ -32,7 +32,8 @@ def advice_for_rollout(stuck: StuckRollout, found: Sequence[Candidate]) -> Itera
 
 def rollback_of(stuck: StuckRollout) -> Iterator[Candidate]:
     """Yield the rollback of a rollout that is under way, as `why` offers it."""
-    rollout, live = stuck.worst.rollout, stuck.worst.stuck_pod
+    rollout = stuck.worst.rollout
+    live = stuck.worst.stuck_pod
     undo = UndoRollout.of(stuck.item, rollout.snapshot)
     pod = live.pod if live is not None and live.key in rollout.snapshot.all(Pod) else stuck.pod
     if fix := undo and rollback_fix(

@@ -45,7 +45,8 @@ class ShrinkClaimTemplate(Edit):
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         item = template_owner(pod, cluster.snapshot)
         assert item is not None
-        step, name = self.workload_step(item), ("statefulset", item.name, "-n", item.namespace)
+        step = self.workload_step(item)
+        name = ("statefulset", item.name, "-n", item.namespace)
         command = replace_command(name, step.patch, then=("replace", "--force", "--cascade=orphan"))
         return replace(step, command=command)
 

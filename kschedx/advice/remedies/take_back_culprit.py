@@ -93,7 +93,8 @@ class CulpritEdits(Record):
 
     def proposals(self) -> Iterator[Edits]:
         """Yield the edits to simulate. The first that works is enough."""
-        suspect, snapshot = self.suspect, self.cluster.snapshot
+        suspect = self.suspect
+        snapshot = self.cluster.snapshot
         first = next(iter(suspect.pods), None)
         if suspect.is_own:
             yield from self._own_scale_down()
@@ -116,13 +117,15 @@ class CulpritEdits(Record):
 
     def as_part(self) -> Edits:
         """Return the edits for one of several changes, also those that alone need no proposer."""
-        suspect, snapshot = self.suspect, self.cluster.snapshot
+        suspect = self.suspect
+        snapshot = self.cluster.snapshot
         if suspect.is_own and (item := rollable_owner(self.pod, snapshot)):
             return tuple(filter(None, [UndoRollout.of(item, snapshot)]))
         return next(self.proposals(), ())
 
     def _own_scale_down(self) -> Iterator[Edits]:
-        earlier, item = self.suspect.replicas, template_owner(self.pod, self.cluster.snapshot)
+        earlier = self.suspect.replicas
+        item = template_owner(self.pod, self.cluster.snapshot)
         if not (earlier and item):
             return
         if self.pod.key not in self.cluster.waiting:  # the added pods are refused
@@ -158,7 +161,8 @@ class CulpritEdits(Record):
 
     def _scale_downs(self, item: Workload, pod: Pod) -> Iterator[Edits]:
         """Yield the earlier number of replicas, and then the highest ones that may help."""
-        order, earlier = self._deletion_order(pod), self.suspect.replicas
+        order = self._deletion_order(pod)
+        earlier = self.suspect.replicas
         if not isinstance(item, Scalable) or item.metadata.controller or not order:
             return
 
@@ -178,7 +182,8 @@ class CulpritEdits(Record):
 
     def _deletion_order(self, pod: Pod) -> list[str]:
         """Return the pods of a workload in the order in which its controller deletes them."""
-        world, owner = World(self.plane, self.cluster.snapshot, Timing()), owner_of(pod.metadata)
+        world = World(self.plane, self.cluster.snapshot, Timing())
+        owner = owner_of(pod.metadata)
         item = template_owner(pod, self.cluster.snapshot)
         if owner is None or item is None or owner not in world.store.workloads:
             return []

@@ -39,7 +39,8 @@ def _for_taint(cause: UntoleratedTaint, _: PodAndRejectingNode) -> Iterator[Edit
 
 def _for_new_taints(goal: Goal) -> Iterator[Edits]:
     """Yield the tolerations with which a workload stays on the nodes that the change taints."""
-    world, item = goal.run.world, goal.item()
+    world = goal.run.world
+    item = goal.item()
     if not isinstance(item, Rollable):
         return
     taints: dict[Taint, None] = {}

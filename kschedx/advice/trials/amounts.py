@@ -22,7 +22,8 @@ def least(edits: Edits, is_enough: Callable[[Edits], bool]) -> Edits:
     """Return the mildest version of edits that are enough. One step less of any is not."""
     for place in reversed(range(len(edits))):
         stop_if_out_of_work()
-        before, after = edits[:place], edits[place + 1 :]
+        before = edits[:place]
+        after = edits[place + 1 :]
         choices = [(*before, *after)] if edits[1:] else []
         choices += ((*before, edit, *after) for edit in edits[place].milder())
         # Most amounts are right already, which one simulation shows.

@@ -36,7 +36,8 @@ KEEPS_PLACE: Final = Row(Label.RESULT, "pods of lower priority cannot take its p
 
 def keeps_place(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether it lets the pod outrank those that have taken its place."""
-    edit, takers = candidate.edits[0], pods_in_its_place(problem)
+    edit = candidate.edits[0]
+    takers = pods_in_its_place(problem)
     if not (takers and candidate.complete and isinstance(edit, RaisePriority)):
         return False
     return all(pod.priority < edit.priority for pod in takers)

@@ -188,7 +188,8 @@ class Goal(RiskOfChange):
 
     def is_as_good(self, trial: Trial, edits: Edits) -> bool:
         """Return whether other edits reach the goal as far and as cheaply as the fix."""
-        first, other = self.simulate(trial), self.simulate(replace(trial, edits=edits))
+        first = self.simulate(trial)
+        other = self.simulate(replace(trial, edits=edits))
         if not (first.reaches_goal and other.reaches_goal) or first is other:
             return other.reaches_goal
         if self.rollout is None or first.rollout is None or other.rollout is None:
@@ -208,7 +209,9 @@ class Goal(RiskOfChange):
 
     def tested(self, trial: Trial) -> Candidate:
         """Return the trial as a candidate, with its outcome and any reason not to make it."""
-        tried, edits, model = self.simulate(trial), trial.edits, trial.model
+        tried = self.simulate(trial)
+        edits = trial.edits
+        model = trial.model
         left = tried.still_failing
         fix = replace(
             Candidate(edits).with_outcome(tried.outcome),
@@ -414,7 +417,9 @@ class Tried(Record, dict=True):
     @cached_property
     def reaches_own_goal(self) -> bool:
         """Whether the goal's risk is gone, and is neither unknown nor replaced by a worse one."""
-        goal, run, risk = self.goal, self.run, self.goal.risk
+        goal = self.goal
+        run = self.run
+        risk = self.goal.risk
         is_prepared = self.preparation is None or self.preparation.succeeds
         if goal.rollout is not None:
             completes = self.rollout is not None and not self.rollout.run.outcome.stops
@@ -471,7 +476,8 @@ class Tried(Record, dict=True):
     @cached_property
     def outcome(self) -> Outcome:
         """How far the edited workload gets, as the rows of a fix and its JSON tell it."""
-        before, edits = self.goal.run.world.initial, self.trial.edits
+        before = self.goal.run.world.initial
+        edits = self.trial.edits
         failing = []
         if self.rollout is not None:
             outcome = workload_outcome(self.rollout.worst, before)

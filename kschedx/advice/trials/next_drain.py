@@ -30,7 +30,8 @@ _OPTIONS: Final = DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True
 
 def repeat_drain(tried: Tried, owners: Collection[Owner]) -> Repetition | None:
     """Return whether these workloads get through the next drain; None if that is not known."""
-    edits, first = tried.trial.edits, tried.drain
+    edits = tried.trial.edits
+    first = tried.drain
     is_of_plan = any(isinstance(edit, OneNodeAtATime | OrderNodes) for edit in edits)
     if first is None or is_of_plan or not owners or len(first.world.store.pods) > _MAX_PODS:
         return None

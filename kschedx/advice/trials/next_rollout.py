@@ -64,7 +64,8 @@ def repeat_rollout(
 
 def _released(held: Sequence[str], before: Snapshot, fixed: Result, plane: ControlPlane) -> Result:
     """Give the held pods back to their scheduler."""
-    old, pods = before.all(Pod), dict(fixed.snapshot.all(Pod))
+    old = before.all(Pod)
+    pods = dict(fixed.snapshot.all(Pod))
     for key in filter(pods.__contains__, held):
         pods[key] = pods[key].with_spec(scheduler_name=old[key].spec.scheduler_name)
     change = Change((Settle(),), conditions=Conditions(is_cut_off=stop_if_out_of_work))

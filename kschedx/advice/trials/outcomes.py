@@ -57,7 +57,8 @@ class Outcomes:
 
         An outcome that is not `wanted` may lack some of its harm, and must not be shown.
         """
-        key, outcome = (pod.key, edits), self._of_trial(edits, pod, wanted)
+        key = (pod.key, edits)
+        outcome = self._of_trial(edits, pod, wanted)
         if outcome and (experiment := self._not_restarted.pop(key, None)):
             with Allowance(SearchKind.ROLLOUT_OF_FIX):
                 self._known[key] = outcome = experiment.with_next_rollout(outcome)

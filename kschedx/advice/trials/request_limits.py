@@ -33,7 +33,8 @@ def limit_rows(
         case [LowerRequest(corrects_unit=False, replaces_default=False) as cut] if (
             cut.resource in _STEPS
         ):
-            step, is_too_costly = _STEPS[cut.resource], spare_limit(_SHARE_OF_WORK)
+            step = _STEPS[cut.resource]
+            is_too_costly = spare_limit(_SHARE_OF_WORK)
         case _:
             return
     low = cut.after
@@ -44,7 +45,8 @@ def limit_rows(
 
     guesses = sorted({n - n % step for n in _guesses(cut, pod, cluster) if low + step <= n < high})
     place = bisect_left(guesses, x=True, key=fails)
-    low, high = [low, *guesses][place], [*guesses, high][place]
+    low = [low, *guesses][place]
+    high = [*guesses, high][place]
     if low + step < high and not fails(low + step):
         amounts = range(low + step, high, step)
         low = amounts[bisect_left(amounts, x=True, lo=1, key=fails) - 1]
@@ -56,7 +58,8 @@ def limit_rows(
 
 def _guesses(cut: LowerRequest, pod: Pod, cluster: ClusterView) -> Iterator[int]:
     """Yield the requests with which the pod just fills a node: as it is, or without some pods."""
-    name, keys = cut.resource, pod.labels.keys()
+    name = cut.resource
+    keys = pod.labels.keys()
     others = cluster.view(pod).requests.get(name, 0) - cut.before
     for node in map(
         cluster.nodes.__getitem__, sorted(TargetPools(pod, cluster).open_nodes)[:_MAX_NODES]

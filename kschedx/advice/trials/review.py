@@ -61,7 +61,8 @@ class Review:
         """Return the candidates that no rule drops. One that is only a detail has its rule."""
         kept = list(simulated)
         for rule in (each for each in self.rules if each.needs_simulation or each.keeps_detail):
-            problem, kept = replace(self.problem, others=kept), []
+            problem = replace(self.problem, others=kept)
+            kept = []
             for candidate in problem.others:
                 if not rule.is_broken(candidate, problem):
                     kept.append(candidate)

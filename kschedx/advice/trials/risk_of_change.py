@@ -52,7 +52,8 @@ class RiskOfChange(Record, dict=True):
     @cached_property
     def owner(self) -> Owner:
         """The workload at risk. For a webhook's outage, it is that of the webhook."""
-        world, risk = self.run.world, self.risk
+        world = self.run.world
+        risk = self.risk
         if self.blockers is not None:
             live = self.blockers.stuck.blocked[0].pod
         elif risk.workload is not None:
@@ -130,7 +131,8 @@ class RiskOfChange(Record, dict=True):
     @cached_property
     def written_limits(self) -> list[Object]:
         """The quotas and the like that the script writes, as it leaves them."""
-        before, now = self.cluster.snapshot, self.run.world.snapshot
+        before = self.cluster.snapshot
+        now = self.run.world.snapshot
         items = (
             now.get(kind, key) for kind in LIMIT_KINDS for key in before.changed_keys(kind, now)
         )
@@ -144,11 +146,13 @@ class RiskOfChange(Record, dict=True):
 
 def changed_nodes(goal: RiskOfChange) -> set[str]:
     """Return the nodes that the change closes or removes. A fix must not count on them."""
-    drain, now = drain_in(goal.run), goal.run.world.snapshot
+    drain = drain_in(goal.run)
+    now = goal.run.world.snapshot
     before = goal.cluster.snapshot
     changed = set(drain.maintenance.nodes if drain else ())
     for name in before.changed_keys(Node, now):
-        old, new = before.get(Node, name), now.get(Node, name)
+        old = before.get(Node, name)
+        new = now.get(Node, name)
         if (
             old is None
             or new is None

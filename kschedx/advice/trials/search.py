@@ -109,7 +109,8 @@ def search(
 
     `known` are those of an earlier search. They count toward the limits, and are not returned.
     """
-    found, harmful = list(known), list[Candidate]()
+    found = list(known)
+    harmful = list[Candidate]()
     for_card: list[Candidate] = []
     with Allowance(SearchKind.FIXES) as allowance:
         for trial in solver.trials():

@@ -208,7 +208,8 @@ def _with_group_harm(fix: Fix, wording: Wording) -> Fix:
 
 def _places(fix: Fix, wording: Wording) -> list[Lasting]:
     """Return the fix's steps, each with the place where it lasts."""
-    places, in_resource = list[Lasting](), list[Edit]()
+    places = list[Lasting]()
+    in_resource = list[Edit]()
     for step in fix.steps:
         places.append(make_lasting(step, wording, in_resource))
         if step.edit is not None and places[-1].step.owner:
@@ -235,7 +236,8 @@ def _action(fix: Fix, wording: Wording) -> tuple[str, tuple[Row, ...]]:
     provisos = list(dict.fromkeys(filter(None, (edit.open_proviso(wording) for edit in edits))))
     notes = (Row(Label.NOTE, f"only {', and '.join(provisos)}"),) if provisos else ()
     if len(clauses) == len(provisos) == 1:
-        clauses, notes = [f"{clauses[0]}, {provisos[0]}"], ()
+        clauses = [f"{clauses[0]}, {provisos[0]}"]
+        notes = ()
     afterwards = list(dict.fromkeys(recreations(fix.steps, wording)))
     if afterwards and clauses[1:]:  # the line is long enough
         afterwards, notes = [], (*notes, Row(Label.NOTE, f"you must also {join_all(afterwards)}"))
@@ -257,7 +259,8 @@ def _of_manual(fix: Fix, step: ManualStep, wording: Wording) -> Fix:
     """Describe a manual step. For a change of the template, add its dip and where it lasts."""
     if not step.in_template:
         return fix.with_description(step.action, (*step.untested_rows, *step.diff_rows))
-    restart, place = restart_of(fix.edits, wording), template_source(step, wording)
+    restart = restart_of(fix.edits, wording)
+    place = template_source(step, wording)
     steps = (place.step,) if place.step.owner else fix.steps
     fix = replace(fix, steps=steps)
     rows = *step.untested_rows, *_restart_rows(fix, restart), *place.rows

@@ -94,7 +94,8 @@ def _result_rows(
 
 
 def _achievement(outcome: Outcome, wording: Wording, rollout: RolloutAfterFix, where: str) -> str:
-    stop, rolls = outcome.stop, outcome.replaces_pods or rollout is RolloutAfterFix.BACK
+    stop = outcome.stop
+    rolls = outcome.replaces_pods or rollout is RolloutAfterFix.BACK
     if rolls and stop is None:
         pods = inflect(outcome.wanted, "its pod", f"{both_or_all(outcome.wanted)} pods")
         scheduled = f", with {pods} scheduled" if outcome.waiting and outcome.wanted else ""

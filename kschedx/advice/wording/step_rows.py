@@ -103,7 +103,8 @@ def diffs_by_owner(
     places: Sequence[Lasting], wording: Wording
 ) -> dict[tuple[Row, ...], list[Diff]]:
     """Return the steps' diffs under the rows that name their owner, those without one first."""
-    steps, found = [place.step for place in places], dict[tuple[Row, ...], list[Diff]]({(): []})
+    steps = [place.step for place in places]
+    found = dict[tuple[Row, ...], list[Diff]]({(): []})
     for place in places:
         diffs = found.setdefault(place.owner_rows, [])
         diff = place.diff if place.step.owner else _diff(place.step.target, steps, wording)
@@ -135,13 +136,15 @@ def _diff(target: ObjectIdentity | None, steps: Sequence[Step], wording: Wording
 
 def _scaling_diff(step: Step, wording: Wording) -> Diff | None:
     """Return the diff of a scaling that lost its command to the tool that deploys the workload."""
-    target, replicas = step.target, step.edit.scales_to if step.edit else None
+    target = step.target
+    replicas = step.edit.scales_to if step.edit else None
     if target is None or replicas is None or step.command or step.owner or step.scaled_by:
         return None
     item = find_object(target, wording.cluster.snapshot)
     if not isinstance(item, Scalable):
         return None
-    before, after = as_document(item), as_document(item.with_replicas(replicas))
+    before = as_document(item)
+    after = as_document(item.with_replicas(replicas))
     return diff_of(_name(target, wording), before, after)
 
 

@@ -64,7 +64,8 @@ class WriteAccount(Record, dict=True):
 
     def doubts(self) -> Iterator[Doubt]:
         """Yield one doubt for an object that may make or refuse pods, or for its unknown fields."""
-        name, unknown = self.write.name, self.with_treatment(Treatment.UNKNOWN)
+        name = self.write.name
+        unknown = self.with_treatment(Treatment.UNKNOWN)
         if self.role is KindRole.MAY_CHANGE_PODS and unknown:
             yield Doubt(
                 f"what {short_name(name)} does to pods is not simulated",
@@ -135,7 +136,8 @@ def short_name(name: ObjectName) -> ObjectName:
 
 def deletion_doubts(write: Write, cluster: Snapshot) -> Iterator[Doubt]:
     """Yield a doubt if pods or their users may depend on an object that no simulation holds."""
-    role, name = role_of_write(write, cluster), write.name
+    role = role_of_write(write, cluster)
+    name = write.name
     which = short_name(name) if name.name else f"{short_name(name).kind} objects"
     if role is KindRole.MAY_CHANGE_PODS:
         message = f"what the deletion of {which} does to pods is not simulated"

@@ -49,7 +49,8 @@ class CommandResult(Record):
     @property
     def interruption(self) -> str:
         """A clause on the next change, if this command only reads and keeps it from running."""
-        end, run = self.end, self.run
+        end = self.end
+        run = self.run
         later = dropwhile(lambda command: command is not end.whole, run.commands)
         changes = (command for command in later if command.may_change)
         change = next(changes, None) if end.request.interruption else None
@@ -60,7 +61,8 @@ class CommandResult(Record):
 
     def endless_wait(self) -> tuple[ObjectName | None, Summary] | None:
         """Return the workload that it waits for in vain, and why, unless its rollout is stuck."""
-        run, awaited = self.run, self.end.awaited
+        run = self.run
+        awaited = self.end.awaited
         if awaited is None or run.world.not_checked:
             return None
         owner = run.world.store.top_owner(owner_of(awaited.metadata) or Owner.of(awaited))

@@ -103,7 +103,8 @@ class Command(Record, kw_only=True):
             request.refusals.append(error)
 
     def _send_any(self, named: Named, server: ScriptServer, request: Request) -> None:
-        kind, role = named.kind, self._role(named, server)
+        kind = named.kind
+        role = self._role(named, server)
         if role is KindRole.SIMULATED and isinstance(kind, Kind):
             self._send(named, kind, server, request)
             return
@@ -113,7 +114,8 @@ class Command(Record, kw_only=True):
 
     def _role(self, named: Named, server: ScriptServer) -> KindRole:
         """Return what the simulation makes of an object. Raises UndecidedError."""
-        kind, role = named.kind, role_of(named.kind, named.name)
+        kind = named.kind
+        role = role_of(named.kind, named.name)
         if self.may_change:
             server.written.add((kind.name, named.name))
             if named.manifest is None or isinstance(self, DeleteObjects):
@@ -142,7 +144,8 @@ class Command(Record, kw_only=True):
         request.refusals.append(RefusedError(self._no_match(server), code="no-such-object"))
 
     def _no_match(self, server: ScriptServer) -> str:
-        named, selection = self.selection.named[0], self.selection
+        named = self.selection.named[0]
+        selection = self.selection
         place = ""
         if isinstance(named.kind, Kind) and named.kind.namespaced and not selection.everywhere:
             place = f" in namespace {self._namespace(named, server)}"
@@ -346,7 +349,8 @@ class DeleteObjects(ChangingCommand, kw_only=True):
     def _send_unread(
         self, named: Named, role: KindRole, server: ScriptServer, request: Request
     ) -> None:
-        kind, selection = named.kind, self.selection
+        kind = named.kind
+        selection = self.selection
         address = self._address(named, server)
         is_selected = selection.labels is not EVERYTHING or selection.fields or selection.everywhere
         if is_selected and role is not KindRole.OTHER:

@@ -101,14 +101,16 @@ def role_of(kind: Kind | OtherKind, name: str) -> KindRole:
 def role_of_write(write: Write, cluster: Snapshot) -> KindRole:
     """Return the role of a written object, for which its fields may tell more than its kind."""
     named = write.named or Named.of(write.item)
-    role, document = role_of(named.kind, named.name), write.after or write.before
+    role = role_of(named.kind, named.name)
+    document = write.after or write.before
     if role is not KindRole.MAY_CHANGE_PODS or document is None:
         return role
     if named.group == "admissionregistration.k8s.io":
         return role if may_admit_pods(document) else KindRole.OTHER
     if not (isinstance(named.kind, OtherKind) and named.kind.is_custom):
         return role
-    version, kind = str(document.get("apiVersion")), str(document.get("kind"))
+    version = str(document.get("apiVersion"))
+    kind = str(document.get("kind"))
     resource = OtherResource.of(version, kind, document, Source(""), named.namespace)
     if resource and (limits := resource.replica_range):
         return KindRole.OTHER if _is_in_force(limits, cluster) else role

@@ -31,7 +31,8 @@ def changes_data(write: Write) -> bool | None:
 
 def reloaded_by(write: Write, cluster: Snapshot) -> list[Rollable]:
     """Return the workloads that ask for a restart if this object changes, if Reloader runs."""
-    name, marks = write.name, metadata_of(write.after or {}).metadata
+    name = write.name
+    marks = metadata_of(write.after or {}).metadata
     items = (e for kind in ROLLED_OUT for e in cluster.in_namespace(kind, name.namespace).values())
     asking = [item for item in items if item.desired_pods and _asks(item, name, marks, cluster)]
     return asking if asking and _may_run(cluster) else []

@@ -52,7 +52,8 @@ class Selection(Record):
 
     def find(self, named: Named, kind: Kind, snapshot: Snapshot, default: str) -> list[Object]:
         """Return the objects for one of `named`. Raises RefusedError if a name does not exist."""
-        namespace, stored = self.namespace_of(named, default), snapshot.all(kind.type)
+        namespace = self.namespace_of(named, default)
+        stored = snapshot.all(kind.type)
         if named.name:
             if (item := stored.get(kind.key(named.name, namespace))) is None:
                 raise _not_found(kind, named.name, namespace, snapshot)
@@ -75,7 +76,8 @@ def selection_of(
 
     Unless it `needs_all`, a kind alone means all its objects. Raises UsageError.
     """
-    selector, fields = call.text("selector"), call.text("field-selector")
+    selector = call.text("selector")
+    fields = call.text("field-selector")
     is_many = bool(selector or fields or call.is_set("all"))
     if bool(words) == bool(manifests):
         raise NoObjectError(f"{call.name} needs either objects or files with -f")

@@ -89,7 +89,8 @@ class ScriptRun(Scenario):
 
     def followed_by_deletion(self, pod: Pod) -> Self:
         """Return the script with commands that delete a pod, once everything has settled."""
-        line, selection = self.step.script.commands[-1].line, Selection((Named.of(pod),), "")
+        line = self.step.script.commands[-1].line
+        selection = Selection((Named.of(pod),), "")
         wait = Sleep(line=line, verb="sleep", seconds=_SETTLING_SECONDS)
         last = DeleteObjects(line=line, verb="delete", selection=selection, waits=False)
         return self.with_step(afterwards=(*self.step.afterwards, wait, last))
@@ -99,7 +100,8 @@ class ScriptRun(Scenario):
         result = run(
             self.control_plane, self.snapshot, Change(steps, conditions=self.conditions), choices
         )
-        simulated, world = SimulatedScript(self, result), result.world
+        simulated = SimulatedScript(self, result)
+        world = result.world
         if not any(end.changes or end.is_stuck for end in simulated.ends):
             world.not_checked.clear()  # what goes on in the cluster is not the script's doing
             return simulated
@@ -226,7 +228,8 @@ class SimulatedScript(Record, dict=True):
         return self.until(attrgetter("is_stuck_drain")).as_drain()
 
     def _as_rollout(self, owner: Owner) -> SimulatedRollout | None:
-        script, stored = self.scenario, self.world.store.workloads
+        script = self.scenario
+        stored = self.world.store.workloads
         if owner not in self.subjects or not isinstance(item := stored.get(owner), Rollable):
             return None
         part = RolloutInScript(
@@ -243,7 +246,8 @@ class SimulatedScript(Record, dict=True):
 
     def as_drain(self) -> SimulatedMaintenance | None:
         """Return all drains of this run as one, with the options of the last."""
-        script, drains = self.scenario, [end.drain for end in self.ends if end.drain]
+        script = self.scenario
+        drains = [end.drain for end in self.ends if end.drain]
         if not drains:
             return None
         last_plan, last = drains[-1]

@@ -146,7 +146,8 @@ class RunScript(Step):
 
     def _write(self, command: Command, request: Request, simulation: Simulation) -> Writer:
         grace = command.grace_seconds if isinstance(command, DeleteObjects) else None
-        writer, changes = Writer(simulation, request, grace, self.amend), request.changes
+        writer = Writer(simulation, request, grace, self.amend)
+        changes = request.changes
         # kubectl deletes pods one by one, so the first may be replaced before the last is deleted.
         pods_deleted = sum(w.new is None and isinstance(w.item, Pod) for w in changes)
         is_slow = pods_deleted > 1 and simulation.world.choose(2) == 1
@@ -164,7 +165,8 @@ class RunScript(Step):
     def _finish_deletion(
         self, end: CommandEnd, command: DeleteObjects, writer: Writer
     ) -> CommandEnd:
-        simulation, deleted = writer.simulation, [write.item for write in end.request.writes]
+        simulation = writer.simulation
+        deleted = [write.item for write in end.request.writes]
         if writer.leaving_nodes:
             end = self._drain(end, writer.leaving_nodes, _AS_KARPENTER, simulation)
             for name in () if end.is_stuck else writer.leaving_nodes:
@@ -201,7 +203,9 @@ class RunScript(Step):
         timeout: Seconds | None,
         simulation: Simulation,
     ) -> CommandEnd:
-        world, start, request = simulation.world, simulation.world.now, end.request
+        world = simulation.world
+        start = simulation.world.now
+        request = end.request
         for item in items:
             if (holds := awaited_state(item, condition, simulation, self.plane)) is None:
                 request.doubt(f"a wait for {ObjectName.of(item)} is not simulated")
@@ -261,7 +265,8 @@ class _SimulatingRunner(Runner):
 
     def _run_parts(self, command: Command) -> bool:
         """Carry out one command. Return False if the script stops in it."""
-        step, ends = self._step, self._ends
+        step = self._step
+        ends = self._ends
         self._server.corrections = [each for each in step.corrections if each.line == command.line]
         parts = command.parts(Progress(self.server, lambda: ends[-1].fails))
         for position, part in enumerate(parts):

@@ -150,12 +150,14 @@ def difference_of(before: Object | None, item: Object) -> WorkloadDifference:
         return SAME
     if templates_of(before) != templates_of(item):
         return CHANGED if as_rollable(item) is not None else SAME
-    old, new = as_rollable(before), as_rollable(item)
+    old = as_rollable(before)
+    new = as_rollable(item)
     if old and new and old.first_ordinal != new.first_ordinal:
         return CHANGED
     if _is_rolling(before) and strategy_of(before) != strategy_of(item):
         return CHANGED  # pods that a pause, a partition or OnDelete has kept may go now
-    was, now = replicas_of(before), replicas_of(item)
+    was = replicas_of(before)
+    now = replicas_of(item)
     return SCALED if now > was else SAME
 
 
@@ -196,7 +198,8 @@ def _differs_at_most_in(target: Target, *fields: str) -> bool:
     before = target.before
     if before is None or _is_rolling(before) or replicas_of(before) != replicas_of(target.item):
         return False
-    old, new = template_of(before), target.template
+    old = template_of(before)
+    new = target.template
     if len(old.spec.containers) != len(new.spec.containers):
         return False
     containers = tuple(
@@ -227,7 +230,8 @@ def start_obstacles(
     """
     nodes = () if world.snapshot.assumed_nodes else world.cluster.nodes.values()
     systems = frozenset(each.node.labels.get(OS_LABEL, "") for each in nodes)
-    known, found = frozenset() if "" in systems else systems, {}
+    known = frozenset() if "" in systems else systems
+    found = {}
     for target in targets:
         item = target.item
         starts = (
@@ -248,7 +252,8 @@ def _is_doubt_of_earlier_runs(obstacle: StartObstacle, target: Target, cluster: 
 
     Each run is a new Job, but as for any workload, what it has always needed is assumed to exist.
     """
-    stored, wanted = target.stored_cron_job, obstacle.requirement
+    stored = target.stored_cron_job
+    wanted = obstacle.requirement
     if stored is None or wanted is None or not obstacle.is_unread:
         return False
     if cluster.contents_of(wanted.kind, stored.namespace, wanted.name) is not None:

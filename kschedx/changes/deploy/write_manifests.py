@@ -108,7 +108,8 @@ class WriteManifests(ChangingCommand, kw_only=True):
             request.rewritten[address] = contents_after(write, before, replaces=replaces)
 
     def _possible_refusals(self, write: Write, server: ScriptServer) -> Iterator[str]:
-        method, tool = self.method, self.method.tool or KUBECTL
+        method = self.method
+        tool = self.method.tool or KUBECTL
         is_careful = method.server_side and not (method.forces_conflicts or self.mode != "apply")
         if is_careful and tool is not KUBECTL and write.name in server.edited:
             yield f"the script's own change of {write.name} may be a conflict for {tool.name}"
@@ -128,7 +129,8 @@ def _full_quotas(name: ObjectName, cluster: Snapshot) -> Iterator[str]:
     written = sum(key[:2] == name.parts[:2] for key in cluster.rewritten)
     for quota in cluster.in_namespace(ResourceQuota, name.namespace).values():
         for key in filter(quota.spec.hard.__contains__, (plural, f"count/{plural}")):
-            used, limit = quota.status.used.get(key), quota.spec.hard[key]
+            used = quota.status.used.get(key)
+            limit = quota.spec.hard[key]
             if used is None or to_whole_units(used) + written >= to_whole_units(limit):
                 yield f"ResourceQuota {quota.name} may refuse {name}: it allows {limit} {plural}"
 

@@ -142,7 +142,8 @@ class Writer(Record):
             filter(None, map(self._world.store.workloads.get, self._world.subjects))
         )
         for item in reloaded_by(write, cluster):
-            name, owner = ObjectName.of(item), Owner.of(item)
+            name = ObjectName.of(item)
+            owner = Owner.of(item)
             if name not in rolled and owner in self._world.store.workloads:
                 self._workload(
                     with_restart_annotation(item), Write(item, with_restart_annotation(item))
@@ -150,7 +151,8 @@ class Writer(Record):
                 self.request.notes.append(reload_note(name, write.name))
 
     def _after_deletion(self, item: Object) -> None:
-        name, kind = ObjectName.of(item), BY_TYPE.get(type(item))
+        name = ObjectName.of(item)
+        kind = BY_TYPE.get(type(item))
         if held := [each for each in item.metadata.finalizers if each not in _KNOWN_FINALIZERS]:
             finalizers = noun_and_names("finalizer", held)
             self.request.doubt(f"{name} has the {finalizers}, which may keep it")
@@ -221,7 +223,8 @@ class Writer(Record):
         put_node(node, write.old).perform(self.simulation)
 
     def _pod(self, pod: Pod, write: Write) -> None:
-        world, live = self._world, self._world.store.pods.get(pod.key)
+        world = self._world
+        live = self._world.store.pods.get(pod.key)
         if pod.metadata.controller is None:
             self._add_subject(Owner(BARE_POD, pod.namespace, pod.name))
         if write.old is None:

@@ -25,7 +25,9 @@ def main_summary(result: ChangeResult) -> Summary | None:
 
 def card_rows(result: ChangeResult, *more: Row) -> tuple[Row, ...]:
     """Return the rows of the card, with those that the command adds."""
-    main, assessment, world = main_summary(result), result.assessment, result.world
+    main = main_summary(result)
+    assessment = result.assessment
+    world = result.world
     of_doubts = [row for doubt in assessment.doubts for row in doubt.rows]
     rows = [row for row in (main or Summary()).rows if row not in of_doubts]
     if _is_held_and_cannot_restart(result):  # the verdict has what would stop its new pods

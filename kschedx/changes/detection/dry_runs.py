@@ -82,7 +82,8 @@ def _requests(
     if write.is_unchanged or write.is_deletion:
         return
     named = write.named or Named.of(write.item)
-    name, labels = write.name, metadata_of(write.after or {}).metadata.labels
+    name = write.name
+    labels = metadata_of(write.after or {}).metadata.labels
     resource = named.group, kind_spellings(name.kind.partition(".")[0])
     operations = (
         ["UPDATE"]
@@ -92,6 +93,7 @@ def _requests(
         else ["CREATE", "UPDATE"]
     )
     yield from (((each, *resource), name.namespace, labels) for each in operations)
-    old, new = write.old, write.new
+    old = write.old
+    new = write.new
     if isinstance(new, PodOwner) and (old is None or templates_of(old) != templates_of(new)):
         yield ("CREATE", "", ["pods"]), name.namespace, new.template.metadata.labels

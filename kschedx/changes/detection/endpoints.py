@@ -94,7 +94,8 @@ class Endpoints(Record, dict=True):
         target = self._targets.get(name)
         if target is None or name not in self.change.rollouts_to_come:
             return Backend(name, pod)
-        old, new = template_of(target.before or target.item), target.template
+        old = template_of(target.before or target.item)
+        new = target.template
         gone = {*old.metadata.labels, self.revision_label(name)}
         labels = {k: v for k, v in pod.labels.items() if k not in gone} | new.metadata.labels
         return Backend(name, Pod(metadata=replace(pod.metadata, labels=labels), spec=new.spec))
@@ -114,7 +115,8 @@ class Endpoints(Record, dict=True):
 
     def shrinks(self, name: ObjectName) -> bool:
         """Return whether a workload gets fewer pods, or other ordinals."""
-        old, new = self._earlier(name), self._now(name)
+        old = self._earlier(name)
+        new = self._now(name)
         if old is None or new is None:
             return False
         return new.replicas < old.replicas or new.first_ordinal != old.first_ordinal
@@ -145,7 +147,8 @@ class Endpoints(Record, dict=True):
 
     def _kept_labels(self, name: ObjectName, pod: Pod, service: Service) -> dict[str, str]:
         """Return the labels of a real pod that nothing in the change takes from its successor."""
-        old, new = self._earlier(name), self._now(name)
+        old = self._earlier(name)
+        new = self._now(name)
         if pod.metadata.controller is None and new is None:
             return {}
         changed = set[str]()
@@ -174,7 +177,8 @@ class Endpoints(Record, dict=True):
 
     def leaves_revision(self, name: ObjectName, service: Service) -> bool:
         """Return whether the pods get another hash, and no controller moves the Service along."""
-        old, new = self._earlier(name), self._now(name)
+        old = self._earlier(name)
+        new = self._now(name)
         if old is None or new is None:
             return False
         item = as_rollable(old)

@@ -15,7 +15,8 @@ _MAX_ROWS: Final = 2
 
 def grace_rows(result: ChangeResult) -> Iterator[Row]:
     """Yield the workloads whose stated times hold a grace period that is longer than usual."""
-    world, times = result.world, _stated_times(result)
+    world = result.world
+    times = _stated_times(result)
     if not times or world.timing.stop_seconds is not None:
         return
     found: dict[Owner, int] = {}

@@ -22,7 +22,8 @@ def _if_harmless(result: ChangeResult) -> str:
 
     Undecided pods have stayed Pending so far. That takes a second assessment, in which they do not.
     """
-    world, known = result.world, result.assessment.risks
+    world = result.world
+    known = result.assessment.risks
     if world.settled and any(undecided_pod(world, key) for key in world.not_checked):
         scenario = replace(
             result.worst.scenario, control_plane=passing_unchecked_rules(result.plane)

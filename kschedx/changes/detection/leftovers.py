@@ -75,7 +75,8 @@ def _named(names: Sequence[ObjectName]) -> str:
 
 
 def _claim_notes(deleted: Sequence[Workload], result: ChangeResult) -> Iterator[str]:
-    before, now = result.before, result.world.snapshot
+    before = result.before
+    now = result.world.snapshot
     keys: list[str] = []
     unread: list[str] = []
     for item in deleted:
@@ -94,7 +95,8 @@ def _claim_notes(deleted: Sequence[Workload], result: ChangeResult) -> Iterator[
 
 def _is_needless(name: ObjectName, result: ChangeResult) -> bool:
     """Return whether all that makes pods in a namespace is known, and requires other objects."""
-    now, namespace = result.world.snapshot, name.namespace
+    now = result.world.snapshot
+    namespace = name.namespace
     if not all(result.before.read(kind, namespace) for kind in _POD_SOURCES):
         return False
     for item in _pod_sources(namespace, result):

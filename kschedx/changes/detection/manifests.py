@@ -33,7 +33,9 @@ from kschedx.replay.simulate.scenario import PlainChange
 
 def assess_manifests(analysis: NewPodAnalysis) -> ChangeResult:
     """Return the result for all that a plan writes and deletes, with its hooks."""
-    applied, plan, result = analysis.applied, analysis.applied.plan, with_workloads(analysis)
+    applied = analysis.applied
+    plan = analysis.applied.plan
+    result = with_workloads(analysis)
     options = replace(result.options, writes=plan.writes, pruned_by=plan.pruned_by)
     unknowns = *(result.unknowns or ()), *possible_refusals(plan), *doubts_about_writes(plan)
     return replace(
@@ -50,7 +52,8 @@ def assess_manifests(analysis: NewPodAnalysis) -> ChangeResult:
 
 def with_workloads(analysis: NewPodAnalysis) -> ChangeResult:
     """Return the result for the written workloads: their new pods, rollouts and stages."""
-    applied, result = analysis.applied, result_of_pods(analysis)
+    applied = analysis.applied
+    result = result_of_pods(analysis)
     of_parts = [each for rollout in analysis.rollouts for each in rollout.issues()]
     of_parts += (*preempting_rollouts(analysis), *taken_room(analysis))
     of_parts += (*of_refused_rollouts(applied, result.obstacles), *of_unusual_starts(applied))

@@ -196,10 +196,8 @@ class NextPod(Record, dict=True):
             rows = tuple(refusal_rows(self.refusal))
             return Summary(refusal_reason(self.refusal), rows, symptom="a new pod would be refused")
         if self.claim_refusal is not None:
-            reason, rows = (
-                refusal_reason(self.claim_refusal),
-                tuple(refusal_rows(self.claim_refusal)),
-            )
+            reason = refusal_reason(self.claim_refusal)
+            rows = tuple(refusal_rows(self.claim_refusal))
             return Summary(reason, rows, symptom="a new pod would stay Pending")
         if self.lack and self.lack.is_certain:
             return Summary(self.lack.clause)

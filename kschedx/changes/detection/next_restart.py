@@ -56,7 +56,9 @@ class Restart(NextPod):
     @cached_property
     def pod(self) -> PodView:
         """The new pod. It has the name and the claims of the old one, and a DaemonSet's node."""
-        world, item, old = self.world, self.source, self.old.pod
+        world = self.world
+        item = self.source
+        old = self.old.pod
         new = old.as_replacement()
         if isinstance(item, Workload) and len(item.templates) == 1 and not item.members:
             made = world.admission.next_pod_of(item).spec
@@ -100,7 +102,8 @@ class Restart(NextPod):
     @cached_property
     def lack(self) -> StartObstacle | None:
         """The worst obstacle to its start. A template that is not rolled out may have a new one."""
-        item, world = self.source, self.world
+        item = self.source
+        world = self.world
         stored = world.initial.snapshot.get(type(item), key_of(item))
         if stored is not None and templates_of(stored) != templates_of(item):
             start = PodStart(item, self.pod.pod.spec, stored, world.snapshot)
@@ -155,7 +158,9 @@ class NextRestarts(Record, dict=True):
             yield Doubt(message, is_about_outcome=False, code=code, objects=tuple(owners))
 
     def _why_unknown(self, owner: Owner, restart: Restart) -> str:
-        now, item, namespace = self.world.snapshot, restart.source, owner.namespace
+        now = self.world.snapshot
+        item = restart.source
+        namespace = owner.namespace
         if restart.lack:
             return restart.lack.clause
         taken = self._taken_kinds.get(namespace, set())
@@ -192,7 +197,8 @@ class NextRestarts(Record, dict=True):
     @cached_property
     def _restarts(self) -> list[tuple[Owner, Restart]]:
         """One restart for all pods that are alike."""
-        world, alike = self.world, dict[object, tuple[Owner, Restart]]()
+        world = self.world
+        alike = dict[object, tuple[Owner, Restart]]()
         scale_ups = ScaleUps(world)
         for live in sorted(self._touched_pods(), key=lambda each: each.key):
             owner = world.store.workload_of(live)
@@ -208,7 +214,8 @@ class NextRestarts(Record, dict=True):
         return list(alike.values())
 
     def _touched_pods(self) -> Iterator[LivePod]:
-        world, pods = self.world, self.world.store.pods
+        world = self.world
+        pods = self.world.store.pods
         if any(world.webhooks.without_endpoint()):
             yield from pods.values()
             return
@@ -244,7 +251,8 @@ class NextRestarts(Record, dict=True):
 
     def _feels_node_change(self, live: LivePod) -> bool:
         """Return False if its node has only changed labels that neither it nor a volume reads."""
-        change, spec = self._node_changes[live.node], live.pod.spec
+        change = self._node_changes[live.node]
+        spec = live.pod.spec
         if change.taints or change.has_other_capacity:
             return True
         rules = repr((spec.node_selector, spec.affinity, spec.topology_spread_constraints))
@@ -273,7 +281,8 @@ class NextRestarts(Record, dict=True):
         """How each changed node differs. Nodes that have changed alike have equal values."""
         changes = {}
         for name in self._changed(Node):
-            old, new = self.before.get(Node, name), self.world.snapshot.get(Node, name)
+            old = self.before.get(Node, name)
+            new = self.world.snapshot.get(Node, name)
             if old is not None and new is not None and old != new:
                 labels = frozenset(old.labels.items() ^ new.labels.items())
                 taints = frozenset(new.spec.taints).difference(old.spec.taints)

@@ -49,7 +49,8 @@ def simulate_orders(
         scenario.simulate, options.order, share=share, runs_after=_orders_worth_trying
     )
     runs = [explored.worst, *(run for run in explored.all_runs if run is not explored.worst)]
-    rollouts, drain = _analyse_rollouts(runs, options), _analyse_drain(runs)
+    rollouts = _analyse_rollouts(runs, options)
+    drain = _analyse_drain(runs)
     runs = _with_variants(runs, [*filter(None, [drain]), *rollouts])
     samples = options.samples and options.order == "both"
     effects, is_one_of_many = _effects(runs, samples=samples)

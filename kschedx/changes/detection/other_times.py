@@ -20,7 +20,8 @@ def with_other_times(run: Simulated, effects: Effects) -> tuple[Simulated, Effec
         return None  # the change is unsafe already
     if (scenario := run.scenario.with_other_times()) is None:
         return None
-    other, known = scenario.simulate(), {each.owner: each for each in effects}
+    other = scenario.simulate()
+    known = {each.owner: each for each in effects}
     worse = {
         each.owner: combine_across_orders([[known[each.owner]], [each]])[0]
         for each in (other.effects if other.succeeds else ())

@@ -28,7 +28,8 @@ def at_raised_maximum(result: ChangeResult, run: SimulatedScript) -> str:
     if not wanted or result.assessment.issues:
         return ""
     limit = f"the new {inflect(len(wanted), 'maximum', 'maximums')}"
-    unknown, now = f"Whether the pods fit at {limit} is not checked.", run.world.store.workloads
+    unknown = f"Whether the pods fit at {limit} is not checked."
+    now = run.world.store.workloads
     if sum(item.replicas - now[owner].replicas for owner, item in wanted.items()) > _MAX_PODS:
         return unknown
     steps = *run.scenario.later, Apply(tuple(wanted.values())), SettleNewPods()
@@ -49,9 +50,11 @@ def at_raised_maximum(result: ChangeResult, run: SimulatedScript) -> str:
 
 
 def _at_maximum(result: ChangeResult) -> Iterator[Scalable]:
-    kind, world = HorizontalPodAutoscaler, result.world
+    kind = HorizontalPodAutoscaler
+    world = result.world
     for key in (key_of(write.new) for write in result.writes if isinstance(write.new, kind)):
-        old, new = result.before.get(kind, key), world.snapshot.get(kind, key)
+        old = result.before.get(kind, key)
+        new = world.snapshot.get(kind, key)
         if old and new and old.maximum < new.maximum:
             target = new.spec.scale_target_ref
             item = world.store.workloads.get(Owner(scaled_kind(target), new.namespace, target.name))

@@ -257,7 +257,8 @@ class ChangeResult(Record, dict=True):
 
     @cached_property
     def assessment(self) -> Assessment:
-        first, last = self.world.initial.store.workloads, self.world.store.workloads
+        first = self.world.initial.store.workloads
+        last = self.world.store.workloads
         rolled_out = [(first.get(o), last[o]) for o in rollouts_in(self.worst) if o in last]
         found = Assessment.of_issues(self.issues)
         if not (self.writes or rolled_out):

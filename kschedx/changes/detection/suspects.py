@@ -110,7 +110,8 @@ def of_obstacle(obstacle: StartObstacle) -> tuple[SuspectField, ...]:
     """Return the field that keeps a pod from starting."""
     if wanted := obstacle.requirement:
         word = wanted.kind[0].lower() + wanted.kind[1:]
-        named, last = Where(("name",), wanted.name), "key" if wanted.key else "name"
+        named = Where(("name",), wanted.name)
+        last = "key" if wanted.key else "name"
         of_key = (Where(("key",), wanted.key),) if wanted.key else ()
         in_volume = "secretName" if word == "secret" else "name"
         return (

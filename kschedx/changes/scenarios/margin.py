@@ -27,7 +27,8 @@ _MAX_PLACED: Final = 5
 
 def room_rows(world: World, live: LivePod) -> Iterator[Row]:
     """Yield how many more pods like this one would get a node at the end, without preemption."""
-    scheduler, cluster = world.scheduler, world.cluster
+    scheduler = world.scheduler
+    cluster = world.cluster
     if Ability.FILTER_NODE not in scheduler.abilities or not scheduler.serves(live.view):
         return
     if is_one_per_node(live.pod):
@@ -67,7 +68,8 @@ def _count(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> tuple[in
     affinity = pod.pod.spec.affinity
     if pod.has_required_anti_affinity or any(spreads) or (affinity and affinity.pod_affinity):
         return _place(pod, cluster, scheduler)
-    rules, count = scheduler.rules_if_tried(pod, cluster), 0
+    rules = scheduler.rules_if_tried(pod, cluster)
+    count = 0
     nodes = cluster.nodes_with_free(pod.requests)
     for node in filter(rules.fits, nodes) if rules else ():
         count += 1 if pod.host_ports else _copies_on(node, pod)

@@ -22,7 +22,8 @@ _MAX_REASON_WORDS: Final = 18
 
 def evidence_of(world: World, live: LivePod) -> Evidence:
     """Replay the scheduler for a pod that is Pending at the end of a simulation."""
-    cluster, workloads = cluster_now(world), dict(world.store.workloads)
+    cluster = cluster_now(world)
+    workloads = dict(world.store.workloads)
     if live.owner in workloads and world.initial.has(live):
         del workloads[live.owner]  # the pod was not made from a template that the simulation wrote
     # Diagnoses look up the workloads, including the ReplicaSets that the simulation has created.

@@ -49,7 +49,8 @@ def why_not_removed(world: World, live: LivePod) -> str:
 
 def state_on_node(live: LivePod, world: World) -> str:
     """Return the end of a sentence on a pod that has a node, but is not Ready."""
-    status, on_node = live.pod.status, f"is on {live.node}"
+    status = live.pod.status
+    on_node = f"is on {live.node}"
     if world.is_dead(live.node):
         return f"is not Ready, and {world.initial.why_dead(live.node)}"
     fault = fault_of(live.pod, world.initial.cluster)

@@ -63,10 +63,8 @@ def _clauses(assumptions: Sequence[Assumption]) -> Iterator[str]:
     changed = [each for each in assumptions if each.fields]
     if not changed:
         return
-    names, verb = (
-        join_few_names([str(e.object) for e in changed]),
-        inflect(len(changed), "works", "work"),
-    )
+    names = join_few_names([str(e.object) for e in changed])
+    verb = inflect(len(changed), "works", "work")
     if all(each.has_pods for each in changed):
         subject = "it" if len(images) == len(changed) == 1 and changed[0].images else names
         fields = list(dict.fromkeys(field for each in changed for field in each.fields))

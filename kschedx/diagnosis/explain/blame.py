@@ -97,7 +97,8 @@ def without_selector(key: str) -> Repair:
 
 def with_previous_revision(evidence: Evidence) -> Repair | None:
     """Return the repair that undoes the last change of the pod's workload; None without one."""
-    owner, snapshot = evidence.template_owner, evidence.snapshot
+    owner = evidence.template_owner
+    snapshot = evidence.snapshot
     if not isinstance(owner, Workload) or not (revisions := revisions_of(owner, snapshot)):
         return None
     # A template that is not applied yet has no revision of its own.

@@ -105,7 +105,8 @@ class BrokenActors(Actors):
         return None
 
     def doubt(self, owner: Owner) -> str:
-        snapshot, kind = self._snapshot, WORKLOADS_BY_NAME.get(owner.kind)
+        snapshot = self._snapshot
+        kind = WORKLOADS_BY_NAME.get(owner.kind)
         item = snapshot.get(kind, f"{owner.namespace}/{owner.name}") if kind else None
         if item is None:
             return ""
@@ -120,7 +121,8 @@ class BrokenActors(Actors):
 
     def _added_to(self, pod: Pod) -> Iterator[str]:
         """Yield what a webhook or the like has added to a pod, and no simulated pod would get."""
-        cluster, owners = self._cluster, controller_chain(pod, self._snapshot)
+        cluster = self._cluster
+        owners = controller_chain(pod, self._snapshot)
         if not owners or not owners[0].template.spec.containers:
             return
         # After a rollback, a StatefulSet keeps its stuck pod, and reports no rollout.
@@ -166,7 +168,8 @@ class BrokenActors(Actors):
     @cached_property
     def _waiting(self) -> list[Evidence]:
         """The evidence about one Pending pod of each workload."""
-        cluster, families = self._cluster, dict[object, list[PodView]]()
+        cluster = self._cluster
+        families = dict[object, list[PodView]]()
         for view in sorted(cluster.waiting.values(), key=_age):
             if self._plane.scheduler.serves(view):
                 families.setdefault(self._family(view.pod), []).append(view)

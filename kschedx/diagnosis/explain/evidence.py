@@ -158,7 +158,8 @@ class Evidence(Record, dict=True):
         """The broad category of the pod's problem, such as "the nodes are too small"."""
         if not self.replayed:
             return Situation.NOT_CHECKED
-        attempt, cluster = self.attempt, self.cluster
+        attempt = self.attempt
+        cluster = self.cluster
         found = classify_attempt(attempt, cluster, self.placement, self.nomination)
         return found or classify_unschedulable(attempt, cluster, self.preemption, self.what_if)
 
@@ -180,7 +181,8 @@ class Evidence(Record, dict=True):
     @cached_property
     def _scope(self) -> tuple[str, bool]:
         """The `node_scope_text`, and whether it names the value of a label."""
-        funnel, target_pools = self.funnel, self.target_pools
+        funnel = self.funnel
+        target_pools = self.target_pools
         nodes = {*funnel.remaining_nodes, *funnel.unavailable}
         pools = target_pools.describe_nodes(nodes)
         named = target_pools.all_pools.containing(nodes) if pools else []

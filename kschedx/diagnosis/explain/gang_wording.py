@@ -54,7 +54,8 @@ def no_node_wording(pod: str, evidence: Evidence) -> GangReason:
 
     Its outlook is never STAYS, because no autoscaler is simulated for a gang.
     """
-    groups, by_node = evidence.funnel.groups, evidence.causes.by_node
+    groups = evidence.funnel.groups
+    by_node = evidence.causes.by_node
     short = evidence.funnel.causes(InsufficientResource, evidence.funnel.left)
     if not short or groups[-1].stage is not FunnelStage.CAPACITY:
         *others, last = groups
@@ -71,8 +72,10 @@ def no_node_wording(pod: str, evidence: Evidence) -> GangReason:
         return too_small, len(by_node[node]), short[node].short_by() / max(1, short[node].requested)
 
     node = min(short, key=distance)
-    cause, others = short[node], [group for group in groups if node not in group.causes]
-    unit, usable = evidence.unit(cause.resource), " that it may use" if others else ""
+    cause = short[node]
+    others = [group for group in groups if node not in group.causes]
+    unit = evidence.unit(cause.resource)
+    usable = " that it may use" if others else ""
     free = unit.amount(max(0, cause.allocatable - cause.used))
     rows = (
         Row(Label.NEEDS, f"{unit.amount(cause.requested, needed=True)} for {pod}"),

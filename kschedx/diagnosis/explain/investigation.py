@@ -161,7 +161,8 @@ class Investigation(TracedDiagnosis):
         """The one or two facts of the headline: the cause, and a lead or the second cause."""
         second = short_clause(self.second.evidence) if self.second else ""
         second = self.diagnosis.autoscaler_clause(self.evidence) or second
-        is_declared, differ = self._is_lead_declared, len(self.evidence.left) > 1
+        is_declared = self._is_lead_declared
+        differ = len(self.evidence.left) > 1
         return headline(
             self.cause, self.decisive_lead, second, is_declared=is_declared, nodes_differ=differ
         )
@@ -169,7 +170,8 @@ class Investigation(TracedDiagnosis):
     @property
     def reason(self) -> str:
         """The cause as a clause for the headline."""
-        found, after = self._preemptions, ""
+        found = self._preemptions
+        after = ""
         if found and self.evidence.left and found.are_of_predecessor:
             after = f"after {found.preemptor_workloads or 'another pod'} preempted {found.victims}"
         elif self.evidence.situation is Situation.ROLLOUT_DEADLOCK:
@@ -178,7 +180,8 @@ class Investigation(TracedDiagnosis):
 
     def _after_devices_were_taken(self) -> str:
         """Return words such as "after pod notebook took 1 GPU", if that is the proved culprit."""
-        evidence, shortage = self.evidence, self.evidence.shortage
+        evidence = self.evidence
+        shortage = self.evidence.shortage
         if shortage is None or not is_extended(shortage.resource) or self.displacement:
             return ""
         single = self.culprit.single if self.culprit else None
@@ -196,7 +199,8 @@ class Investigation(TracedDiagnosis):
     @property
     def shared_reason(self) -> str:
         """The cause as it is worded in the list of all Pending pods."""
-        shared, first = self.diagnosis.shared_reason(self.evidence), self.clauses[0]
+        shared = self.diagnosis.shared_reason(self.evidence)
+        first = self.clauses[0]
         if first is not self.cause:
             return self.reason
         others = (
@@ -215,7 +219,8 @@ class Investigation(TracedDiagnosis):
     @cached_property
     def rows(self) -> tuple[Row, ...]:
         """The rows of the diagnosis, those that it leaves to `common_rows`, and the leads'."""
-        evidence, cause = self.evidence, self.cause
+        evidence = self.evidence
+        cause = self.cause
         rows = list(self.diagnosis.rows(evidence))
         rows += victim_rows(evidence)
         labels = {row.label for row in rows} - {Label.REPORTED, Label.UNSURE}
@@ -405,7 +410,8 @@ def headline(
     if lead is None or (is_declared and lead.code == "actor-unknown"):  # the cause says as much
         second = Statement(second_cause, is_replayed=True)
         return (cause, second) if second_cause else (cause,)
-    deepest, root = lead.deepest, lead.chain[-1]
+    deepest = lead.deepest
+    root = lead.chain[-1]
     if root is not deepest:  # the root is a whole diagnosis, which leaves little room
         fault = Statement(f"{deepest.message} because {root.message}", root.source)
         return Statement(lead.wanted), fault

@@ -66,7 +66,8 @@ class MeantLabel(Record):
         if self.key in selector:
             value = selector.pop(self.key)
             selector[self.new_key] = value if self.new_value is None else self.new_value
-        affinity, nodes = pod.spec.affinity, pod.spec.node_affinity
+        affinity = pod.spec.affinity
+        nodes = pod.spec.node_affinity
         if affinity is not None and nodes is not None and nodes.required is not None:
             terms = tuple(
                 replace(term, match_expressions=tuple(map(self._correct, term.match_expressions)))

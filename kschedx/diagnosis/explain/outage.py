@@ -10,7 +10,8 @@ from kschedx.model.cluster.references import ObjectName
 
 def down_workload(evidence: Evidence) -> ObjectName | None:
     """Return the workload if it should serve, has run before, and has no Ready pod."""
-    snapshot, subject = evidence.snapshot, evidence.subject
+    snapshot = evidence.snapshot
+    subject = evidence.subject
     item = subject.item if subject else evidence.template_owner
     if not isinstance(item, Rollable) or item.runs_to_completion or not item.desired_pods:
         return None

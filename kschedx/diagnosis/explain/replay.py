@@ -58,7 +58,8 @@ def replay_pod(  # noqa: PLR0913 - two are options
     `with_nodes` keeps the results of all nodes. `with_drift` checks whether a pod that has a node
     still fits it.
     """
-    view, abilities = cluster.view(pod), scheduler.abilities
+    view = cluster.view(pod)
+    abilities = scheduler.abilities
     if pod.terminal or pod.spec.node_name:
         untried = Attempt(view, scheduler.name, node_count=len(cluster.nodes))
         placement = _placement(view, cluster, scheduler if with_drift else None)
@@ -123,7 +124,8 @@ def _with_further_causes(
 
 def _as_schedulable(pod: Pod, scheduler: Scheduler) -> Pod:
     """Return the pod without gates, and with a schedulerName that selects this scheduler."""
-    name, served = pod.spec.scheduler_name, scheduler.scheduler_names
+    name = pod.spec.scheduler_name
+    served = scheduler.scheduler_names
     return pod.with_spec(scheduling_gates=(), scheduler_name=name if name in served else served[0])
 
 
@@ -141,7 +143,9 @@ def _attachments(snapshot: Snapshot) -> Mapping[str, Attached]:
 
 def _placement(view: PodView, cluster: ClusterView, scheduler: Scheduler | None) -> Placement:
     """Describe a pod that has a node. With a scheduler, also check whether it still fits there."""
-    pod, name, snapshot = view.pod, view.pod.spec.node_name, cluster.snapshot
+    pod = view.pod
+    name = view.pod.spec.node_name
+    snapshot = cluster.snapshot
     placement = Placement(name, name in cluster.nodes, waits=kubelet_waits(pod))
     if pod.pending and not pod.terminating:
         volumes = tuple(attached_elsewhere(pod, snapshot, _attachments(snapshot)))
@@ -179,7 +183,8 @@ def nomination_of(view: PodView, cluster: ClusterView, scheduler: Scheduler) -> 
     """Return the pod's nominated node, and whether it fits there once the victims are gone."""
     if not (name := view.pod.status.nominated_node_name):
         return None
-    victims, taken_at = terminating_victims(view, cluster), cluster.snapshot.taken_at
+    victims = terminating_victims(view, cluster)
+    taken_at = cluster.snapshot.taken_at
     leaving = tuple(TerminatingPod.of(victim.pod, taken_at) for victim in victims)
     nomination = Nomination(name, name in cluster.nodes, leaving)
     can_check = victims and Ability.FILTER_NODE in scheduler.abilities

@@ -48,7 +48,8 @@ class Repair(Record):
 
     def _cluster(self, evidence: Evidence) -> ClusterView:
         """Return the cluster with the repair, which reaches the pod's waiting siblings too."""
-        cluster, owner = evidence.cluster, evidence.pod.metadata.controller
+        cluster = evidence.cluster
+        owner = evidence.pod.metadata.controller
         cluster = cluster.with_objects(self.nodes) if self.nodes else cluster
         for view in evidence.cluster.waiting.values() if owner is not None else ():
             if view.pod.metadata.controller == owner and view.namespace == evidence.pod.namespace:
@@ -63,10 +64,12 @@ def repair_by(correct: Callable[[Pod], Pod]) -> Repair:
 
 def repair_of_nodes(evidence: Evidence) -> Repair | None:
     """Return the repair if the pod's nodes are all tainted or unavailable, and have more causes."""
-    stages, nodes = {group.stage for group in evidence.left}, evidence.funnel.remaining_nodes
+    stages = {group.stage for group in evidence.left}
+    nodes = evidence.funnel.remaining_nodes
     if stages not in ({FunnelStage.TAINTS}, {FunnelStage.STATE}):
         return None
-    by_node, stage = evidence.causes.by_node, min(stages)
+    by_node = evidence.causes.by_node
+    stage = min(stages)
     if not all(any(stage_of(cause) > stage for cause in by_node[name]) for name in nodes):
         return None
     causes = [cause for name in nodes for cause in by_node[name] if stage_of(cause) is stage]
@@ -116,6 +119,7 @@ def short_clause(evidence: Evidence) -> str:
     if isinstance(first, InsufficientResource) and first.allocatable:
         unit = evidence.unit(first.resource)
         return f"it requests too {'many' if unit.is_gpu else 'much'} {unit.noun}"
-    why, count = describe_obstacle(groups, evidence), len(causes)
+    why = describe_obstacle(groups, evidence)
+    count = len(causes)
     nodes = inflect(count, next(iter(evidence.funnel.remaining_nodes), ""), "the nodes")
     return f"{nodes} also {why}" if why else ""

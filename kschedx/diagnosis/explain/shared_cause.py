@@ -141,7 +141,8 @@ def _shown_by_text(evidence: Evidence, _: Any) -> Hashable:
     """Return what is known of a pod that was not replayed."""
     from kschedx.diagnosis.explain.diagnoses.scheduler.not_replayed import shown_state
 
-    pod, shown = evidence.pod, shown_state(evidence)
+    pod = evidence.pod
+    shown = shown_state(evidence)
     if shown and (origin := shown.origin):
         about = pod.status.nominated_node_name if origin.kind == Pod.kind_name else origin.name
         return origin.field, about
@@ -217,7 +218,8 @@ def shared_cause(
 
     With `only_lead`, the headline has the lead instead of the diagnosis's reason.
     """
-    code, leads = diagnosis.code, tuple(_of_lead(e, evidence) for e in (lead.chain if lead else ()))
+    code = diagnosis.code
+    leads = tuple(_of_lead(e, evidence) for e in (lead.chain if lead else ()))
     if only_lead:
         return code, leads
     names = _SHARED_FACTS[code].split() if code in _SHARED_FACTS else diagnosis.__struct_fields__

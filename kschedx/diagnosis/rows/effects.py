@@ -180,7 +180,8 @@ def _few(effects: Sequence[Effect]) -> str:
 
 def ends_with(effect: Effect) -> str:
     """Return a clause such as "Deployment shop/web ends with 2 of 3 pods Ready"."""
-    name, after = effect_workload_name(effect), effect.after
+    name = effect_workload_name(effect)
+    after = effect.after
     if effect.workload.kind == BARE_POD:
         fate = "has no controller and does not" if effect.is_surely_short else "may not"
         return f"{name} {fate} come back"

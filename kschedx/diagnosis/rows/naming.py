@@ -28,7 +28,8 @@ class Naming(Record):
 
     def pods(self, keys: Iterable[str]) -> str:
         """List pods in words. Anonymous ones are counted, as in "2 pods of Deployment web"."""
-        named, counts = [], Counter[str]()
+        named = []
+        counts = Counter[str]()
         for key in keys:
             pod = self.cluster.snapshot.get(Pod, key)
             if pod is not None and workload_kind(pod.metadata.controller).has_anonymous_pods:

@@ -18,7 +18,9 @@ def both_or_all(count: int) -> str:
 
 def scheduled_pods(outcome: Outcome) -> str:
     """Return how many of the waiting pods get a node, as in "all 5 waiting pods are scheduled"."""
-    fewest, most, waiting = outcome.placed, outcome.best.placed, outcome.waiting
+    fewest = outcome.placed
+    most = outcome.best.placed
+    waiting = outcome.waiting
     if waiting <= 1:
         return "the pod is scheduled" if fewest else "the pod may be scheduled"
     if fewest == waiting:
@@ -82,7 +84,8 @@ class Dip(Record):
     @classmethod
     def of(cls, outcome: Outcome, naming: Naming, baseline: Outcome | None = None) -> Self | None:
         """Return the drop in an outcome, unless it also happens in the `baseline`."""
-        before, lowest = outcome.ready_before, outcome.lowest_ready
+        before = outcome.ready_before
+        lowest = outcome.lowest_ready
         if outcome.drain or lowest >= min(
             before, outcome.wanted, baseline.lowest_ready if baseline else before
         ):

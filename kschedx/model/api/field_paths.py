@@ -48,7 +48,8 @@ def with_field(document: Any, path: Path, value: Any) -> Any:
     """Return a copy with one field set. None removes it, and the parents that it leaves empty."""
     if not path:
         return value
-    step, key = path[0], _key_in(document, path[0])
+    step = path[0]
+    key = _key_in(document, path[0])
     if key is None and (value is None or (is_item(step) and path[1:])):
         return document
     part = with_field(None if key is None else document[key], path[1:], value)

@@ -101,7 +101,8 @@ def patched(document: Any, patch: Iterable[Operation]) -> Any:
     document = copy.deepcopy(document)
     try:
         for operation in patch:
-            kind, value = operation["op"], copy.deepcopy(operation.get("value"))
+            kind = operation["op"]
+            value = copy.deepcopy(operation.get("value"))
             if kind in ("move", "remove", "replace"):
                 parent, key = _locate(document, operation.get("from", operation["path"]))
                 removed = parent.pop(key)

@@ -34,7 +34,8 @@ def _amounts(*parts: str | float) -> dict[str, str | int | float]:
 
     Equal maps share one object, because large clusters repeat them often.
     """
-    names, quantities = parts[: len(parts) // 2], parts[len(parts) // 2 :]
+    names = parts[: len(parts) // 2]
+    quantities = parts[len(parts) // 2 :]
     if not all(map(is_quantity, quantities)):
         raise ValueError("not a quantity")
     return dict(zip(map(str, names), quantities, strict=True))

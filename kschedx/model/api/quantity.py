@@ -115,7 +115,8 @@ def _truncate_digits(integer: str, fraction: str, exponent: int) -> tuple[str, s
         integer = digits[:point] + "0" * min(point - len(digits), _MAX_DIGITS)
         fraction = digits[point:]
     else:
-        integer, fraction = "", "0" * min(-point, _MAX_DIGITS) + digits
+        integer = ""
+        fraction = "0" * min(-point, _MAX_DIGITS) + digits
     if not digits:
         return "0", ""
     if len(integer) > _MAX_DIGITS:

@@ -382,7 +382,8 @@ def _selector_usage_error(text: str, why: str) -> UsageError:
 
 def show_requirement(requirement: LabelSelectorRequirement) -> str:
     """Format a requirement as text, such as "disk in (ssd)", "gen > 3" or "pool exists"."""
-    key, operator = requirement.key, requirement.operator
+    key = requirement.key
+    operator = requirement.operator
     values = ", ".join(value or '""' for value in requirement.values)
     words = {
         IN: f"{key} in ({values})",

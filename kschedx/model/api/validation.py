@@ -106,7 +106,8 @@ class InvalidField(Record):
         private = _private_part(path)
         values = f" from {shown(old)} to {shown(new)}"
         if private or not (_is_plain(old) and _is_plain(new)):
-            path, values = private or path, ""
+            path = private or path
+            values = ""
         return cls(".".join(path[:2]), IMMUTABLE + values, remedy, path, needs_recreation=True)
 
 

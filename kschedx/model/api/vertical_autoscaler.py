@@ -60,7 +60,8 @@ class ContainerPolicy(Struct, frozen=True):
 
     def bounds(self, resource: str) -> tuple[int, int]:
         """Return `minAllowed` and `maxAllowed` in whole units. One that is not set is 0."""
-        least, most = self.min_allowed.get(resource, 0), self.max_allowed.get(resource, 0)
+        least = self.min_allowed.get(resource, 0)
+        most = self.max_allowed.get(resource, 0)
         return scheduler_amount(resource, least), scheduler_amount(resource, most)
 
     def capped(self, resource: str, wanted: int) -> int:

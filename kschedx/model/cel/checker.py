@@ -128,7 +128,8 @@ class Checker:
     ) -> Type:
         operand = self.bindings.resolve(operand)
         if operand.name == _OPTIONAL:
-            optional, operand = True, operand.parameters[0]
+            optional = True
+            operand = operand.parameters[0]
         if operand.name == "map":
             kind = operand.parameters[1]
         elif operand == DEVICE:
@@ -152,7 +153,8 @@ class Checker:
             name = literal.value if isinstance(literal, Literal) else ""
             return self.check_selection(node, self.visit(operand, names), str(name), optional=True)
         args = tuple(self.visit(arg, names) for arg in node.args)
-        function, target = node.function, node.target
+        function = node.function
+        target = node.target
         if target is not None:
             qualified = f"{_qualified_name(target)}.{function}"
             if qualified in FUNCTIONS:
@@ -177,7 +179,8 @@ class Checker:
     def resolve_overloads(
         self, node: Call, function: str, args: tuple[Type, ...], *, method: bool
     ) -> Type:
-        result, fitting = None, []
+        result = None
+        fitting = []
         for overload in FUNCTIONS[function]:
             if overload.method is not method or len(overload.args) != len(args):
                 continue

@@ -244,7 +244,8 @@ class Planner:
 
     def choice(self, node: Call) -> Run:
         test = self.plan(node.args[0])
-        yes, no = self.resolve(node.args[1]), self.resolve(node.args[2])
+        yes = self.resolve(node.args[1])
+        no = self.resolve(node.args[2])
 
         def choose(scope: Scope) -> object:
             value = test(scope)
@@ -279,7 +280,8 @@ class Planner:
         def make(scope: Scope) -> object:
             result: dict[object, object] = {}
             for key, each, optional in entries:
-                name, value = key(scope), each(scope)
+                name = key(scope)
+                value = each(scope)
                 if isinstance(name, list | dict):
                     raise EvaluationError(f"unsupported key type: {type_name(name)}")
                 if not optional:
@@ -473,7 +475,8 @@ def _alternative(first: Run, other: Run, *, unwrap: bool) -> Run:
 
 def _plan_append(total: Run, more: Run) -> Run:
     def grow(scope: Scope) -> object:
-        items, new = total(scope), more(scope)
+        items = total(scope)
+        new = more(scope)
         scope.meter.add(1)
         if not isinstance(items, list) or not isinstance(new, list):
             raise EvaluationError(NO_OVERLOAD)

@@ -31,7 +31,8 @@ def expand_macro(call: Call) -> Expr:
 
     Raises SourceError if the macro is used incorrectly.
     """
-    target, args = call.target, call.args
+    target = call.target
+    args = call.args
     if target is None:
         return _has(call) if (call.function, len(args)) == ("has", 1) else call
     if call.function == "bind" and isinstance(target, Name) and target.name == "cel":
@@ -172,7 +173,8 @@ def _sort_by(call: Call, target: Expr) -> Expr:
 
 
 def _opt_map(call: Call, target: Expr) -> Expr:
-    place, flat = call.place, call.function == "optFlatMap"
+    place = call.place
+    flat = call.function == "optFlatMap"
     name = _name(call.args[0], f"{call.function}() variable name must be a simple identifier")
     value = _expand_bind(place, name, Call(place, "value", target, ()), call.args[1])
     found = value if flat else Call(place, "optional.of", None, (value,))

@@ -97,7 +97,8 @@ def parse(text: str, mistakes: list[SourceError]) -> Expr | None:
 def _tokens(text: str, mistakes: list[SourceError]) -> list[_Token]:
     tokens = []
     for match in _TOKEN.finditer(text):
-        kind, start = match.lastgroup or "", match.start()
+        kind = match.lastgroup or ""
+        start = match.start()
         if kind == "unknown":
             problem = f"Syntax error: token recognition error at: '{match[0]}'"
             mistakes.append(SourceError(start, problem))
@@ -127,7 +128,8 @@ class _Parser:
 
     def expect(self, operator: str) -> None:
         if self.take(operator) is None:
-            token, following = self.token, self.tokens[self.next + 1 :][:1]
+            token = self.token
+            following = self.tokens[self.next + 1 :][:1]
             if following and following[0].text == operator:
                 raise self.mismatch(f"'{operator}'", "extraneous")
             problem = f"Syntax error: missing '{operator}' at '{token.text}'"
@@ -165,7 +167,8 @@ class _Parser:
 
     def logic(self, function: str) -> Expr:
         first = self.next
-        terms, operators = [], []
+        terms = []
+        operators = []
         while True:
             terms.append(self.logic(tree.AND) if function == tree.OR else self.binary(0))
             operator = self.take(function.strip("_"))
@@ -181,7 +184,8 @@ class _Parser:
     def binary(self, level: int) -> Expr:
         if level == len(_LEVELS):
             return self.unary()
-        first, left = self.next, self.binary(level + 1)
+        first = self.next
+        left = self.binary(level + 1)
         while operator := self.take(*_LEVELS[level]):
             right = self.binary(level + 1)
             function = "@in" if operator.text == "in" else f"_{operator.text}_"
@@ -205,7 +209,8 @@ class _Parser:
         return Call(self.place(first, operator.start), function, None, (node,))
 
     def member(self) -> Expr:
-        first, node = self.next, self.primary()
+        first = self.next
+        node = self.primary()
         while operator := self.take(".", "["):
             optional = self.take("?") is not None
             if operator.text == "[":
@@ -243,7 +248,8 @@ class _Parser:
         return tuple(args)
 
     def primary(self) -> Expr:
-        first, token = self.next, self.token
+        first = self.next
+        token = self.token
         self.next += 1
         if token.kind == "name":
             return self.parse_name(first, token)

@@ -123,7 +123,8 @@ def _expanded_size(tokens: Iterable[re.Match[str]]) -> int:
 
     Raises NotEvaluatedError if groups are nested too deeply.
     """
-    size, last_start = 0, 0
+    size = 0
+    last_start = 0
     group_starts: list[int] = []
     for token in tokens:
         if token.lastgroup == "count":
@@ -205,8 +206,11 @@ def _matches(pattern: str, text: str) -> Iterator[str]:
 
     An empty match directly after another match is skipped, as in Go.
     """
-    program, data = compile_pattern(pattern), _utf8(text)
-    position, last_end, steps = 0, -1, 0
+    program = compile_pattern(pattern)
+    data = _utf8(text)
+    position = 0
+    last_end = -1
+    steps = 0
     while position <= len(data):
         steps += program.programsize * (len(data) - position)
         if steps > _MAX_STEPS:
@@ -219,7 +223,8 @@ def _matches(pattern: str, text: str) -> Iterator[str]:
         inside_character = b"\x80" <= data[begin : begin + 1] < b"\xc0"
         if not inside_character and end != last_end:
             yield data[begin:end].decode()
-        position, last_end = max(end, begin + 1), end
+        position = max(end, begin + 1)
+        last_end = end
 
 
 @lru_cache(maxsize=16384)

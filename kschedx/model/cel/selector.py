@@ -178,7 +178,8 @@ def _format_errors(expression: str, mistakes: list[SourceError]) -> str:
     lines = []
     for mistake in sorted(mistakes, key=lambda each: each.at):
         before = expression[: mistake.at]
-        number, column = before.count("\n") + 1, len(before) - (before.rfind("\n") + 1)
+        number = before.count("\n") + 1
+        column = len(before) - (before.rfind("\n") + 1)
         line = expression.split("\n")[number - 1].replace("\t", " ")
         dots = "".join("." if character.isascii() else "\uff0e" for character in line[:column])
         mark = "^" if line[column : column + 1].isascii() else "\uff3e"

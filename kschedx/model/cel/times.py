@@ -61,9 +61,11 @@ def calculate(function: str, a: Duration | Timestamp, b: Duration | Timestamp) -
     """Add or subtract durations and timestamps. Raises EvaluationError."""
     moments = isinstance(a, Timestamp), isinstance(b, Timestamp)
     if function == "_+_" and moments != (True, True):
-        total, moment = int(a) + int(b), any(moments)
+        total = int(a) + int(b)
+        moment = any(moments)
     elif function == "_-_" and moments != (False, True):
-        total, moment = int(a) - int(b), moments == (True, False)
+        total = int(a) - int(b)
+        moment = moments == (True, False)
     else:
         raise EvaluationError(NO_OVERLOAD)
     if moment:

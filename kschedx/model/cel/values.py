@@ -127,7 +127,8 @@ class Quantity(Record):
         if match is None or not text:
             raise EvaluationError(_QUANTITY_SHAPE)
         sign, integer, fraction, letters, exponent = match.groups()
-        integer, fraction = integer.lstrip("0") or "0", fraction or ""
+        integer = integer.lstrip("0") or "0"
+        fraction = fraction or ""
         suffix = letters + exponent
         power = _DECIMAL_E.get(suffix)
         if power is None and suffix not in _BINARY:
@@ -201,7 +202,8 @@ class Semver(Record):
             raise EvaluationError("No Major.Minor.Patch elements found")
         patch, plus, build = parts[2].partition("+")
         patch, dash, pre = patch.partition("-")
-        major, minor = _version_number("major", parts[0]), _version_number("minor", parts[1])
+        major = _version_number("major", parts[0])
+        minor = _version_number("minor", parts[1])
         numbers = (major, minor, _version_number("patch", patch))
         words = tuple(map(_pre_release, pre.split("."))) if dash else ()
         for word in build.split(".") if plus else ():

@@ -295,7 +295,8 @@ def _reports_resources(pod: Pod, accounting: Accounting) -> bool:
 
 def _differs(report: ContainerStatus, containers: Iterable[Container]) -> bool:
     """Return whether the kubelet reports requests that differ from the container's spec."""
-    actuated, allocated = report.resources, report.allocated_resources
+    actuated = report.resources
+    allocated = report.allocated_resources
     if actuated is None and not allocated:
         return False
     for container in containers:

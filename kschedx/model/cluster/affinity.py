@@ -110,7 +110,8 @@ def _selector_shape(selector: LabelSelector | None) -> object:
 
 @lru_cache(maxsize=16384)
 def _parse_terms(shape: _AffinityShape) -> AffinityTerms:
-    together, apart = shape.affinity.pod_affinity, shape.affinity.pod_anti_affinity
+    together = shape.affinity.pod_affinity
+    apart = shape.affinity.pod_anti_affinity
     errors: list[tuple[str, SelectorError]] = []
 
     def parse_term(

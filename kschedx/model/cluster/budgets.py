@@ -56,7 +56,8 @@ class BudgetIndex:
         return found
 
     def of(self, pod: Pod) -> list[str]:
-        namespace, labels = pod.metadata.namespace, pod.metadata.labels
+        namespace = pod.metadata.namespace
+        labels = pod.metadata.labels
         if (selectors := self._selectors[namespace]) is None:
             return []
         shape = namespace, *labels, *labels.values()  # that of its siblings, too

@@ -245,7 +245,8 @@ class MatchFinder:
         not be terminating or reserved for another claim. These checks also apply to a volume that
         is reserved for this claim.
         """
-        want, have = claim.spec, volume.spec
+        want = claim.spec
+        have = volume.spec
         return (
             (have.claim_ref is None or _bound_to(volume, claim))
             and storage_nano(have.capacity) >= storage_nano(want.resources.requests)

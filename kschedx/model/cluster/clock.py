@@ -33,7 +33,9 @@ def format_duration(seconds: Seconds) -> str:
     whole = round(float(seconds))
     if whole < 60:
         return f"{whole}s"
-    hours, minutes, rest = whole // 3600, whole // 60 % 60, whole % 60
+    hours = whole // 3600
+    minutes = whole // 60 % 60
+    rest = whole % 60
     if hours >= _MAX_HOURS:
         return f"{hours // 24} days"
     if hours:
@@ -185,7 +187,8 @@ def start_seconds(timestamp: str | None) -> float:
 
 def seconds_between(earlier: str | None, later: str | None) -> float:
     """Return the seconds from one timestamp to another. It is NaN if one of them is unknown."""
-    start, end = start_seconds(earlier or None), start_seconds(later or None)
+    start = start_seconds(earlier or None)
+    end = start_seconds(later or None)
     return math.nan if math.inf in (start, end) else end - start
 
 

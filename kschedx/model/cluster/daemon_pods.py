@@ -120,7 +120,8 @@ def nearest_node(item: Workload, cluster: ClusterView) -> tuple[str, str] | None
 
     With it comes the first key of the nodeSelector that it does not match, or "".
     """
-    nodes, wanted = cluster.nodes.values(), item.template.spec.node_selector.items()
+    nodes = cluster.nodes.values()
+    wanted = item.template.spec.node_selector.items()
     if not nodes or any(map(DaemonNodes.of(item).include, nodes)):
         return None
 
@@ -141,7 +142,8 @@ def misspelled_selector(item: Object, cluster: ClusterView) -> str:
         return ""
     if (found := nearest_node(item, cluster)) is None:
         return ""
-    node, key = cluster.nodes[found[0]], found[1]
+    node = cluster.nodes[found[0]]
+    key = found[1]
     has = node.labels.get(key)
     is_meant = has and likely_intended_name(item.template.spec.node_selector[key], [has])
     why = why_excluded(item, node) if is_meant else None
@@ -175,7 +177,8 @@ def first_pods(node: Node, like: NodeView, cluster: ClusterView) -> Iterator[Pod
     The static pods are copied from the existing node `like`. DaemonSet pods and static pods reach a
     node before any others, because they do not wait for it to be ready.
     """
-    view, sets = NodeView(node), cluster.snapshot.all(DaemonSet)
+    view = NodeView(node)
+    sets = cluster.snapshot.all(DaemonSet)
     admission = Admission(cluster.snapshot, Release())
     for key, item in sets.items():
         if DaemonNodes.of(item).include(view):

@@ -19,7 +19,8 @@ def forbids_disruption(pod: Pod, calendar: Calendar) -> bool:
     value = pod.metadata.annotations.get(DO_NOT_DISRUPT)
     if value is None or value == "true":
         return value is not None
-    duration, age = parse_nanoseconds(value), age_of(pod.status.start_time, calendar) or 0
+    duration = parse_nanoseconds(value)
+    age = age_of(pod.status.start_time, calendar) or 0
     return duration is not None and age * _NANOSECONDS_PER_SECOND < duration
 
 

@@ -154,7 +154,8 @@ class Reported(Record):
         if len(text) <= _MAX_QUOTE:
             return text
         clause = self._clause_in(text)
-        start, cut = clause.start() if clause else 0, len(text) + _MAX_HEAD - _MAX_QUOTE
+        start = clause.start() if clause else 0
+        cut = len(text) + _MAX_HEAD - _MAX_QUOTE
         start = start if start < cut else 0
         if cut <= start + _MAX_HEAD:
             return f"... {text[start:]}"
@@ -192,7 +193,8 @@ class Reported(Record):
 
     def occurrences(self, calendar: Calendar) -> str:
         """Return words such as "FailedMount 5 times, last 20s ago"."""
-        age, reason = self.age(calendar), self.event_reason or self.reason
+        age = self.age(calendar)
+        reason = self.event_reason or self.reason
         ago = f" {format_roughly(age)} ago" if age else ""
         if self.times == 1:
             return f"{reason}{ago}"

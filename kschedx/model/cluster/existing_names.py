@@ -134,12 +134,14 @@ def _accounts(field: NamingField) -> Iterator[str]:
 
 def _known(field: NamingField) -> Iterator[RequiredObject]:
     """Yield the objects and keys that were read, that Ready pods need, or that a change writes."""
-    cluster, namespace = field.cluster, field.namespace
+    cluster = field.cluster
+    namespace = field.namespace
     found = set(required_by_ready_pods(cluster.as_read or cluster, namespace))
     for address in (*cluster.unread_objects, *cluster.read_keys, *cluster.rewritten):
         kind, place, name = address
         document = cluster.unread_object(*address) if place == namespace else None
-        written, read = cluster.rewritten.get(address), cluster.read_keys.get(address)
+        written = cluster.rewritten.get(address)
+        read = cluster.read_keys.get(address)
         if place == namespace and (document or written or read is not None):
             keys = *keys_in(document), *(read or ()), *(written.keys if written else ())
             found.update(RequiredObject(kind, name, key) for key in ("", *keys))

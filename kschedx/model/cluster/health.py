@@ -102,7 +102,8 @@ def _of_attachment(item: VolumeAttachment) -> Fault | None:
     errors = {"attach": item.status.attach_error, "detach": item.status.detach_error}
     for verb, error in errors.items():
         if error is not None:
-            state, words = f"fails to {verb}", Reported.of("", error.message).with_words
+            state = f"fails to {verb}"
+            words = Reported.of("", error.message).with_words
             detail = f"{state} its volume on {item.spec.node_name}{words}"
             return Fault(state, detail, Origin.of(item, f"status.{verb}Error"))
     return None
@@ -148,8 +149,10 @@ def _lost_sandbox(pod: Pod, snapshot: Snapshot) -> Reported | None:
 
 
 def _of_container(pod: Pod, status: ContainerStatus, cluster: ClusterView) -> Fault | None:
-    waiting, ended = status.state.waiting, status.state.terminated or status.last_state.terminated
-    reason, source = waiting.reason if waiting else "", container_origin(pod, status)
+    waiting = status.state.waiting
+    ended = status.state.terminated or status.last_state.terminated
+    reason = waiting.reason if waiting else ""
+    source = container_origin(pod, status)
     containers = (*pod.spec.init_containers, *pod.spec.containers)
     spec = next((each for each in containers if each.name == status.name), None)
     if reason in IMAGE_ERRORS:

@@ -24,12 +24,14 @@ class KubeGang(Record):
 
 def gang_of(pod: Pod, snapshot: Snapshot) -> KubeGang | None:
     """Return the pod's gang; None if it is in no group, or in one with the policy `basic`."""
-    group, workload = pod.spec.scheduling_group, pod.spec.workload_ref
+    group = pod.spec.scheduling_group
+    workload = pod.spec.workload_ref
     policy: GroupPolicy | None = None
     condition = ""
     if group is not None:
         declared = group.pod_group_name or ""
-        name, read = f"PodGroup {declared}", snapshot.read(KubePodGroup, pod.namespace)
+        name = f"PodGroup {declared}"
+        read = snapshot.read(KubePodGroup, pod.namespace)
         if found := snapshot.get(KubePodGroup, f"{pod.namespace}/{declared}"):
             failed = (each for each in found.status.conditions if each.status == "False")
             policy = found.spec.scheduling_policy

@@ -19,7 +19,8 @@ def refused_by_kueue(before: Object, after: Object, snapshot: Snapshot) -> Itera
     frameworks = (kueue_settings(snapshot) or KueueSettings()).integrations.frameworks
     if frameworks and row.framework not in frameworks:
         return
-    why, remedy = "is immutable while Kueue manages it", RECREATE_IT
+    why = "is immutable while Kueue manages it"
+    remedy = RECREATE_IT
     if row.keeps_size and 0 != before.replicas != after.replicas != 0:
         yield InvalidField("spec.replicas", f"{why}, except to or from 0", remedy)
     for path, *templates in zip(

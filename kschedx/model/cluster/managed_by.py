@@ -80,7 +80,8 @@ def managed_by(item: Object, snapshot: Snapshot, *, only: str = "") -> ManagedBy
     options = ObjectOptions(snapshot, item, manifest=item)
     if tool is UNKNOWN or options.has(*tool.ignore, tool.create_only):
         return None
-    rule, (namespace, name) = DRIFT_RULES[tool.code], _application(item, tool)
+    rule = DRIFT_RULES[tool.code]
+    (namespace, name) = _application(item, tool)
     shown = name if namespace in ("", item.namespace) else f"{namespace}/{name}"
     source = f"{rule.noun} {shown}" if name else f"its {rule.noun}"
     place = rule.place.format(source)

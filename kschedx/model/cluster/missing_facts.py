@@ -68,7 +68,8 @@ def _new_needs(pod: Pod, source: Object, snapshot: Snapshot) -> Iterator[tuple[t
     stored = (snapshot.as_read or snapshot).get(type(source), key_of(source))
     if not isinstance(stored, PodOwner):
         return
-    old, name = stored.template.spec, pod.spec.runtime_class_name
+    old = stored.template.spec
+    name = pod.spec.runtime_class_name
     is_new = name and name != old.runtime_class_name and not snapshot.get(RuntimeClass, name)
     if is_new and not snapshot.read(RuntimeClass):
         yield RuntimeClass, f"so {name} is unknown"

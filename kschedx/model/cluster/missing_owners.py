@@ -24,7 +24,8 @@ def with_implied_replica_sets(snapshot: Snapshot) -> Snapshot:
 
 
 def _replica_set(item: Deployment, snapshot: Snapshot) -> ReplicaSet | None:
-    status, label = item.status, "pod-template-hash"
+    status = item.status
+    label = "pod-template-hash"
     pods = [pod for pod in pods_of(snapshot, item) if not (pod.terminal or pod.terminating)]
     revisions = {(pod.metadata.controller, pod.labels.get(label, "")) for pod in pods}
     is_current = status.observed_generation >= item.metadata.generation
@@ -33,7 +34,8 @@ def _replica_set(item: Deployment, snapshot: Snapshot) -> ReplicaSet | None:
     ((owner, revision),) = revisions
     if owner is None or not revision or len(pods) != status.replicas:
         return None
-    template, selector = item.template, item.selector or LabelSelector()
+    template = item.template
+    selector = item.selector or LabelSelector()
     labels = {**template.metadata.labels, label: revision}
     parent = OwnerReference(
         api_version="apps/v1",

@@ -123,10 +123,8 @@ def drivers_objects(name: str, like: str, snapshot: Snapshot) -> Iterator[CSINod
 
 def resources_of_devices(node: str, snapshot: Snapshot) -> dict[str, int]:
     """Return the most that the node's devices can provide of each resource of a DeviceClass."""
-    slices, classes = (
-        snapshot.all(RESOURCE_SLICE.if_loaded).values(),
-        snapshot.all(DEVICE_CLASS.if_loaded).values(),
-    )
+    slices = snapshot.all(RESOURCE_SLICE.if_loaded).values()
+    classes = snapshot.all(DEVICE_CLASS.if_loaded).values()
     count = sum(len(item.spec.devices) for item in slices if item.spec.node_name == node)
     names = (n for c in classes for n in (c.spec.extended_resource_name, IMPLICIT_PREFIX + c.name))
     return {name: count for name in names if name and count}

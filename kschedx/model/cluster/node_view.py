@@ -51,7 +51,8 @@ class NodeView:
 
     def has_room_for(self, pod: PodView) -> bool:
         """Return whether the node has a pod slot, and the pod's requests, to spare."""
-        has, used = self.allocatable, self.requested
+        has = self.allocatable
+        used = self.requested
         for name, need in pod.requests.items():
             if need > 0 and need > has.get(name, 0) - used.get(name, 0):
                 return False
@@ -179,7 +180,8 @@ class NodeView:
         cached totals without recomputing them.
         """
         view = NodeView(self.node, pods)
-        old, new = self.__dict__, view.__dict__
+        old = self.__dict__
+        new = view.__dict__
         for name in old.keys() & ("allocatable", "image_names"):
             new[name] = old[name]
         if "host_ports" in old or any(pod.host_ports for pod in gone):

@@ -114,7 +114,8 @@ def part_of(operated: Operated, pod: Pod, field: str = "") -> str:
     rules = POD_RULES.get((operated.group, operated.kind), PodRules())
     rules = rules.of_part.get(field, rules)
     start, part, _ = rules.labels.get(rules.part_label, "").partition("{part}")
-    start, value = start.replace("{name}", operated.name), pod.labels.get(rules.part_label, "")
+    start = start.replace("{name}", operated.name)
+    value = pod.labels.get(rules.part_label, "")
     if field and value in rules.part_names.values() and value != rules.part_names.get(field):
         return ""  # the set of another field, such as Ray's head
     return value.removeprefix(start) if part and value.startswith(start) else ""

@@ -191,7 +191,8 @@ def revision_label_of(pod: Pod) -> str:
 
 def owner_by_hash(pod: Pod) -> Owner | None:
     """Return the workload of the pod's ReplicaSet, whose name is the workload's plus a hash."""
-    owner, label = pod.metadata.controller, revision_label_of(pod)
+    owner = pod.metadata.controller
+    label = revision_label_of(pod)
     if owner is None or not workload_kind(owner).holds_one_revision or not label:
         return None
     name = owner.name.removesuffix(f"-{pod.labels[label]}")
@@ -237,7 +238,8 @@ def keys_by_controller(pods: Mapping[str, Pod]) -> Mapping[Owner | None, Sequenc
 
 def pods_by_owner(snapshot: Snapshot) -> Mapping[Owner | None, Sequence[Pod]]:
     """Group the snapshot's pods by workload. Pods without a controller have the key None."""
-    by_owner, by_label = defaultdict[Owner | None, list[Pod]](list), labelled_owners(snapshot)
+    by_owner = defaultdict[Owner | None, list[Pod]](list)
+    by_label = labelled_owners(snapshot)
     for owner, keys in keys_by_controller(snapshot.all(Pod)).items():
         pods = list(map(snapshot.all(Pod).__getitem__, keys))
         by_owner[owner] += pods
@@ -268,7 +270,8 @@ def unread_owner(item: Object, snapshot: Snapshot) -> Owner | None:
     That is `item` itself, the LeaderWorkerSet of a StatefulSet, or a Rollout whose pods come from
     the template of a Deployment without replicas.
     """
-    as_owner, labels = Owner.of(item), item.metadata.labels
+    as_owner = Owner.of(item)
+    labels = item.metadata.labels
     named = {
         Owner(k.kind_name, as_owner.namespace, labels.get(k.name_label, "")) for k in _LABELLED
     }
@@ -317,7 +320,8 @@ def top_controller_of(pod: Pod, snapshot: Snapshot) -> OwnerReference | None:
     """
     if (named := labelled_owner(pod, snapshot)) is not None:
         return OwnerReference(named.kind, named.name, named.metadata.uid, controller=True)
-    top, seen_kinds = pod.metadata.controller, set[str]()
+    top = pod.metadata.controller
+    seen_kinds = set[str]()
     while top is not None and top.kind in WORKLOADS_BY_NAME and top.kind not in seen_kinds:
         seen_kinds.add(top.kind)
         item = snapshot.get(WORKLOADS_BY_NAME[top.kind], f"{pod.namespace}/{top.name}")
@@ -379,7 +383,8 @@ def replicas_of(item: Object) -> int:
 
 def ordinal_of(pod: Pod) -> int | None:
     """Return the number at the end of a StatefulSet pod's name; None for other pods."""
-    owner, digits = pod.metadata.controller, pod.name.rpartition("-")[2]
+    owner = pod.metadata.controller
+    digits = pod.name.rpartition("-")[2]
     if not workload_kind(owner).has_ordinals or not digits.isdecimal():
         return None
     return parse_integer(digits)
@@ -390,7 +395,9 @@ def waits_for(pod: Pod, other: Pod, snapshot: Snapshot) -> bool:
 
     This can be true only if both pods belong to the same StatefulSet.
     """
-    owner, pod_ordinal, other_ordinal = owner_of(pod.metadata), ordinal_of(pod), ordinal_of(other)
+    owner = owner_of(pod.metadata)
+    pod_ordinal = ordinal_of(pod)
+    other_ordinal = ordinal_of(other)
     if (
         owner is None
         or pod_ordinal is None

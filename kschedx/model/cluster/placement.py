@@ -78,7 +78,8 @@ def tolerates(toleration: Toleration, taint: Taint, *, comparing: bool = False) 
     if toleration.operator in ("", "Equal"):
         return toleration.value == taint.value
     if comparing and toleration.operator in ("Lt", "Gt"):
-        bound, value = _number(toleration.value), _number(taint.value)
+        bound = _number(toleration.value)
+        value = _number(taint.value)
         if bound is None or value is None:
             return False
         return value < bound if toleration.operator == "Lt" else value > bound

@@ -179,7 +179,8 @@ def _other_priority(pod: Pod, admission: Admission) -> Iterator[CreationRefusal]
     """Yield a reason if a written template states what only its PriorityClass may set."""
     if START not in pod.metadata.annotations or not admission.snapshot.read(PriorityClass):
         return
-    spec, name = pod.spec, pod.spec.priority_class_name
+    spec = pod.spec
+    name = pod.spec.priority_class_name
     if name and not admission.snapshot.get(PriorityClass, name):
         return
     of_class = admission.snapshot.get(PriorityClass, name) or PriorityClass()
@@ -294,7 +295,8 @@ def _source_of_limit(
 
 
 def _default_clause(refusal: ResourceRefusal) -> str:
-    limit, request = refusal.accepted["requests"], refusal.accepted["limits"]
+    limit = refusal.accepted["requests"]
+    request = refusal.accepted["limits"]
     return (
         f"LimitRange {refusal.name} gives the injected container {refusal.injected} a "
         f"{refusal.resource} limit of {limit}, below its request of {request}"
@@ -308,7 +310,8 @@ def invalid_resources(pod: Pod) -> Iterator[ResourceRefusal]:
     the limit.
     """
     for container in containers_of(pod.spec):
-        requests, limits = container.resources.requests, container.resources.limits
+        requests = container.resources.requests
+        limits = container.resources.limits
         for name in sorted(requests):
             overcommit = not is_extended(name) and not name.startswith("hugepages-")
             request = to_milli(requests[name])
@@ -383,19 +386,24 @@ def _violations(
     `bound` is "min", "max" or "ratio". `requests` and `limits` are in thousandths.
     """
     for name, quantity in sorted(item.min.items()):
-        least, request, limit = to_milli(quantity), requests.get(name), limits.get(name)
+        least = to_milli(quantity)
+        request = requests.get(name)
+        limit = limits.get(name)
         if request is None or request < least:
             yield "min", name, _requests(name, request), {"requests": quantity}
         elif limit is not None and limit < least:
             yield "min", name, _limits(name, limit), {"limits": quantity}
     for name, quantity in sorted(item.max.items()):
-        maximum, request, limit = to_milli(quantity), requests.get(name), limits.get(name)
+        maximum = to_milli(quantity)
+        request = requests.get(name)
+        limit = limits.get(name)
         if limit is None or limit > maximum:
             yield "max", name, _limits(name, limit), {"limits": quantity}
         elif request is not None and request > maximum:
             yield "max", name, _requests(name, request), {"requests": quantity}
     for name, quantity in sorted(item.max_limit_request_ratio.items()):
-        request, limit = requests.get(name), limits.get(name)
+        request = requests.get(name)
+        limit = limits.get(name)
         if not request or not limit or limit * 1000 > to_milli(quantity) * request:
             problem = f"{_requests(name, request)} and {_limits(name, limit)}"
             accepted = {"limits": _highest_limit(name, request, quantity)} if request else {}

@@ -49,7 +49,8 @@ def new_group(pod: PodView) -> PodGroup:
 
     All pods that have the same controller share this group.
     """
-    meta, spec = pod.pod.metadata, pod.pod.spec
+    meta = pod.pod.metadata
+    spec = pod.pod.spec
     owner = meta.controller
     least = meta.annotations.get(_MIN_MEMBER, "")
     members = int(least) if least.isdecimal() else 1

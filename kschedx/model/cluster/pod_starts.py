@@ -63,7 +63,8 @@ class PodStart(Record, dict=True):
 
     def _is_disproved(self, obstacle: StartObstacle) -> bool:
         """Return whether a pod is Ready in spite of it. Webhooks and kubelets' settings vary."""
-        first, stored = self.cluster.as_read or self.cluster, self.stored
+        first = self.cluster.as_read or self.cluster
+        stored = self.stored
         if obstacle.path[0] == "readinessGates":
             ready = (pod for pod in first.all(Pod).values() if pod.ready)
             if any(pod.condition(obstacle.path[1]) for pod in ready):
@@ -82,7 +83,8 @@ class PodStart(Record, dict=True):
 
 
 def _volume_modes(item: Object, spec: PodSpec, cluster: Snapshot) -> dict[str, str]:
-    claims, stored = {}, cluster.all(PersistentVolumeClaim)
+    claims = {}
+    stored = cluster.all(PersistentVolumeClaim)
     for volume in spec.volumes:
         source = volume.persistent_volume_claim
         if template := volume.ephemeral and volume.ephemeral.volume_claim_template:

@@ -36,7 +36,8 @@ class PodView(Record, dict=True, eq=False):
 
     @classmethod
     def of(cls, pod: Pod, accounting: Accounting, key: str = "") -> Self:
-        meta, affinity = pod.metadata, pod.spec.affinity
+        meta = pod.metadata
+        affinity = pod.spec.affinity
         return cls(
             pod,
             accounting,

@@ -29,18 +29,24 @@ _POOLS: Final = tuple(rule for rule in TOPS_BY_LABEL if (rule.group, rule.kind) 
 
 def workload_kind_and_name(pod: Pod, snapshot: Snapshot) -> tuple[str, str]:
     """Return the kind and name of the pod's workload; BARE_POD and its own name if it has none."""
-    workload, owner = template_owner(pod, snapshot), owner_of(pod.metadata)
-    kind, name = BARE_POD, pod.name
+    workload = template_owner(pod, snapshot)
+    owner = owner_of(pod.metadata)
+    kind = BARE_POD
+    name = pod.name
     if workload is not None and not (workload.holds_one_revision and workload.metadata.controller):
-        kind, name = workload.kind, workload.name
+        kind = workload.kind
+        name = workload.name
     elif owner is not None and workload_kind(owner.kind).holds_one_revision:
         top = top_controller_of(pod, snapshot) or owner  # its name has no hash
-        kind, name = top.kind, top.name
+        kind = top.kind
+        name = top.name
     elif owner is not None and owner.kind != "Node":
-        kind, name = owner.kind, owner.name
+        kind = owner.kind
+        name = owner.name
         for rule in _POOLS:
             if owner.kind in rule.below and rule.label in pod.labels:
-                kind, name = rule.kind, pod.labels[rule.label]
+                kind = rule.kind
+                name = pod.labels[rule.label]
     return kind, name
 
 

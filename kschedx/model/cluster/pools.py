@@ -208,7 +208,8 @@ def machine_size(node: Node) -> str:
 
 def _size(node: Node) -> tuple[int, int, int]:
     """Return the machine's millicores, its memory rounded up to whole Gi, and its GPUs."""
-    capacity, allocatable = node.status.capacity, node.status.allocatable
+    capacity = node.status.capacity
+    allocatable = node.status.allocatable
     # Unlike memory, the capacity of cpu is exactly the machine's size.
     cpu, usable = (
         scheduler_amount(CPU, amounts.get(CPU, 0)) for amounts in (capacity, allocatable)
@@ -267,7 +268,8 @@ def _marks(nodes: Sequence[Node]) -> list[str]:
         for key, value in sorted(first.labels.items())
         if not SYSTEM_LABEL.search(key) and all(node.labels.get(key) == value for node in nodes)
     ]
-    roles, taints = _roles(tuple(first.labels)), _taint_marks(first)
+    roles = _roles(tuple(first.labels))
+    taints = _taint_marks(first)
     models = filter(None, map(first.labels.get, GPU_MODEL_LABELS))
     return [*(role for role in roles if role != "worker"), *taints, *custom, *models, *roles]
 

@@ -199,7 +199,8 @@ def log_command(pod: Pod, container: str = "") -> str:
 
 def describe_command(item: Object) -> str:
     """Return the command that shows an object with its events."""
-    kind, name = item.kind_name, item.name
+    kind = item.kind_name
+    name = item.name
     if isinstance(item, OtherObject):
         group, kind, name = item.identity
         kind = f"{kind}.{group}"

@@ -91,7 +91,8 @@ class Program(Record, dict=True):
         A company's name is in the registry and the path of all its images, so these count only for
         an agent or a controller.
         """
-        spec, serves = self.example.spec, self.per_node or _SERVES.search(self.name)
+        spec = self.example.spec
+        serves = self.per_node or _SERVES.search(self.name)
         containers = (container.name for container in (*spec.init_containers, *spec.containers))
         images = self.images if serves else re.sub(r"\S*/", "", self.images)
         return " ".join((self.namespace, images, *containers))

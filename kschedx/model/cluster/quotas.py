@@ -121,7 +121,8 @@ def _with_additions(refusal: QuotaRefusal, pod: PodView) -> QuotaRefusal:
     for addition in additions_of(pod.pod):
         plain = PodView.of(without_additions(pod.pod, [addition]), pod.accounting)
         if added := refusal.need - quota_use(plain, refusal.resource):
-            additions, amounts = (*refusal.additions, addition), (*refusal.added_amounts, added)
+            additions = (*refusal.additions, addition)
+            amounts = (*refusal.added_amounts, added)
             refusal = replace(refusal, additions=additions, added_amounts=amounts)
     return refusal
 
@@ -130,7 +131,8 @@ def next_quota_refusals(
     item: Workload, pods: Sequence[Pod], admission: Admission
 ) -> Iterator[QuotaRefusal]:
     """Yield the reasons why quotas, as they report their usage, reject a workload's next pod."""
-    snapshot, accounting = admission.snapshot, Accounting.of(admission.server)
+    snapshot = admission.snapshot
+    accounting = Accounting.of(admission.server)
     if item.numbers_pods_in_sequence:
         names = (f"{item.name}-{item.first_ordinal + n}" for n in range(len(pods) + 1))
         existing = {other.name for other in pods}
@@ -140,7 +142,8 @@ def next_quota_refusals(
     existing_pods = [p for p in pods_in_namespace(snapshot, item.namespace) if not p.terminal]
     others = (PodView.of(other, accounting) for other in existing_pods)
     overdue = _overdue([other for other in existing_pods if other.terminating], snapshot)
-    pod, quotas = PodView.of(next_pod_of(item, admission), accounting), snapshot.all(ResourceQuota)
+    pod = PodView.of(next_pod_of(item, admission), accounting)
+    quotas = snapshot.all(ResourceQuota)
     for refusal in quota_refusals(pod, quotas.values(), others, idle=overdue, by_status=True):
         charged = (
             PodView.of(each, accounting) for each in existing_pods if each.key not in overdue
@@ -152,8 +155,10 @@ def next_quota_refusals(
 
 def present_use(refusal: QuotaRefusal, admission: Admission) -> int:
     """Return what the snapshot uses of the quota. A simulation's refusal counts new pods too."""
-    snapshot, accounting = admission.snapshot, Accounting.of(admission.server)
-    quota, resource = snapshot.all(ResourceQuota)[refusal.quota], refusal.resource
+    snapshot = admission.snapshot
+    accounting = Accounting.of(admission.server)
+    quota = snapshot.all(ResourceQuota)[refusal.quota]
+    resource = refusal.resource
     pods = (p for p in pods_in_namespace(snapshot, quota.namespace) if not p.terminal)
     summed = _total_use([PodView.of(p, accounting) for p in pods if _covers(quota, p)], resource)
     reported = full_amount(counted_resource(resource), quota.status.used.get(resource, 0))
@@ -164,7 +169,8 @@ def _recounted(
     refusal: QuotaRefusal, quota: ResourceQuota, pods: Iterable[PodView]
 ) -> QuotaRefusal:
     """Say so if a quota would allow the pod, but for a status that its pods contradict."""
-    resource, name = refusal.resource, counted_resource(refusal.resource)
+    resource = refusal.resource
+    name = counted_resource(refusal.resource)
     used = _total_use([pod for pod in pods if _covers(quota, pod.pod)], resource)
     if used + refusal.need > (hard := full_amount(name, quota.spec.hard[resource])):
         return refusal
@@ -207,7 +213,8 @@ def quota_exceeded(
         in_use, maximum, more = format_amounts(name, used, hard, need)
         if name == CPU:  # "4 of 4500m" would not show that these are cores and millicores
             in_use, maximum, more = map(Unit.of(CPU, need, (used, hard)).number, (used, hard, need))
-        usage, needs = f"{in_use} of {maximum} {resource} used", f"{what} needs {more}"
+        usage = f"{in_use} of {maximum} {resource} used"
+        needs = f"{what} needs {more}"
         refusal = _refusal(quota, resource, f": {usage}, {needs}", used, need)
         clause = f"ResourceQuota {quota.name} has {usage}, and {needs}"
         yield replace(refusal, clause=clause, hard=hard, is_overdrawn=used > hard)

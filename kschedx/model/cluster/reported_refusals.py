@@ -41,7 +41,8 @@ class RefusalKind(NamedTuple):
 
 
 _K: Final = RefusalKind
-_MISSING, _DENIES = "{it} does not exist", "{it} denies {them}"
+_MISSING = "{it} does not exist"
+_DENIES = "{it} denies {them}"
 KINDS: Final = {
     WEBHOOK_FAILS: _K(Meaning.WEBHOOK_FAILED, "admission webhook", "the call to {it} fails", "an"),
     "webhook-denies": _K(Meaning.WEBHOOK_DENIED, "admission webhook", _DENIES, "an"),
@@ -162,7 +163,8 @@ def _quota_lasts(report: Reported, namespace: str, snapshot: Snapshot) -> bool |
     stated = re.search(r"requested: (\S+), used", report.text)
     if stated is None or not quota.status.hard:
         return None
-    hard, used = quota.spec.hard, quota.status.used
+    hard = quota.spec.hard
+    used = quota.status.used
     return any(
         key in hard and to_milli(used.get(key, 0)) + to_milli(value) > to_milli(hard[key])
         for key, value in re.findall(r"([^=,]+)=([^,]+)", stated[1])

@@ -66,7 +66,8 @@ class RequiredObjects(Record, dict=True):
 
     def _mismatch(self, source: RequiredObject) -> KeyMismatch | None:
         """Compare the keys of an object that was read. One that the change writes is left out."""
-        cluster, address = self.cluster, (source.kind, self.source.namespace, source.name)
+        cluster = self.cluster
+        address = (source.kind, self.source.namespace, source.name)
         document = cluster.unread_object(*address)
         keys = cluster.read_keys.get(address) if document is None else keys_in(document)
         if keys is None or cluster.contents_of(*address):
@@ -74,7 +75,8 @@ class RequiredObjects(Record, dict=True):
         named = {each.key for each in self._required() if each.key and each.whole == source}
         owners = (e for e in items_at(document, "metadata.ownerReferences") if e.get("controller"))
         controller = next((f"{e.get('kind')} {e.get('name')}" for e in owners), "")
-        lacking, unused = sorted(named.difference(keys)), sorted(set(keys) - named)
+        lacking = sorted(named.difference(keys))
+        unused = sorted(set(keys) - named)
         return KeyMismatch(source, tuple(lacking), tuple(unused), controller)
 
     def _required(self) -> Iterator[RequiredObject]:
@@ -115,7 +117,8 @@ class RequiredObjects(Record, dict=True):
 
     def _was_read_without(self, wanted: RequiredObject) -> bool:
         """Return whether the stored object, which a write may keep in part, lacks a key."""
-        read, address = self.cluster.read_keys, (wanted.kind, self.source.namespace, wanted.name)
+        read = self.cluster.read_keys
+        address = (wanted.kind, self.source.namespace, wanted.name)
         return address in read and wanted.key not in (read[address] or ())
 
     def _is_binary_variable(self, wanted: RequiredObject, written: Contents | None) -> bool:
@@ -127,7 +130,8 @@ class RequiredObjects(Record, dict=True):
         return settings is not None and wanted in settings.setup.variables
 
     def _lack_in_input(self, wanted: RequiredObject) -> tuple[RequiredObject, str] | None:
-        cluster, namespace = self.cluster, self.source.namespace
+        cluster = self.cluster
+        namespace = self.source.namespace
         address = wanted.kind, namespace, wanted.name
         document = cluster.unread_object(*address)
         keys = cluster.read_keys.get(address) if document is None else keys_in(document)

@@ -10,7 +10,8 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 def stopped_with(keys: Iterable[str], snapshot: Snapshot) -> dict[str, bool]:
     """Return the other pods that may stop if these are deleted, and whether that is certain."""
-    pods, found = snapshot.all(Pod), dict[str, bool]()
+    pods = snapshot.all(Pod)
+    found = dict[str, bool]()
     deleted = {key: pods[key] for key in keys if key in pods}
     for pod in (each for each in deleted.values() if not each.terminating):
         for group in RESTART_GROUPS:

@@ -110,7 +110,9 @@ def _field_name(path: str) -> str:
     found = _IN_AFFINITY.match(path)
     if found is None:
         return path
-    rule, is_preferred, label = _AFFINITIES[found[1]], found[2], path.partition("matchLabels.")[2]
+    rule = _AFFINITIES[found[1]]
+    is_preferred = found[2]
+    label = path.partition("matchLabels.")[2]
     field = f"label {label}" if label else path.rpartition(".")[2].partition("[")[0]
     return f"{field} of the {'preferred ' if is_preferred else ''}{rule}"
 
@@ -210,7 +212,8 @@ def is_first_of_revision(pod: Pod, workload: Workload, cluster: ClusterView, wit
 
     Without older pods, it must have been created `within` so many seconds of the revision.
     """
-    newest, pods = revisions_of(workload, cluster.snapshot)[0], pods_of(cluster.snapshot, workload)
+    newest = revisions_of(workload, cluster.snapshot)[0]
+    pods = pods_of(cluster.snapshot, workload)
     new = [member for member in pods if is_of_revision(member, newest)]
     times = (cluster.calendar.seconds(dated.metadata.creation_timestamp) for dated in (pod, newest))
     created, changed = (time or 0 for time in times)
@@ -227,7 +230,8 @@ def template_changes(before: PodTemplate, after: PodTemplate) -> tuple[TemplateF
 
 def with_template_facts(saved: Snapshot, source: Snapshot, *, with_messages: bool) -> Snapshot:
     """Annotate the workloads in `saved` with their facts, as found in `source`."""
-    pods, annotated = pods_by_owner(source), []
+    pods = pods_by_owner(source)
+    annotated = []
     for item in (workload for kind in ROLLED_OUT for workload in source.all(kind).values()):
         facts = template_facts(item, source)
         if item.observed_generation == item.metadata.generation:

@@ -125,7 +125,8 @@ def _unknown_probe_port(pod: PodToStart) -> Iterator[StartObstacle]:
     ports = {c.name: [p.name for p in c.ports if p.name] for c in (*sidecars, *pod.spec.containers)}
     for each in (*pod.settings.init_containers, *pod.settings.containers):
         for name, probe in each.probes.items() if each.name in ports else ():
-            action, names = probe.http_get or probe.tcp_socket, ports[each.name]
+            action = probe.http_get or probe.tcp_socket
+            names = ports[each.name]
             if action and not (str(action.port).isdigit() or action.port in names):
                 yield StartObstacle(
                     f"the {name} of container {each.name} uses the port {action.port}, "

@@ -243,7 +243,8 @@ class Surroundings(Record, dict=True):
         return f"{name} on {node}" if node else name
 
     def _of_own(self, item: Object) -> Iterator[_Ranked]:
-        cluster, name = self.cluster, self._name(item)
+        cluster = self.cluster
+        name = self._name(item)
         near = _NODE if isinstance(item, Node) else self._replaced.get(id(item), _OWN)
         is_said = isinstance(item, Node) and self._is_about_nodes
         if (
@@ -306,7 +307,8 @@ class Surroundings(Record, dict=True):
         clauses = (clause for _, clause in missing_machines(cluster))
         yield from (_Ranked(_NODE, replace(c, text=as_sentence(c.text))) for c in clauses)
         for event in cluster.snapshot.all(Event).values():
-            about, report = event.involved_object, None
+            about = event.involved_object
+            report = None
             is_said = event.reason == "NodeNotReady" and self._is_about_nodes
             if event.reason in NODE_HISTORY and about.kind == Node.kind_name and not is_said:
                 report = warning_fault(Reported.of_event(event), cluster)
@@ -337,7 +339,8 @@ class Surroundings(Record, dict=True):
 
     def _of_autoscaler(self) -> Iterator[_Ranked]:
         """Yield the newest failure of a node group, if the pod waits for a node."""
-        first, cluster = self.items[0], self.cluster
+        first = self.items[0]
+        cluster = self.cluster
         is_waiting = isinstance(first, Pod) and not first.spec.node_name
         for event in group_failures(cluster.snapshot)[:1] if is_waiting else ():
             if not event.is_stale(cluster.calendar):
@@ -354,7 +357,8 @@ class Surroundings(Record, dict=True):
                     yield _Ranked(_FAMILY, fault.statement(self._name(pod)))
 
     def _of_storage(self) -> Iterator[_Ranked]:
-        snapshot, first = self.cluster.snapshot, self.items[0]
+        snapshot = self.cluster.snapshot
+        first = self.items[0]
         volumes = (
             [each for _, each in bound_volumes(first, snapshot)] if isinstance(first, Pod) else []
         )
@@ -366,7 +370,8 @@ class Surroundings(Record, dict=True):
 
     def _of_others(self, ours: Sequence[Object]) -> Iterator[_Ranked]:
         """Yield the nearest fault of each other workload, if a node, word or namespace links it."""
-        snapshot, first = self.cluster.snapshot, self.items[0]
+        snapshot = self.cluster.snapshot
+        first = self.items[0]
         pods = (
             p for p in snapshot.all(Pod).values() if not (p.ready or p.status.phase == SUCCEEDED)
         )
@@ -401,7 +406,8 @@ class Surroundings(Record, dict=True):
 
     def _words(self, ours: Sequence[Object]) -> set[str]:
         """Return the rare words in what the pod asks for, its nodes' taints and its Warnings."""
-        snapshot, first = self.cluster.snapshot, self.items[0]
+        snapshot = self.cluster.snapshot
+        first = self.items[0]
         texts = [event.text for item in ours for event in present_warnings(item, self.cluster)]
         texts += [name for item in ours for name in item.metadata.finalizers]
         texts += [item.identity[0] for item in ours if isinstance(item, OtherObject)]
@@ -411,7 +417,8 @@ class Surroundings(Record, dict=True):
         )
         texts += [each.provisioner for each in classes]
         if isinstance(first, Pod):
-            spec, nodes = first.spec, filter(None, map(self.cluster.nodes.get, self.nodes))
+            spec = first.spec
+            nodes = filter(None, map(self.cluster.nodes.get, self.nodes))
             texts += [*spec.node_selector, spec.scheduler_name, *self.cluster.view(first).requests]
             texts += [gate.name for gate in spec.scheduling_gates]
             texts += [container.name for container in spec.init_containers]

@@ -78,7 +78,8 @@ class TargetPools(Record, dict=True):
         It selects them, or tolerates their taints, or its workload runs there. Without any such
         sign, they are the pools that are open to it.
         """
-        access, containing = self.access, self.all_pools.containing
+        access = self.access
+        containing = self.all_pools.containing
         selected = access.selected if self.selectors else frozenset()
         allowed = access.selected or frozenset(self.cluster.nodes)
         siblings = (node for node in self._sibling_nodes() if node in (selected or allowed))
@@ -150,7 +151,8 @@ _Rules = tuple[tuple[tuple[str, str], ...], NodeSelector | None, tuple[Toleratio
 
 def _access(cluster: ClusterView, rules: _Rules) -> NodeAccess:
     labels, required, tolerations = rules
-    accepted, meant = set[str](), set[str]()
+    accepted = set[str]()
+    meant = set[str]()
     for taints, nodes in cluster.cached_for_nodes(_by_taints, None).items():
         if not untolerated_taints(taints, tolerations):
             accepted.update(nodes)

@@ -59,7 +59,8 @@ class TemplateDifferences(Record):
         owners = controller_chain(pod, snapshot)
         if not owners or not owners[0].template.spec.containers:
             return cls()
-        owner, generated = owners[0], dict(_generated(pod, owners[-1]))
+        owner = owners[0]
+        generated = dict(_generated(pod, owners[-1]))
         generated |= _tie_to_leader(pod, owners[-1])
         written = tuple(placement_rules(Pod(metadata=pod.metadata, spec=owner.template.spec)))
         actual = tuple(placement_rules(pod))

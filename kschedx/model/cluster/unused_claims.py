@@ -17,7 +17,8 @@ def is_unused(claim: PersistentVolumeClaim, pod: Pod, cluster: ClusterView) -> b
     A pod that is younger than the volume may have had a predecessor that ran. A restored or
     retained volume is not named after the claim's UID, as a provisioner's new one is.
     """
-    snapshot, volume = cluster.snapshot, volume_of(key_of(claim), cluster.snapshot)
+    snapshot = cluster.snapshot
+    volume = volume_of(key_of(claim), cluster.snapshot)
     if volume is None or claim.spec.data_source or claim.spec.data_source_ref:
         return False
     if not (claim.metadata.uid and volume.name.endswith(claim.metadata.uid)):

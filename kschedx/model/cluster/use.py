@@ -58,7 +58,8 @@ def running_replicas(pod: Pod, snapshot: Snapshot) -> list[Pod]:
 
 
 def _replicas(pod: Pod, snapshot: Snapshot) -> Sequence[Pod]:
-    item, real = template_owner(pod, snapshot), snapshot.as_read or snapshot
+    item = template_owner(pod, snapshot)
+    real = snapshot.as_read or snapshot
     if item is None:
         return [each for each in [real.get(Pod, pod.key)] if each]
     return pods_of(real, item)
@@ -66,7 +67,8 @@ def _replicas(pod: Pod, snapshot: Snapshot) -> Sequence[Pod]:
 
 def is_settled(pod: Pod, cluster: ClusterView) -> bool:
     """Return whether the pod had been Ready for long enough to show its usual use."""
-    sample, ready = cluster.snapshot.get(PodMetrics, pod.key), pod.condition("Ready")
+    sample = cluster.snapshot.get(PodMetrics, pod.key)
+    ready = pod.condition("Ready")
     if sample is None or not pod.ready or pod.terminating:
         return False
     since = ready.last_transition_time if ready else None
@@ -129,7 +131,9 @@ def _bound(
 
     The name is empty unless all recommendations are upper bounds that can be trusted.
     """
-    highest, name, is_trusted = 0, "", True
+    highest = 0
+    name = ""
+    is_trusted = True
     for autoscaler in autoscalers:
         found = autoscaler.recommendation_for(container)
         upper = scheduler_amount(resource, found.upper_bound.get(resource, 0))
@@ -139,7 +143,8 @@ def _bound(
         if is_capped or (upper and autoscaler.doubts_recommendation):
             is_trusted = False
         if max(upper, uncapped) > highest:
-            highest, name = max(upper, uncapped), autoscaler.name
+            highest = max(upper, uncapped)
+            name = autoscaler.name
     return highest, name if is_trusted else ""
 
 

@@ -28,7 +28,9 @@ class ViewChanges(Record, dict=True):
 
     def to(self, other: Snapshot) -> tuple[dict[str, NodeView | None], dict[str, PodView]]:
         """Return the nodes that differ, with None for those that are gone, and the waiting pods."""
-        pods, nodes, known = other.all(Pod), other.all(Node), LazyDict(self._pods_on)
+        pods = other.all(Pod)
+        nodes = other.all(Node)
+        known = LazyDict(self._pods_on)
         known.update(
             {name: self._pods_on(name) for name in self.snapshot.changed_keys(Node, other)}
         )
@@ -57,5 +59,6 @@ class ViewChanges(Record, dict=True):
 
     @cached_property
     def _on_missing_nodes(self) -> list[str]:
-        names, pods = {"", *self.nodes}, self.snapshot.all(Pod)
+        names = {"", *self.nodes}
+        pods = self.snapshot.all(Pod)
         return [key for key, pod in pods.items() if pod.spec.node_name not in names]

@@ -266,7 +266,8 @@ class ClusterView:
         by_node = self.pods_in_namespace(namespace)
         before: Mapping[str, Sequence[PodView]] = last[0] if last else {}
         known: Mapping[str, Sequence[PodView]] = last[1] if last else {}
-        nodes, exact = self.nodes, frozenset(selector.exact)
+        nodes = self.nodes
+        exact = frozenset(selector.exact)
 
         def search(name: str, pods: Sequence[PodView]) -> Sequence[PodView]:
             if len(pods) > 1 and not exact <= nodes[name].pod_labels:
@@ -294,7 +295,8 @@ class ClusterView:
         The pod itself is left out. So are pods with the same controller, because they are pending
         for the same reason.
         """
-        terms, owner = pod.affinity.required, pod.pod.metadata.controller
+        terms = pod.affinity.required
+        owner = pod.pod.metadata.controller
         return tuple(
             other.key
             for other in self.waiting.values()
@@ -318,7 +320,8 @@ class ClusterView:
         """
         if key in self.waiting:
             return self.waiting[key]
-        by_node, lost = self.pods_in_namespace(key.partition("/")[0]), self.snapshot.get(Pod, key)
+        by_node = self.pods_in_namespace(key.partition("/")[0])
+        lost = self.snapshot.get(Pod, key)
         likely = by_node.get(lost.spec.node_name, ()) if lost is not None else ()
         for pod in chain(likely, chain.from_iterable(by_node.values())):
             if pod.key == key:

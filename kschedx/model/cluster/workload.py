@@ -141,7 +141,8 @@ def _current(
 
     A report whose cause is gone only says so, if nothing else refuses.
     """
-    found, ended = [], []
+    found = []
+    ended = []
     for cause in {cause.message: cause for cause in causes}.values():
         if cause.report is None or lasts(cause.report, item.namespace, snapshot) is not False:
             found.append(cause)
@@ -217,7 +218,8 @@ def _suspects(
 
 def refused_workloads(snapshot: Snapshot, namespace: str | None) -> list[Workload | CronJob]:
     """Return the top workloads that have fewer pods than they want, and a refusal on record."""
-    pods, found = pods_by_owner(snapshot), dict[Owner, Workload | CronJob]()
+    pods = pods_by_owner(snapshot)
+    found = dict[Owner, Workload | CronJob]()
     for item in (workload for kind in WORKLOADS for workload in snapshot.all(kind).values()):
         its_pods = active_pods(pods.get(Owner.of(item), ()))
         counted = max(len(its_pods), getattr(getattr(item, "status", None), "replicas", 0) or 0)
@@ -345,7 +347,8 @@ def state_of_pods(
     item: Owner, pods: Iterable[Pod], parts: Sequence[WorkloadState] = (), lacking: int = 0
 ) -> WorkloadState:
     """Count the pods of an object that has no template. `parts` are the workloads that it owns."""
-    own_pods, missing = active_pods(pods), max(lacking, sum(part.missing for part in parts))
+    own_pods = active_pods(pods)
+    missing = max(lacking, sum(part.missing for part in parts))
     causes = {cause.message: cause for part in parts for cause in part.not_created}
     pending = sum(pod.pending for pod in own_pods)
     return WorkloadState(

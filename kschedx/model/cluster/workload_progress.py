@@ -153,7 +153,8 @@ def added_manifest(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> str
 
 def summary_of(item: Object, pods: Sequence[Pod], cluster: ClusterView) -> str:
     """Return a clause on the state of any object whose pods all have started."""
-    count, fault = len(active_pods(pods)), fault_of(item, cluster)
+    count = len(active_pods(pods))
+    fault = fault_of(item, cluster)
     some = format_count(count, "pod")
     if isinstance(item, Workload) and item.has_ended:
         return f"it has ended, and {fault.state}" if fault else "it has ended"

@@ -362,7 +362,8 @@ class _WithPlaceholders(dict[str, object]):
 
 def cloud_command(template: str, values: Values) -> str:
     """Fill in a command. A missing value is a placeholder, and an empty one drops its option."""
-    known, words = _WithPlaceholders({**_OPTIONAL, **values}), list[str]()
+    known = _WithPlaceholders({**_OPTIONAL, **values})
+    words = list[str]()
     for word in template.split():
         value = known[word[1:-1]] if re.fullmatch(r"\{\w+\}", word) else word.format_map(known)
         if isinstance(value, tuple):

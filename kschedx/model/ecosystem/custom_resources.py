@@ -214,7 +214,8 @@ def _kustomization(name: str, namespace: str, spec: Any) -> Command:
 
 
 def _application(name: str, namespace: str, spec: Any) -> Command:
-    chart, repository = text_at(spec, "source.chart"), text_at(spec, "source.repoURL")
+    chart = text_at(spec, "source.chart")
+    repository = text_at(spec, "source.repoURL")
     if not chart:
         return "argocd", "app", "manifests", name
     # A repository's address may hold a password.

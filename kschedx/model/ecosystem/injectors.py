@@ -108,9 +108,11 @@ def _annotations(prefix: str, names: str) -> dict[tuple[str, str], str]:
     return _amounts(*(prefix + name for name in names.split()))
 
 
-_LABEL, _ANNOTATION = SwitchPlace.POD_LABEL, SwitchPlace.POD_ANNOTATION
+_LABEL = SwitchPlace.POD_LABEL
+_ANNOTATION = SwitchPlace.POD_ANNOTATION
 _NAMESPACE_LABEL = SwitchPlace.NAMESPACE_LABEL
-_TRUE, _FALSE = _in_any_case("true", "t", "1"), _in_any_case("false", "f", "0")
+_TRUE = _in_any_case("true", "t", "1")
+_FALSE = _in_any_case("false", "f", "0")
 """The texts that Go reads as true and as false."""
 _LINKERD_MODES: Final = ("enabled", "ingress")
 _VAULT: Final = "vault.hashicorp.com/agent-"

@@ -53,7 +53,8 @@ def restart_rule(item: Rollable, kind: str, name: str, changed: ObjectMeta) -> R
     """Return when a ConfigMap or Secret, whose metadata is `changed`, restarts a workload."""
     if RELOADER_IGNORE.is_in(changed) or name in RELOADER_EXCLUDED[kind].words(item.metadata):
         return RestartRule()
-    auto, patterns = RELOADER_AUTO_FOR[kind], RELOADER_PATTERNS[kind]
+    auto = RELOADER_AUTO_FOR[kind]
+    patterns = RELOADER_PATTERNS[kind]
     options = RELOADER_AUTO, RELOADER_SEARCH, auto, patterns
     has_own = any(each.key in item.metadata.annotations for each in options)
     asking = item.metadata if has_own else item.template.metadata

@@ -39,9 +39,11 @@ def parts_of(
             own[account.build.source.file] = account.part
 
     def part_for(kind: str, name: str, path: str) -> RepositoryPart:
-        state, reason = PartState.EXCLUDED, ""
+        state = PartState.EXCLUDED
+        reason = ""
         if path in own:
-            state, reason = own[path].state, own[path].reason
+            state = own[path].state
+            reason = own[path].reason
         elif path in users:
             state, reason = _through(min(users[path], key=lambda user: user.state.rank))
         return RepositoryPart(kind, repository.shown(name), repository.shown(path), state, reason)
@@ -62,10 +64,13 @@ def _name(tool: str, path: str) -> str:
 def _accounts(
     repository: Repository, rendered: Rendered, taken: Collection[tuple[Root, Name]]
 ) -> Iterator[_Account]:
-    new, touched = rendered.new, set(rendered.touched())
+    new = rendered.new
+    touched = set(rendered.touched())
     for name, build in new.builds.items():
-        shown, error = shown_name(repository, name), new.outputs.get(name, Output()).error
-        key, file = str(shown).removeprefix(f"{shown.kind} "), repository.shown(build.source.file)
+        shown = shown_name(repository, name)
+        error = new.outputs.get(name, Output()).error
+        key = str(shown).removeprefix(f"{shown.kind} ")
+        file = repository.shown(build.source.file)
         part = RepositoryPart(shown.kind, key, file, PartState.CHECKED)
         if isinstance(error, ExcludedError):
             part = replace(part, state=PartState.EXCLUDED)

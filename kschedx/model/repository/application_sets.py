@@ -54,7 +54,8 @@ class ApplicationSet(Build, dict=True, kw_only=True):
 
 def application_set(item: Item, source: Source, context: Context) -> list[Build]:
     """Return the build that gives the Applications of a set. Raises NotRenderedError."""
-    expansion, applications = Expansion(item.spec, context), []
+    expansion = Expansion(item.spec, context)
+    applications = []
     for generator in mappings_in_list(item.spec.get("generators")):
         for parameters in expansion.parameters(generator):
             filled = mapping_or_empty(expansion.filled(item.spec.get("template"), parameters))
@@ -71,7 +72,8 @@ class Expansion:
     """The generators and the templates of one set. The methods raise NotRenderedError."""
 
     def __init__(self, spec: Mapping[str, Any], context: Context) -> None:
-        self._is_go, self._context = bool(spec.get("goTemplate")), context
+        self._is_go = bool(spec.get("goTemplate"))
+        self._context = context
         self.files: dict[str, File] = {}
 
     def parameters(self, generator: Mapping[str, Any]) -> Iterator[Parameters]:
@@ -112,7 +114,8 @@ class Expansion:
         key = "directories" if settings.get("directories") else "files"
         entries = mappings_in_list(settings.get(key))
         start = re.split(r"[*?[{]", text_at(entries[0], "path"))[0] if entries else ""
-        url, revision = text_at(settings, "repoURL"), text_at(settings, "revision")
+        url = text_at(settings, "repoURL")
+        revision = text_at(settings, "revision")
         tree = repository_at(url, revision, parent_folder(start.lstrip("/")), self._context)
         search = _folders if key == "directories" else _files
         for path in _selected(entries, lambda pattern: search(tree, pattern)):
@@ -187,7 +190,8 @@ def _leaves(values: Parameters) -> Iterator[tuple[str | int, ...]]:
 
 def _selected(entries: Sequence[Parameters], search: Callable[[str], list[str]]) -> list[str]:
     """Return the paths that one of these entries finds, and none of them excludes."""
-    taken, excluded = set[str](), set[str]()
+    taken = set[str]()
+    excluded = set[str]()
     for entry in entries:
         (excluded if entry.get("exclude") else taken).update(search(text_at(entry, "path")))
     return sorted(taken - excluded)

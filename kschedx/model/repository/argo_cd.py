@@ -95,7 +95,8 @@ class _Source(Record):
 
 def application(item: Item, source: Source, context: Context) -> list[Build]:
     """Return a build for each source of an Application. Raises NotRenderedError."""
-    spec, builds = item.spec, list[Build]()
+    spec = item.spec
+    builds = list[Build]()
     several = mappings_in_list(spec.get("sources"))
     for number, each in enumerate(several or [mapping_or_empty(spec.get("source"))]):
         if each.get("ref") and not (each.get("path") or each.get("chart")):
@@ -106,7 +107,8 @@ def application(item: Item, source: Source, context: Context) -> list[Build]:
         tree = context.tree if each.get("chart") else _repository(each, folder, context)
         its = _Source(item, field, each, tree, folder, name if builds else item.name, source)
         builds.append(_build(its, context))
-    automated, options = value_at(spec, "syncPolicy.automated"), _sync_options(spec)
+    automated = value_at(spec, "syncPolicy.automated")
+    options = _sync_options(spec)
     is_automated = automated is not None and mapping_or_empty(automated).get("enabled") is not False
     return [
         replace(
@@ -165,7 +167,8 @@ def _repository(spec: Mapping[str, Any], folder: str, context: Context) -> Tree:
 
 
 def _build(source: _Source, context: Context) -> Build:
-    tree, folder = source.tree, source.folder
+    tree = source.tree
+    folder = source.folder
     if source.spec.get("chart"):
         return _helm(source, context)
     if not tree.is_folder(folder):
@@ -193,7 +196,8 @@ def _is_set(value: Any) -> bool:
 
 
 def _kustomize(source: _Source, written: Mapping[str, Any], context: Context) -> Build:
-    options, value = mapping_or_empty(source.spec.get("kustomize")), dict(written)
+    options = mapping_or_empty(source.spec.get("kustomize"))
+    value = dict(written)
     value |= {k: options[k] for k in ("namePrefix", "nameSuffix", "namespace") if options.get(k)}
     components = strings_in(options.get("components"))
     if options.get("ignoreMissingComponents"):
@@ -233,7 +237,8 @@ def _kustomize(source: _Source, written: Mapping[str, Any], context: Context) ->
 
 
 def _helm(source: _Source, context: Context) -> Build:
-    spec, options = source.spec, mapping_or_empty(source.spec.get("helm"))
+    spec = source.spec
+    options = mapping_or_empty(source.spec.get("helm"))
     if name := text_at(spec, "chart"):
         url = text_at(spec, "repoURL")
         url = url if "://" in url else f"oci://{url}"
@@ -311,11 +316,15 @@ def _values(source: _Source, path: str, context: Context) -> list[File]:
 
 
 def _directory(source: _Source) -> Build:
-    options, folder = mapping_or_empty(source.spec.get("directory")), source.folder
-    include, exclude = text_at(options, "include"), text_at(options, "exclude")
-    files, gaps = {}, []
+    options = mapping_or_empty(source.spec.get("directory"))
+    folder = source.folder
+    include = text_at(options, "include")
+    exclude = text_at(options, "exclude")
+    files = {}
+    gaps = []
     for path in source.tree.below(folder, lambda _: bool(options.get("recurse"))):
-        inner, file = relpath(path, folder), source.tree.file(path)
+        inner = relpath(path, folder)
+        file = source.tree.file(path)
         is_wanted = options.get("recurse") or "/" not in inner
         is_wanted = is_wanted and not matches(inner, exclude, any_depth=True)
         if not (file and is_wanted and matches(inner, include or "*", any_depth=True)):

@@ -19,7 +19,8 @@ def offered_field(address: Address) -> Address | None:
 
 def likely_keys(values: Any, manifest: Any, field: Address, about: str) -> list[Address]:
     """Return the keys for an offered field, the most likely first. `about` describes the object."""
-    usual, present = VALUE_KEYS[str(field[-1])], value_in(manifest, field)
+    usual = VALUE_KEYS[str(field[-1])]
+    present = value_in(manifest, field)
     words = _words(f"{about} {value_in(manifest, (*field[:-1], 'name'))}".lower())
 
     def rank(key: Address) -> tuple[bool, int, int]:

@@ -103,10 +103,13 @@ def local_chart(tree: Tree, folder: str, depth: int = 0) -> Chart:
     if depth > _MAX_DEPTH or tree.file(within(folder, CHART_FILE)) is None:
         raise RenderError(f"{folder} is no Helm chart")
     files = _with_archives_unpacked(_own_files(tree, folder))
-    missing, notes = list[Dependency](), list[str]()
+    missing = list[Dependency]()
+    notes = list[str]()
     for wanted in _absent_dependencies(files):
-        name, repository = text_at(wanted, "name"), text_at(wanted, "repository")
-        place, other = within("charts", name), _local_dependency(tree, folder, wanted)
+        name = text_at(wanted, "name")
+        repository = text_at(wanted, "repository")
+        place = within("charts", name)
+        other = _local_dependency(tree, folder, wanted)
         if other is None:
             conditions = tuple(filter(None, text_at(wanted, "condition").split(",")))
             remote = RemoteChart(
@@ -169,7 +172,8 @@ def _locked(files: Mapping[str, File], name: str) -> str:
 
 def _local_dependency(tree: Tree, folder: str, wanted: Mapping[str, Any]) -> str | None:
     """Return the folder of a dependency; None if the repository does not have it."""
-    name, repository = text_at(wanted, "name"), text_at(wanted, "repository")
+    name = text_at(wanted, "name")
+    repository = text_at(wanted, "repository")
     if repository.startswith("file://"):
         return within(folder, repository.removeprefix("file://"))
     beside = within(parent_folder(folder), name)
@@ -194,7 +198,8 @@ def unpacked(archive: bytes) -> dict[str, File]:
 
 def _with_archives_unpacked(files: dict[str, File]) -> dict[str, File]:
     """Replace the packed dependencies by their files, at any depth."""
-    packed, size = list(filter(_PACKED.fullmatch, files)), 0
+    packed = list(filter(_PACKED.fullmatch, files))
+    size = 0
     while packed:
         archive = packed.pop()
         for name, file in _members(files.pop(archive, File(b"")).content):

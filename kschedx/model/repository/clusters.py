@@ -43,9 +43,12 @@ class ClusterBuilds(Record):
     @property
     def prunes(self) -> bool | None:
         """Whether all its builds delete what they no longer have; None if unknown."""
-        of_all, of_losing = set[bool | None](), set[bool | None]()
+        of_all = set[bool | None]()
+        of_losing = set[bool | None]()
         for part in self.parts:
-            old, new, name = part.rendered.old, part.rendered.new, part.name
+            old = part.rendered.old
+            new = part.rendered.new
+            name = part.name
             if old is None or not _has_own_objects(old, name):
                 continue
             prunes = _prunes(old, new, name)
@@ -201,7 +204,8 @@ def _require_one_cluster(repository: Repository, roots: Sequence[Rendered]) -> N
 
 def _marks(repository: Repository, rendered: Rendered) -> set[Name | str]:
     """Return what two roots cannot both have if they are for the same cluster."""
-    new, marks = rendered.new, set[Name | str](rendered.new.declarations)
+    new = rendered.new
+    marks = set[Name | str](rendered.new.declarations)
     for name, build in new.builds.items():
         items = () if name.kind == FOLDER else new.outputs.get(name, Output()).items
         marks.update(item.name for item in items if "template" in item.spec)

@@ -45,7 +45,8 @@ class Context(Record):
 
     def repository(self, url: str, revision: str, path: str, *, is_pinned: bool) -> Tree:
         """Return the tree that has a source's `path`. Raises NotRenderedError."""
-        remotes, branch = self.tools.remotes(), revision.removeprefix("refs/heads/")
+        remotes = self.tools.remotes()
+        branch = revision.removeprefix("refs/heads/")
         is_own = repository_name(url) in remotes if remotes else self.tree.is_folder(path)
         if is_own and not is_pinned and branch in self.tools.branches():
             if not remotes:

@@ -33,7 +33,8 @@ class DeployedParts:
 
     def undeployed_files(self, cluster: ClusterBuilds) -> set[str]:
         """Return the files that only the undeployed builds of a cluster read, as they are shown."""
-        idle, deployed = set[str](), set[str]()
+        idle = set[str]()
+        deployed = set[str]()
         for part in cluster.parts:
             if build := part.rendered.new.builds.get(part.name):
                 files = deployed if self._may_be_deployed(part) else idle
@@ -41,7 +42,8 @@ class DeployedParts:
         return set(map(self._repository.shown, idle - deployed - self._repository.named))
 
     def _may_be_deployed(self, part: Part) -> bool:
-        rendering, is_plain = part.rendered.new, part.name.kind == FOLDER
+        rendering = part.rendered.new
+        is_plain = part.name.kind == FOLDER
         folder = part.name.name if is_plain else part.rendered.root.folder
         if folder in self._repository.named or refers_to(self._references, folder):
             return True

@@ -139,7 +139,8 @@ def _pulled(arguments: Sequence[str], environment: Mapping[str, str] | None = No
 
 
 def _repository(url: str, revision: str, place: Path) -> Tree:
-    stored, own = "refs/kschedx/fetched", {"GIT_DIR": str(place)}
+    stored = "refs/kschedx/fetched"
+    own = {"GIT_DIR": str(place)}
     if not (_FIXED_REVISION.fullmatch(revision) and (place / stored).is_file()):
         place.mkdir(parents=True, exist_ok=True)
         git(place, "init", "--quiet", "--bare", "--template=", **own)
@@ -155,7 +156,8 @@ def _file(url: str) -> bytes:
     from http.client import HTTPException
     from urllib.request import urlopen
 
-    content, deadline = bytearray(), time.monotonic() + MAX_SECONDS
+    content = bytearray()
+    deadline = time.monotonic() + MAX_SECONDS
     try:
         with urlopen(url, timeout=MAX_SECONDS) as response:
             while part := response.read1(1 << 20):

@@ -42,7 +42,8 @@ from kschedx.model.snapshot.snapshot import Source
 
 def kustomization(item: Item, source: Source, context: Context) -> list[Build]:
     """Return the build of a Kustomization. Raises NotRenderedError or NotYetError."""
-    spec, variables = item.spec, _variables(item, context)
+    spec = item.spec
+    variables = _variables(item, context)
     # The Kustomization that deploys itself may get its path from its own variables.
     path = source_path((variables or Variables({})).in_text(text_at(spec, "path")))
     tree = source_tree(item, mapping_or_empty(spec.get("sourceRef")), path, context)
@@ -62,7 +63,8 @@ def kustomization(item: Item, source: Source, context: Context) -> list[Build]:
     value["components"] = [*list_or_empty(value.get("components")), *components]
     value["patches"] = [*list_or_empty(value.get("patches")), *patches_of(spec)]
     value["images"] = with_named(value.get("images"), mappings_in_list(spec.get("images")))
-    downloads, server = context.tools.downloads, context.tools.server
+    downloads = context.tools.downloads
+    server = context.tools.server
     build = Collector(downloads, server).build(tree, path, value, item.name, source)
     if isinstance(build.refusal, RenderError) and isinstance(tree, IgnoringTree):
         whole = Collector(downloads, server).build(tree.whole, path, value, item.name, source)
@@ -145,7 +147,8 @@ def _resources(tree: Tree, top: str) -> Iterator[str]:
 
 def _variables(item: Item, context: Context) -> Variables | None:
     """Return the variables of a Kustomization; None if it has none, as nothing is then replaced."""
-    settings, is_complete = mapping_or_empty(item.spec.get("postBuild")), True
+    settings = mapping_or_empty(item.spec.get("postBuild"))
+    is_complete = True
     values: dict[str, str | None] = {}
     for reference in mappings_in_list(settings.get("substituteFrom")):
         found = context.find(referenced(item, reference))

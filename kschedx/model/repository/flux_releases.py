@@ -101,7 +101,8 @@ def _events(item: Item) -> list[str]:
 
 def helm_release(item: Item, source: Source, context: Context) -> list[Build]:
     """Return the build of a HelmRelease. Raises NotRenderedError or NotYetError."""
-    spec, target = item.spec, text_at(item.spec, "targetNamespace")
+    spec = item.spec
+    target = text_at(item.spec, "targetNamespace")
     chart, files = _chart(item, context)
     values, options, secrets = _values_from(item, context)
     renderers = (
@@ -155,7 +156,8 @@ def _chart(item: Item, context: Context) -> tuple[Chart, list[File]]:
             repository, _, chart = text_at(spec, "url").rpartition("/")
             version = text_at(spec, "ref.semver") or text_at(spec, "ref.tag").replace("_", "+")
             return remote_chart(RemoteChart(repository, chart, version)), []
-    reference, chart = mapping_or_empty(spec.get("sourceRef")), text_at(spec, "chart")
+    reference = mapping_or_empty(spec.get("sourceRef"))
+    chart = text_at(spec, "chart")
     paths = strings_in(spec.get("valuesFiles"))
     if reference.get("kind") == "HelmRepository":
         url = text_at(find_source(referenced(item, reference), context).spec, "url")
@@ -173,7 +175,8 @@ def _values_from(item: Item, context: Context) -> tuple[list[File], list[str], f
     """Return the files and the options for `valuesFrom`, and the secrets in them."""
     files, options, secrets = list[File](), dict[str, str](), set[str]()
     for reference in mappings_in_list(item.spec.get("valuesFrom")):
-        kind, path = text_at(reference, "kind"), text_at(reference, "targetPath")
+        kind = text_at(reference, "kind")
+        path = text_at(reference, "targetPath")
         if path and kind == "Secret":  # a single value, such as a password
             options[path] = f"--set-string={path}={UNKNOWN_VALUE}"
         elif (text := _values_text(item, reference, context)) is None:
@@ -198,7 +201,8 @@ def _sets(values: Mapping[str, Any], path: str) -> bool:
 
 def _values_text(item: Item, reference: Mapping[str, Any], context: Context) -> str | None:
     """Return the text that an entry of `valuesFrom` names; None if Flux does without it."""
-    name, key = referenced(item, reference), text_at(reference, "valuesKey") or VALUES_FILE
+    name = referenced(item, reference)
+    key = text_at(reference, "valuesKey") or VALUES_FILE
     found = context.find(name)
     if found is None and is_taken_as_absent(reference, context):
         return None

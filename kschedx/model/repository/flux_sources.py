@@ -150,7 +150,8 @@ def _artifact(generator: Item, name: Name, context: Context) -> Tree:
             raise OutOfReachError("an artifact that merges or extracts files is not built")
         if sources[alias].get("kind") == name.kind:
             raise OutOfReachError("an artifact that is made of another one is not built")
-        tree, to = source_tree(generator, sources[alias], ROOT, context), text_at(rule, "to")
+        tree = source_tree(generator, sources[alias], ROOT, context)
+        to = text_at(rule, "to")
         for path, copy in _copies(tree, pattern, to.removeprefix("@artifact/")):
             if not any(matches(path, each) for each in strings_in(rule.get("exclude"))):
                 files[within(ROOT, copy)] = tree, path

@@ -51,7 +51,9 @@ class Commit(ListedTree):
 
     def __init__(self, folder: Path, commit: str, work_tree: Tree | None = None) -> None:
         """List a commit. Without `work_tree`, it is of another repository. Raises RenderError."""
-        self._folder, self._commit, self._work_tree = folder, commit, work_tree
+        self._folder = folder
+        self._commit = commit
+        self._work_tree = work_tree
         self._files: dict[str, File] = {}
         listed = list(_listed(git(folder, "ls-tree", "-r", "-z", "--full-tree", commit)))
         self._hashes = {path: blob for path, _, blob in listed}
@@ -69,7 +71,8 @@ class Commit(ListedTree):
     def changed_files(self, is_wanted: Callable[[str], bool]) -> list[str]:
         """Return the files that the work tree changes, adds or lacks, but none that git ignores."""
         listed = self._ls_files("--cached", "--others", "--exclude-standard")
-        paths, sparse = {*listed, *self._hashes}, dict(self._outside_checkout())
+        paths = {*listed, *self._hashes}
+        sparse = dict(self._outside_checkout())
         return sorted(path for path in paths if is_wanted(path) and self._has_changed(path, sparse))
 
     def _ls_files(self, *options: str) -> list[str]:

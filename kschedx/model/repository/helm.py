@@ -214,14 +214,16 @@ class HelmBuild(Build, dict=True, kw_only=True):
     def _why_failed(self, error: ProgramError) -> RenderError:
         if "unknown flag: --skip-schema-validation" in str(error):
             return SetupError("helm is older than 3.16")
-        failure, place = self.failure("helm", error), _PARSE_ERROR.search(str(error))
+        failure = self.failure("helm", error)
+        place = _PARSE_ERROR.search(str(error))
         if place and (file := self.chart.files.get(place[1])) and file.origin:
             line = min(int(place[2]), len(file.content.splitlines()))
             return ParseError(str(failure), Source(file.origin, line, 1))
         return failure
 
     def _helm(self, files: Mapping[str, bytes], apis: Sequence[str]) -> bytes:
-        helm, given = find_program("helm"), (file.content for file in self.values)
+        helm = find_program("helm")
+        given = (file.content for file in self.values)
         schemas = (text for path, text in files.items() if path.endswith("/values.schema.json"))
         is_checked = self.checks_schema and not any(b"${" in text for text in given)
         is_checked = is_checked and all(map(_is_self_contained, schemas))

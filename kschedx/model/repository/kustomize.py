@@ -197,7 +197,8 @@ class KustomizeBuild(Build, dict=True, kw_only=True):
 
 def _place_in(file: File, name: Name) -> Source:
     """Return where an object begins in its file, in which it may have a shorter name."""
-    found, line = [], 1
+    found = []
+    line = 1
     for part in _DOCUMENT_START.split(file.content):
         text = part.decode(errors="replace")
         written = _OWN_NAME.search(text)
@@ -243,7 +244,9 @@ class Collector:
         absent: AbsentFiles | None = None,
     ) -> None:
         """With `absent`, a pipeline renders it, and may first write files that git lacks."""
-        self._downloads, self._server, self._helm_options = downloads, server, helm_options
+        self._downloads = downloads
+        self._server = server
+        self._helm_options = helm_options
         self._absent = absent
         self._included: set[str] = set()
         self._unknown_keys: list[str] = []
@@ -441,7 +444,8 @@ class Collector:
 
     def _counts_as_empty(self, target: _Place, user: _Place, owner: str) -> bool:
         """Return whether a generator's file is absent, but may exist where it is applied."""
-        absent, path = self._absent, target.path
+        absent = self._absent
+        path = target.path
         if absent is None or not owner.endswith("generator") or target.tree.file(path):
             return False
         is_mistake = owner != "secretgenerator" and absent.is_lost_by_change(path, user.path)
@@ -459,10 +463,8 @@ class Collector:
             chart = local_chart(place.tree, folder)
         else:
             chart = remote_chart(RemoteChart(repository, name, version))
-        path, hooks = (
-            _mount_for(f"{place.copy} {number}"),
-            ["--no-hooks"] if entry.get("skipHooks") else [],
-        )
+        path = _mount_for(f"{place.copy} {number}")
+        hooks = ["--no-hooks"] if entry.get("skipHooks") else []
         build = HelmBuild(
             name=Name("Helm chart", "", name),
             source=Source(place.path),
@@ -491,7 +493,8 @@ class Collector:
         """Return the files of values for an entry of `helmCharts`, of which a later one wins."""
         first = [self._values(place, each) for each in texts_in(entry, ("valuesfile",))]
         inline = mapping_or_empty(entry.get("valuesInline"))
-        way, own = entry.get("valuesMerge") if inline else "", File(as_json(inline))
+        way = entry.get("valuesMerge") if inline else ""
+        own = File(as_json(inline))
         if way == "merge" and not (first or defaults):
             raise OutOfReachError("files of values within a remote chart are not read")
         orders = {"merge": [own, *(first or filter(None, [defaults]))], "replace": [own]}
@@ -544,7 +547,9 @@ class _Place:
     """A path in the repository, or in a downloaded one."""
 
     def __init__(self, tree: Tree, mount: str, path: str) -> None:
-        self.tree, self.mount, self.path = tree, mount, path
+        self.tree = tree
+        self.mount = mount
+        self.path = path
         self.copy = within(mount, path)
         """The path in the temporary copy."""
 

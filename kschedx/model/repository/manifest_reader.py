@@ -53,7 +53,9 @@ class ManifestReader:
     """Reads the manifests of a cluster, and says which of its builds and files give none."""
 
     def __init__(self, repository: Repository, namespace: str, *, skips_others: bool) -> None:
-        self._repository, self._namespace, self._skips = repository, namespace, skips_others
+        self._repository = repository
+        self._namespace = namespace
+        self._skips = skips_others
         # Beside kustomizations and charts, a stray patch or file of values is no mistake.
         self._skips_strays = skips_others or any(root.tool != FOLDER for root in repository.roots)
 
@@ -141,7 +143,8 @@ class ManifestReader:
         *,
         without: Collection[Name | str] = (),
     ) -> Manifests:
-        plain, problems = list(others), list[Unread | Unrendered]()
+        plain = list(others)
+        problems = list[Unread | Unrendered]()
         items: dict[Name, tuple[Build, Item]] = {}
         for rendering, name in (each for each in builds if each[1] in each[0].builds):
             build, output = rendering.builds[name], rendering.outputs.get(name, Output())
@@ -204,7 +207,8 @@ class ManifestReader:
     ) -> Iterator[Document]:
         """Yield each file that can be read, and add the others to `problems`."""
         for path, file in build.files.items():
-            name, is_named = self._repository.shown(path), path in self._repository.named
+            name = self._repository.shown(path)
+            is_named = path in self._repository.named
             try:
                 document = Document(name, in_utf_8(file.content, name), discovered=not is_named)
                 manifests_of([document], self._namespace, skip_others=self._skips_strays)
@@ -218,7 +222,8 @@ class ManifestReader:
                 yield document
 
     def _problems(self, build: Build, output: Output) -> Iterator[Unread | Unrendered]:
-        name, source = shown_name(self._repository, build.name), self.shown(build.source)
+        name = shown_name(self._repository, build.name)
+        source = self.shown(build.source)
         if isinstance(output.error, ParseError):
             source = self.shown(output.error.source)
         if output.error is None:
@@ -238,7 +243,8 @@ class ManifestReader:
 
     def _hint_on_values(self, chart: Build) -> str:
         """Return how to check a chart with values, and name the files that may have them."""
-        repository, folder = self._repository, chart.name.name
+        repository = self._repository
+        folder = chart.name.name
         hint = f"if the chart needs values, check {repository.shown(folder)} with --values FILE"
         files = [repository.shown(path) for path in values_files_near(folder, repository.tree)]
         return printable(f"{hint}, such as {join_names(files, 'or')}" if files else hint)
@@ -296,11 +302,13 @@ def _require_separate_objects(document: Document) -> None:
     """
     if b"{{" in document.content and error_in(document):  # a template may choose one of them
         return
-    seen, repeated = set[bytes](), dict[bytes, int]()
+    seen = set[bytes]()
+    repeated = dict[bytes, int]()
     for number, line in enumerate(document.content.splitlines(), 1):
         key = line.partition(b":")[0]
         if line.startswith(b"---"):
-            seen, repeated = set(), {}
+            seen = set()
+            repeated = {}
         elif key in seen:
             repeated.setdefault(key, number)
         elif key in (b"apiVersion", b"kind", b"metadata"):
@@ -318,7 +326,8 @@ def _deployer_name(build: Name) -> str:
 def _removed_kustomizations(cluster: ClusterBuilds) -> Iterator[ManifestKey]:
     """Yield the Kustomizations of Flux that only the base has, if their objects are known."""
     for part in cluster.parts:
-        old, name = part.rendered.old, part.name
+        old = part.rendered.old
+        name = part.name
         is_removed = name.kind == "Kustomization" and name not in part.rendered.new.builds
         if is_removed and old and old.outputs.get(name, Output()).items:
             yield f"{name.kind}.{old.declarations[name].item.group}", name.namespace, name.name
@@ -387,7 +396,9 @@ def _as_in_base(failed: Unrendered) -> Unread:
 
 def _out_of_sight(part: Part) -> set[Name]:
     """Return the objects of the base that may have moved into a source that is not read."""
-    new, old, name = part.rendered.new, part.rendered.old, part.name
+    new = part.rendered.new
+    old = part.rendered.old
+    name = part.name
     if old is None or name not in new.outputs or name not in old.outputs:
         return set()
     if set(new.builds[name].gaps) <= set(old.builds[name].gaps):

@@ -70,7 +70,8 @@ def find_subject(cluster: ClusterBuilds, name: Name) -> RenderedObject | None:
     """Return the object with this name, which may lack the namespace or a generated suffix."""
     for part in reversed(cluster.parts):
         for item in reversed(part.rendered.new.outputs.get(part.name, Output()).items):
-            own, is_generated = item.name, "name" not in item.value["metadata"]
+            own = item.name
+            is_generated = "name" not in item.value["metadata"]
             has_name = name.name.startswith(own.name) if is_generated else name.name == own.name
             if own.kind == name.kind and has_name and own.namespace in (name.namespace, ""):
                 return RenderedObject(part, item)
@@ -81,7 +82,8 @@ class Origins:
     """Renders a repository with some files changed, to learn what each line does."""
 
     def __init__(self, repository: Repository, renderer: Renderer) -> None:
-        self.repository, self._renderer = repository, renderer
+        self.repository = repository
+        self._renderer = renderer
 
     def text(self, file: str, edits: Edits) -> str:
         found = self.repository.edited(edits).file(file)
@@ -148,7 +150,8 @@ class Origins:
 
     def is_new(self, place: FilePlace, value: str) -> bool:
         """Return whether the change since the base has written this line."""
-        base, start = self.repository.base, (place.before + value).encode(errors="surrogateescape")
+        base = self.repository.base
+        start = (place.before + value).encode(errors="surrogateescape")
         line = re.compile(re.escape(start) + _AFTER_VALUE.encode())
         with suppress(NotRenderedError):
             old, new = (tree and tree.file(place.file) for tree in (base, self.repository.tree))

@@ -81,7 +81,8 @@ class Patcher:
     """Tries edits of the files, and keeps those after which the rendering is as wanted."""
 
     def __init__(self, origins: Origins, renderer: Renderer) -> None:
-        self._origins, self._renderer = origins, renderer
+        self._origins = origins
+        self._renderer = renderer
 
     def edits_for(self, wish: Wish, edits: Edits) -> Edits | None:
         """Return `edits` with those that fulfil a wish; None if a change has no edit."""
@@ -113,7 +114,8 @@ class Patcher:
         self, subject: RenderedObject, address: Address, value: Any, edits: Edits, users: int
     ) -> Iterator[tuple[str, str]]:
         """Yield edits that may make one change. Old lines that other clusters use come last."""
-        later, build = [], subject.chain[0]
+        later = []
+        build = subject.chain[0]
         for file, text, is_new in chain(
             self._in_place(subject, address, value, edits),
             self._structured(subject, address, value, edits),
@@ -131,8 +133,10 @@ class Patcher:
         old = value_in(subject.item.value, address)
         is_scalar = all(list(scalar_addresses(each)) == [()] for each in (old, value))
         if is_scalar and (place := self._origins.place_of(subject, address, edits)):
-            text, quotes = self._origins.text(place.file, edits), place.before.endswith(("'", '"'))
-            start, end = place.start - quotes, place.end + quotes
+            text = self._origins.text(place.file, edits)
+            quotes = place.before.endswith(("'", '"'))
+            start = place.start - quotes
+            end = place.end + quotes
             changed = text[:start] + scalar_like(text[start:end], value, text) + text[end:]
             if "\nsops:" not in text:
                 yield place.file, changed, self._origins.is_new(place, format_scalar(old))
@@ -148,7 +152,8 @@ class Patcher:
 
     def _has_changed(self, file: str, address: Address) -> bool:
         """Return whether the change since the base has touched this part of a file."""
-        base, old = self._origins.repository.base, None
+        base = self._origins.repository.base
+        old = None
         with suppress(NotRenderedError):
             old = base.file(file) if base else None
         texts = old.content.decode(errors="replace") if old else "", self._origins.text(file, {})
@@ -198,7 +203,8 @@ class Patcher:
 
     def _keys(self, subject: RenderedObject, build: HelmBuild, field: Address) -> list[Address]:
         """Return the keys of the values that may set a field, the most likely first."""
-        given, item = build.given_values(), subject.item
+        given = build.given_values()
+        item = subject.item
         defaults = _default_values(build.chart.complete(self._renderer.tools.downloads, given))
         about = f"{item.name.name} {item.template}"
         return likely_keys(merge_values((*defaults, given)), item.value, field, about)
@@ -230,7 +236,8 @@ class Patcher:
 
     @cached_property
     def _overlays(self) -> dict[str, set[str]]:
-        tree, tools = self._origins.repository.tree, self._renderer.tools
+        tree = self._origins.repository.tree
+        tools = self._renderer.tools
         roots = (r for r in find_roots(tree, manifest_paths(tree))[0] if r.tool == KUSTOMIZATION)
         builds = ((r, b) for r in roots for b in r.builds(tree, tree, tools, ChartOptions()))
         return {root.folder: set(build.origins) for root, build in builds}
@@ -253,7 +260,9 @@ def _is_as_wanted(
     """Return whether the subject has only this change, and no object but its companions any."""
     own = subject.part.name, subject.item.name
     for key in {own, *old, *new}:
-        before, after, (_, name) = old.get(key), new.get(key), key
+        before = old.get(key)
+        after = new.get(key)
+        (_, name) = key
         may_change = key == own or (name.kind, name.name) in wish.companions
         has_change = may_change and _is_same(with_part(before, *change), after)
         if not (has_change or (key != own and _is_same(before, after))):
@@ -293,7 +302,8 @@ def _within(manifest: Any, rendered: Any, address: Address, value: Any) -> NewVa
     """Translate a change into a manifest or patch, whose containers may be in another order."""
     place: Address = ()
     for depth, step in enumerate(address):
-        name, here = value_in(rendered, (*address[: depth + 1], "name")), value_in(manifest, place)
+        name = value_in(rendered, (*address[: depth + 1], "name"))
+        here = value_in(manifest, place)
         if isinstance(step, int) and isinstance(name, str):
             names = [mapping_or_empty(item).get("name") for item in list_or_empty(here)]
             if name not in names:
@@ -311,7 +321,8 @@ def _operation(rendered: Any, address: Address, value: Any) -> dict[str, Any]:
     if value is ABSENT:
         return {"op": "remove", "path": path}
     while value_in(rendered, address[:-1]) is ABSENT:
-        value, address = with_part(None, address[-1:], value), address[:-1]
+        value = with_part(None, address[-1:], value)
+        address = address[:-1]
         path = path.rpartition("/")[0]
     operation = "add" if value_in(rendered, address) is ABSENT else "replace"
     return {"op": operation, "path": path, "value": value}

@@ -29,7 +29,8 @@ def with_part(whole: Any, address: Address, value: Any) -> Any:
     """Return a copy with one part set, or removed if it is ABSENT. Missing parents are added."""
     if not address or (value is ABSENT and value_in(whole, address) is ABSENT):
         return whole if address else value
-    step, part = address[0], with_part(value_in(whole, address[:1]), address[1:], value)
+    step = address[0]
+    part = with_part(value_in(whole, address[:1]), address[1:], value)
     if isinstance(step, str):
         return {k: v for k, v in {**mapping_or_empty(whole), step: part}.items() if v is not ABSENT}
     items = list_or_empty(whole)
@@ -42,7 +43,8 @@ def with_operations(value: Any, operations: Sequence[Operation]) -> Any:
         part = operation.get("value", ABSENT)
         if operation["op"] == "move":
             source = _address_of(operation["from"], value)
-            part, value = value_in(value, source), with_part(value, source, ABSENT)
+            part = value_in(value, source)
+            value = with_part(value, source, ABSENT)
         address = _address_of(operation["path"], value)
         if operation["op"] in ("add", "move") and isinstance(index := address[-1], int):
             items = list_or_empty(value_in(value, address := address[:-1]))

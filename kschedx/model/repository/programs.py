@@ -108,7 +108,8 @@ def run(
     command: Sequence[str], folder: Path, environment: Mapping[str, str], stdin: bytes = b""
 ) -> bytes:
     """Return the output of a program that runs in `folder`. Raises RenderError."""
-    name, timed_out = Path(command[0]).stem, threading.Event()
+    name = Path(command[0]).stem
+    timed_out = threading.Event()
     with tempfile.TemporaryFile() as errors:
         try:
             process = subprocess.Popen(

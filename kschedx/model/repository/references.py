@@ -67,7 +67,9 @@ def _of_application(spec: Mapping[str, Any], tree: Tree, tools: BuildTools) -> I
         *mappings_in_list(spec.get("sources")),
         hydrated,
     ):
-        url, path, remotes = text_at(source, "repoURL"), text_at(source, "path"), tools.remotes()
+        url = text_at(source, "repoURL")
+        path = text_at(source, "path")
+        remotes = tools.remotes()
         # In a fork, the address is that of another repository.
         if not remotes or "{{" in url or repository_name(url) in remotes or _is_chart(tree, path):
             yield path
@@ -120,7 +122,8 @@ def references_of_helmfile(tree: Tree, path: str) -> list[str]:
     files, charts = [path], list[str]()
     for each in files:
         with suppress(NotRenderedError):
-            file, folder = tree.file(each), parent_folder(each)
+            file = tree.file(each)
+            folder = parent_folder(each)
             text = ACTION.sub("*", file.content.decode(errors="replace")) if file else ""
             # The files of `bases` name paths from the helmfile's own folder.
             for start in dict.fromkeys((folder, parent_folder(path))):

@@ -65,7 +65,8 @@ class Renderer:
     """Runs builds on all cores, each only once."""
 
     def __init__(self, tools: BuildTools, sources: Callable[[Tree, Name], Item | None]) -> None:
-        self.tools, self.sources = tools, sources
+        self.tools = tools
+        self.sources = sources
         """`sources` finds a source of Flux anywhere in the repository."""
         self._outputs: dict[Hashable, Output] = {}
 
@@ -95,7 +96,8 @@ class Rendering:
     """
 
     def __init__(self, renderer: Renderer, tree: Tree, roots: Sequence[Build]) -> None:
-        self.tree, self._renderer = tree, renderer
+        self.tree = tree
+        self._renderer = renderer
         self.builds = {build.name: build for build in roots}
         self.outputs: dict[Name, Output] = {}
         self.declarations: dict[Name, Declaration] = {}
@@ -165,7 +167,8 @@ class Rendering:
 
     def _declare(self, new: Declaration) -> None:
         """Take a declaration. One that deploys itself is seen twice, but counts once."""
-        name, parent = new.item.name, self.builds[new.parent]
+        name = new.item.name
+        parent = self.builds[new.parent]
         self.declaring_files.add((new.item.source or parent.source).file)
         first = self._waiting.get(name) or self.declarations.get(name)
         if first is None:
@@ -183,7 +186,8 @@ class Rendering:
         for name in list(self._waiting):
             if name not in self._waiting:
                 continue
-            declaration, providers = self._waiting[name], list[Name]()
+            declaration = self._waiting[name]
+            providers = list[Name]()
             try:
                 builds = self._builds(name, declaration, providers)
             except NotYetError as error:
@@ -199,11 +203,10 @@ class Rendering:
         return list(missing)
 
     def _builds(self, name: Name, declaration: Declaration, providers: list[Name]) -> list[Build]:
-        item, parent = declaration.item, self.builds.get(declaration.parent)
-        source, tools = (
-            item.source or (parent.source if parent else Source("")),
-            self._renderer.tools,
-        )
+        item = declaration.item
+        parent = self.builds.get(declaration.parent)
+        source = item.source or (parent.source if parent else Source(""))
+        tools = self._renderer.tools
         notes: list[str] = []
         try:
             self._require_renderable(name, item, source)
@@ -250,7 +253,8 @@ class Rendering:
 
     def _replace_root(self, root: Name, successor: Name) -> None:
         """Forget what the root has declared, since its successor has that with the variables."""
-        self._deployed_root, self._waiting = root, {}
+        self._deployed_root = root
+        self._waiting = {}
         self.outputs[root] = Output()
         self.declaring_files = {self.builds[successor].source.file}
         for name in [name for name in self.declarations if name != successor]:

@@ -95,7 +95,8 @@ class Rendered(Record):
 
 
 def _differs(name: Name, new: Rendering, old: Rendering) -> bool:
-    build, before = new.builds.get(name), old.builds.get(name)
+    build = new.builds.get(name)
+    before = old.builds.get(name)
     if build is None or before is None:
         return True
     output, earlier = (each.outputs.get(name, Output()) for each in (new, old))
@@ -132,7 +133,8 @@ class Repository:
         """The documents that are no files of the repository, or cannot be read."""
         own = [path for path, document in placed if path is not None and not document.gap]
         self.options = options
-        folders, covers = filter(self._path_of, paths), options.exclusions.covers
+        folders = filter(self._path_of, paths)
+        covers = options.exclusions.covers
         named = (name for folder in folders for name in marker_files(folder, covers))
         marked = list(filter(None, map(self._path_of, named)))
         # A template of helmfile is no document.
@@ -203,14 +205,16 @@ class Repository:
         return str(whole) if self._is_absolute else Path(os.path.relpath(whole)).as_posix()
 
     def renderer(self, server: Release, namespace: str) -> Renderer:
-        remotes, index = cache(lambda: remotes_of(self.folder)), cache(sources_in)
+        remotes = cache(lambda: remotes_of(self.folder))
+        index = cache(sources_in)
 
         def source(tree: Tree, name: Name) -> Item | None:
             return common_definition(index(tree).get(name._replace(namespace=""), []))
 
         downloads = Downloads(allowed=self.options.download)
         branches = cache(lambda: own_branches(self.folder, self.options.base_ref))
-        has_base, absent = self.base is not None, AbsentFiles(self.tree, self.base)
+        has_base = self.base is not None
+        absent = AbsentFiles(self.tree, self.base)
         tools = BuildTools(
             downloads, server, namespace, remotes, branches, self.is_excluded, has_base, absent
         )
@@ -246,7 +250,8 @@ class Repository:
         """Render each root that no other one includes, or what the change touches of it."""
         done: dict[Root, tuple[Rendered, set[str]]] = {}
         charts = cache(lambda: changed_charts(tree, self.base or tree))
-        written, used = cache(lambda: list(self._written_references(renderer.tools))), set[str]()
+        written = cache(lambda: list(self._written_references(renderer.tools)))
+        used = set[str]()
         for number, root in enumerate(self._outermost_first(renderer)):
             on_progress("folders", number, len(self.roots))
             if not (rest := tuple(path for path in root.files if path not in used)):

@@ -79,7 +79,8 @@ class Root(Record):
         self, tree: Tree, head: Tree, tools: BuildTools, options: ChartOptions
     ) -> list[Build]:
         """Return its builds in a version of the repository. The roots were found in `head`."""
-        name, source = Name(self.tool, "", self.folder), Source(self.files[0], 1, 1)
+        name = Name(self.tool, "", self.folder)
+        source = Source(self.files[0], 1, 1)
         try:
             if self.why:
                 patterns = self.references(tree, tools) if tools.has_base else []
@@ -144,7 +145,8 @@ class Root(Record):
             deleted = sorted(set(tree.names(folder)).difference(head.names(folder)))
             paths += (within(folder, n) for n in deleted if n.endswith(MANIFEST_SUFFIXES))
             files = {p: f for p in paths if (f := tree.file(p)) and not is_encrypted(f.content)}
-            name, source = Name(FOLDER, "", folder), Source(paths[0], 1, 1)
+            name = Name(FOLDER, "", folder)
+            source = Source(paths[0], 1, 1)
             yield PlainFiles(name=name, source=source, files=files, is_as_written=True)
 
 

@@ -84,7 +84,8 @@ class UnchangedBuilds(Record, dict=True):
     def _unchanged(self) -> Sequence[Build]:
         if not self._namespaces:
             return ()
-        rendered, own = self.cluster.parts[0].rendered, {part.name for part in self.cluster.parts}
+        rendered = self.cluster.parts[0].rendered
+        own = {part.name for part in self.cluster.parts}
         builds = (build for name, build in rendered.new.builds.items() if name not in own)
         return [build for build in builds if build.destination == self.cluster.destination]
 

@@ -84,9 +84,11 @@ class Tree:
 
     def below(self, folder: str, hidden: Callable[[str], bool] = lambda _: False) -> Iterator[str]:
         """Yield the paths of all files below a folder. `hidden` selects the hidden folders."""
-        waiting, count = [folder], 0
+        waiting = [folder]
+        count = 0
         while waiting:
-            current, folders = waiting.pop(), []
+            current = waiting.pop()
+            folders = []
             for name in self.names(current):
                 if (count := count + 1) > MAX_FILES:
                     raise RenderError(f"it has more than {MAX_FILES:,} files")
@@ -122,7 +124,8 @@ class Tree:
         return {}
 
     def _follow(self, path: str, links: int) -> tuple[str, TreeEntry | None]:
-        real, entry = ROOT, TreeEntry.FOLDER
+        real = ROOT
+        entry = TreeEntry.FOLDER
         names = within(ROOT, path).split("/") if path != ROOT else []
         for index, name in enumerate(names):
             found = self.entries(real).get(name) if entry is TreeEntry.FOLDER else None
@@ -131,7 +134,8 @@ class Tree:
             if found is TreeEntry.LINK:
                 target = os.fsdecode(self.read(within(real, name)).content)
                 return self._resolve(join(within(real, target), *names[index + 1 :]), links + 1)
-            real, entry = name if real == ROOT else f"{real}/{name}", found
+            real = name if real == ROOT else f"{real}/{name}"
+            entry = found
         return real, entry
 
 
@@ -217,7 +221,8 @@ class IgnoringTree(Tree):
 
     def __init__(self, tree: Tree, file_name: str, first: str = "", last: str = "") -> None:
         """Take the rules from the files of this name, after those in `first` and before `last`."""
-        self.whole, self._file_name = tree, file_name
+        self.whole = tree
+        self._file_name = file_name
         self._first, self._last = ([("", r) for r in text.splitlines()] for text in (first, last))
         self._entries: dict[str, dict[str, TreeEntry]] = {}
 
@@ -232,10 +237,8 @@ class IgnoringTree(Tree):
 
     def entries(self, folder: str) -> Mapping[str, TreeEntry]:
         if folder not in self._entries:
-            rules, start = (
-                [*self._rules(folder), *self._last],
-                "" if folder == ROOT else f"{folder}/",
-            )
+            rules = [*self._rules(folder), *self._last]
+            start = "" if folder == ROOT else f"{folder}/"
             self._entries[folder] = {
                 name: entry
                 for name, entry in self.whole.entries(folder).items()
@@ -251,7 +254,8 @@ class EditedTree(Tree):
     """A tree in which some files have another content. Nothing is written to the disk."""
 
     def __init__(self, tree: Tree, edits: Mapping[str, bytes]) -> None:
-        self._tree, self._edits = tree, edits
+        self._tree = tree
+        self._edits = edits
 
     def entries(self, folder: str) -> Mapping[str, TreeEntry]:
         return self._tree.entries(folder)

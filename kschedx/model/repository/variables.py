@@ -71,7 +71,8 @@ class Variables(Record):
     def _value(self, match: re.Match[str]) -> str:
         if match[0] == "$$":
             return "$"
-        name, value = match["name"], self.values.get(match["name"])
+        name = match["name"]
+        value = self.values.get(match["name"])
         if default := _DEFAULT.fullmatch(match["rest"]):
             is_unset = value == "" or (name not in self.values and self.is_complete)
             return self.in_text(default[1]) if is_unset else value or match[0]

@@ -140,7 +140,8 @@ class Workstation:
         tree, folder = _in_tree(path)
         if (found := kustomization_in(tree, folder)) is None:
             raise RenderError(f"{path} has no kustomization")
-        name, source = Name(KUSTOMIZATION, "", folder), Source(found[0], 1, 1)
+        name = Name(KUSTOMIZATION, "", folder)
+        source = Source(found[0], 1, 1)
         build = Collector(self.downloads, server).build(tree, folder, found[1], name, source)
         for gap in build.gaps:
             raise OutOfReachError(gap.why)

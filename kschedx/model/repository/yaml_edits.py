@@ -76,11 +76,13 @@ def _changed(text: str, address: Address, value: Any) -> str:
 
 
 def _replaced(text: str, parent: YamlNode, node: YamlNode, value: Any) -> str:
-    old, is_nested = text[node.start : node.end], isinstance(value, dict | list) and bool(value)
+    old = text[node.start : node.end]
+    is_nested = isinstance(value, dict | list) and bool(value)
     if not (node.key and (node.is_block or not old or (is_nested and parent.is_block))):
         return text[: node.start] + scalar_like(old, value, text) + text[node.end :]
     after_key = text.index(":", node.key.end) + 1
-    before, after = text[:after_key], text[node.end :]
+    before = text[:after_key]
+    after = text[node.end :]
     if is_nested and parent.is_block:
         return _with_lines(before + after, after_key, value, _column(text, node.key.start) + 2)
     comment = text[after_key : _line_end(text, after_key)].rstrip() if node.is_block else ""
@@ -109,8 +111,10 @@ def _added(text: str, parent: YamlNode, entry: Any) -> str:
 
 def _removed(text: str, parent: YamlNode, node: YamlNode) -> str:
     """Remove an entry that is not the only one."""
-    parts, start = list(parent.parts.values()), _entry_start(text, parent, node)
-    line_start, index = start - _column(text, start), parts.index(node)
+    parts = list(parent.parts.values())
+    start = _entry_start(text, parent, node)
+    line_start = start - _column(text, start)
+    index = parts.index(node)
     if parent.is_block and not text[line_start:start].strip():
         return text[:line_start] + text[_line_end(text, node.end) + 1 :]
     if node is parts[-1]:
@@ -135,8 +139,10 @@ def _line_end(text: str, offset: int) -> int:
 
 def _with_lines(text: str, offset: int, value: Any, indent: int) -> str:
     """Insert a mapping or a list below the line that has this offset."""
-    newline, end = "\r\n" if "\r\n" in text else "\n", _line_end(text, offset) + 1
-    before, after = text[:end], text[end:]
+    newline = "\r\n" if "\r\n" in text else "\n"
+    end = _line_end(text, offset) + 1
+    before = text[:end]
+    after = text[end:]
     gap = newline if before and not before.endswith("\n") else ""
     lines = (f"{' ' * indent}{line}{newline}" for line in _lines(value))
     return before + gap + "".join(lines) + after

@@ -71,7 +71,9 @@ def _node(
     """Read the value that begins with this event."""
     if depth > MAX_DEPTH:
         raise yaml.YAMLError
-    start, end, is_shared = offset(first.start_mark), offset(first.end_mark), bool(first.anchor)
+    start = offset(first.start_mark)
+    end = offset(first.end_mark)
+    is_shared = bool(first.anchor)
     if isinstance(first, yaml.AliasEvent):
         return YamlNode(start, end, text[start:end], {}, is_shared=True)
     if isinstance(first, yaml.ScalarEvent):

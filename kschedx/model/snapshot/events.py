@@ -169,7 +169,8 @@ def _family(namespace: str, name: str) -> tuple[str, str]:
 def _subject_of(event: Event, snapshot: Snapshot, others: Mapping[Any, Object]) -> Object | None:
     """Return the object that an Event is about; None if the snapshot lacks it."""
     about = event.involved_object
-    kind, namespace = about.kind or Pod.__name__, about.namespace or event.namespace
+    kind = about.kind or Pod.__name__
+    namespace = about.namespace or event.namespace
     # An event may name no group, and a saved one has the kind's full name.
     found = [
         snapshot.get(known.type, known.key(about.name, namespace)) for known in _kinds_named(kind)

@@ -126,7 +126,8 @@ def _by_machine(left: dict[str, Node], statuses: Sequence[NodeGroupStatus]) -> I
 
     `left` holds the nodes that have no group yet. Matched nodes are removed from it.
     """
-    names, found = tuple(status.name for status in statuses), dict[int, list[Node]]()
+    names = tuple(status.name for status in statuses)
+    found = dict[int, list[Node]]()
     for node in left.values():
         if (place := _group_of_machine(node, names)) is not None:
             found.setdefault(place, []).append(node)

@@ -17,7 +17,8 @@ class KeptOriginals:
     def add(self, place: tuple[type[Object], str], item: Object, original: Any) -> None:
         if isinstance(item, Revision) and item.owns_pods and not item.replicas:
             number = item.metadata.annotations.get("deployment.kubernetes.io/revision", "")
-            owner, age = (item.namespace, item.metadata.controller), (len(number), number)
+            owner = (item.namespace, item.metadata.controller)
+            age = (len(number), number)
             if (other := self._newest.get(owner)) is not None:
                 if other[0] > age:
                     return

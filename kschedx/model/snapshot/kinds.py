@@ -122,7 +122,8 @@ class Kind(Record, dict=True):
 
     def path(self, version: str = "", namespace: str = "") -> str:
         """Return the URL path that lists all objects of this kind, or those in a namespace."""
-        group, version = self.groups[0], version or self.version
+        group = self.groups[0]
+        version = version or self.version
         start = f"/apis/{group}/{version}" if group else f"/api/{version}"
         place = f"/namespaces/{quote(namespace, safe='')}" if namespace and self.namespaced else ""
         return f"{start}{place}/{self.plural}"

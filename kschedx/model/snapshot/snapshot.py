@@ -338,7 +338,8 @@ class Snapshot(Record):
         """Return True only if `other` is this snapshot, with changes to objects of these kinds."""
         if other is self:
             return True
-        own, others = self.objects, other.objects
+        own = self.objects
+        others = other.objects
         return (
             own.keys() == others.keys()
             and all(own[kind] is others[kind] or kind in kinds for kind in own)

@@ -98,7 +98,8 @@ def render_brief(report: BriefReport, cluster: str = "", what_if: str = "") -> s
         "scheduler": report.scheduler_name,
         "statements": [],
     }
-    left, left_out = MAX_ANSWER_LENGTH - len(_encode(answer)), 0
+    left = MAX_ANSWER_LENGTH - len(_encode(answer))
+    left_out = 0
     for statement in without_repetitions(_statements(report)):
         value = _plain(statement)
         left -= len(_encode(value)) + 1

@@ -62,11 +62,16 @@ def _kustomize_patches(step: Step) -> list[dict[str, Any]]:
     """Return the step as items of `patches`; none unless it changes a workload or resource."""
     change: tuple[Operation, ...] | Mapping[str, Any]
     if (patch := step.resource_patch) is not None:
-        group, kind, name, namespace = patch.group, patch.kind, patch.name, patch.namespace
+        group = patch.group
+        kind = patch.kind
+        name = patch.name
+        namespace = patch.namespace
         change = patch.change
     elif step.patch and step.target is not None and step.target.kind in WORKLOADS_BY_NAME:
         kind, _, group = step.target.kind.partition(".")
-        name, namespace, change = step.target.name, step.target.namespace, step.patch
+        name = step.target.name
+        namespace = step.target.namespace
+        change = step.patch
         # The strategy has other fields in other API versions, so the patch must fail on those.
         resource = WORKLOADS_BY_NAME[step.target.kind].strategy_resource
         if resource and any(each["path"].startswith("/spec/updateStrategy") for each in step.patch):

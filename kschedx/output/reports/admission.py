@@ -72,7 +72,8 @@ class AdmissionExplanation(Record):
     @published
     def message(self) -> str:
         """The headline: the workload's state and its cause, in one sentence."""
-        state, reason = self.diagnosis.state, self.diagnosis.reason
+        state = self.diagnosis.state
+        reason = self.diagnosis.reason
         separator = " " if self.reason_continues_state else ": "
         return begin_sentence(f"{self.subject or self.workloads[0]} {state}{separator}{reason}")
 

@@ -108,14 +108,16 @@ class Problem(Record, InWords):
     def of(cls, findings: Sequence[Finding]) -> Self:
         """Combine one or more findings with the same cause into one problem."""
         first, *others = findings
-        headline, label = first.headline, first.label
+        headline = first.headline
+        label = first.label
         rows = tuple(row for row in first.rows if all(row in f.rows for f in others))
         if others:
             headline = f"{len(findings)} objects {RULE[first.rule].of_several}"
             is_same = all((f.label, f.rows) == (first.label, first.rows) for f in others)
             label = label if is_same else first.cause[0]
         elif first.blames_other_object:
-            headline, label = first.message, ""
+            headline = first.message
+            label = ""
         objects = tuple(
             Affected(f.object, f.place, f.field, f.effect, f.amount, f.command, f.fingerprint)
             for f in findings
@@ -328,7 +330,8 @@ class CheckReport(Report, kw_only=True):
     @property
     def _uncertainty(self) -> str:
         """A sentence that qualifies the verdict, if none of the risks behind it is certain."""
-        verdict, risks = self.assessment.verdict, self.assessment.risks
+        verdict = self.assessment.verdict
+        risks = self.assessment.risks
         is_certain = any(risk.is_certain for risk in risks if risk.verdict is verdict)
         return "" if is_certain else _IF_UNCERTAIN.get(verdict, "")
 
@@ -344,7 +347,8 @@ class CheckReport(Report, kw_only=True):
 
     @property
     def _result(self) -> str:
-        new, found = "new " if self.compared_to_base else "", self._found
+        new = "new " if self.compared_to_base else ""
+        found = self._found
         noun = "assumed node" if self.cluster_assumed else "node"
         against = f"checked against {format_count(self.node_count, noun)}"
         unchecked = f"{format_count(self._unchecked_count, 'object')} not checked."

@@ -111,7 +111,9 @@ class ReportedDiagnosis(Record):
     @classmethod
     def of(cls, found: Investigation, *, with_rows: bool = True) -> ReportedDiagnosis:
         """Build the report of a diagnosis, with its leads and all of its sentences."""
-        diagnosis, outlook, down = found.diagnosis, found.outlook, _down(found)
+        diagnosis = found.diagnosis
+        outlook = found.outlook
+        down = _down(found)
         if outlook and down:
             outlook = outlook.during_outage()
         return cls(
@@ -379,7 +381,8 @@ class Explanation(Record):
 
 def explain_briefly(found: Investigation) -> Explanation:
     """Build an explanation that is only good for its verdict, for which nothing is simulated."""
-    evidence, diagnosis = found.evidence, found.diagnosis
+    evidence = found.evidence
+    diagnosis = found.diagnosis
     state = diagnosis.state(evidence)
     return Explanation(
         pods=(PodReference.of(evidence.pod),),
@@ -424,8 +427,10 @@ def _with_higher_priority(explanation: Explanation, found: Investigation) -> Exp
 
 def outline_of(found: Investigation) -> Explanation:
     """Build the part of an explanation by which pods are grouped. Its diagnosis has no text."""
-    evidence, diagnosis = found.evidence, found.diagnosis
-    attempt, pod = evidence.attempt, evidence.pod
+    evidence = found.evidence
+    diagnosis = found.diagnosis
+    attempt = evidence.attempt
+    pod = evidence.pod
     without_text = ReportedDiagnosis(diagnosis.code, "", "", "", (), (), {})
     common = partial(
         Explanation,
@@ -460,7 +465,8 @@ def with_summary(outline: Explanation, found: Investigation, *, with_rows: bool)
     # Not at the top: every report imports this module, and few of them need the table.
     from kschedx.diagnosis.explain.diagnoses.table import all_remarks
 
-    evidence, diagnosis = found.evidence, ReportedDiagnosis.of(found, with_rows=with_rows)
+    evidence = found.evidence
+    diagnosis = ReportedDiagnosis.of(found, with_rows=with_rows)
     remarks = all_remarks(evidence) if with_rows or evidence.attempt.unknown_fields else ()
     outline = replace(outline, diagnosis=diagnosis, remarks=remarks)
     if not evidence.replayed or evidence.situation in NO_LONGER_TRIED:
@@ -478,9 +484,13 @@ def complete_outline(
     outline: Explanation, found: Investigation, *, with_nodes: bool = False
 ) -> Explanation:
     """Add the sentences, the rows and the details to the result of `outline_of`."""
-    evidence, diagnosis = found.evidence, found.diagnosis
-    attempt, cluster, pod = evidence.attempt, evidence.cluster, evidence.pod
-    situation, grouped = evidence.situation, outline.blockers
+    evidence = found.evidence
+    diagnosis = found.diagnosis
+    attempt = evidence.attempt
+    cluster = evidence.cluster
+    pod = evidence.pod
+    situation = evidence.situation
+    grouped = outline.blockers
     outline = _with_higher_priority(with_summary(outline, found, with_rows=True), found)
     if not evidence.replayed or situation in NO_LONGER_TRIED:
         return outline

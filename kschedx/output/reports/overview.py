@@ -185,7 +185,8 @@ def _of_pending(explanation: Explanation) -> OverviewRow:
 
 
 def _of_kueue(each: AdmissionExplanation) -> OverviewRow:
-    diagnosis, owners = each.diagnosis, tuple(ObjectName(*owner) for owner in each.owners)
+    diagnosis = each.diagnosis
+    owners = tuple(ObjectName(*owner) for owner in each.owners)
     return OverviewRow(
         diagnosis.code,
         diagnosis.shared_reason,

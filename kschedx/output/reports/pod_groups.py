@@ -76,7 +76,8 @@ class QueueReport(BatchReport, kw_only=True):
     @published
     def message(self) -> str:
         """The answer in one sentence."""
-        count, name = len(self.groups), self.queue.name
+        count = len(self.groups)
+        name = self.queue.name
         waits = f"{format_count(count, 'PodGroup')} {inflect(count, 'waits', 'wait')}"
         waits = waits if count else "no PodGroup waits"
         if self.queue.state != "Open":

@@ -298,7 +298,8 @@ class PreemptReport(PodReport, kw_only=True):
             return f"No: preemption cannot help {self._subject}{scope}, as {self._obstacle()}."
         at = "with PriorityClass" if self.is_class_assumed else "at its priority,"
         cannot = f"{self._subject} cannot evict anything {at} {self._priority}"
-        higher, fixes = self.higher_priority, self.fixes.items if self.fixes else ()
+        higher = self.higher_priority
+        fixes = self.fixes.items if self.fixes else ()
         if higher and self.left_short:
             moves = "would only move" if self._surely_moves_problem else "may only move"
             return f"A higher priority {moves} {self._moved_problem}. {begin_sentence(cannot)}"
@@ -473,7 +474,8 @@ def _on_nodes(nodes: Sequence[str]) -> str:
 
 def _victim_count(outcome: Outcome, nominated: Sequence[str]) -> str:
     """Return words such as "2 or 3 pods", with the node if it is the same in every order."""
-    harm, nodes = outcome.harm, outcome.victim_nodes
+    harm = outcome.harm
+    nodes = outcome.victim_nodes
     if not harm.most:
         return "no running pod"
     pods = format_range(harm.fewest, harm.most, format_count(harm.most, "pod"))

@@ -66,7 +66,8 @@ class ScoreReport(PodReport, kw_only=True):
     @published
     def message(self) -> str:
         """The answer in one sentence."""
-        key, winners = self.pod.key, join_names(self.winners, "or")
+        key = self.pod.key
+        winners = join_names(self.winners, "or")
         if not self.winners:
             return self._without_winner()
         if self.not_modelled:

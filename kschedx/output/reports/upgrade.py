@@ -165,7 +165,8 @@ class RolloutReport(SimulationReport, kw_only=True):
         """
         if self.best is None:
             return ()
-        best, worst = self.best.timeline, self.worst.timeline
+        best = self.best.timeline
+        worst = self.worst.timeline
         same = next((i for i, (a, b) in enumerate(zip(best, worst, strict=False)) if a != b), 0)
         return best[max(same - 1, 0) :]
 

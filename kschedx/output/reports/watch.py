@@ -88,7 +88,8 @@ class WatchReport(Record):
 
     def changes_since(self, before: WatchReport) -> Iterator[str]:
         """Yield one line for each workload whose Pending or missing pods have changed."""
-        old, new = before.by_name(), self.by_name()
+        old = before.by_name()
+        new = self.by_name()
         for name in sorted({*old, *new}):
             now = new.get(name, ())
             if [each.state for each in now] == [each.state for each in old.get(name, ())]:

@@ -14,7 +14,8 @@ def not_served(version: str, kind: str, release: Release) -> InvalidField | None
     The remedy has the version or the kind that was probably meant.
     """
     minor = min(max(release.minor, OLDEST), NEWEST)
-    served, known = served_kinds(minor), kind_of(version, kind)
+    served = served_kinds(minor)
+    known = kind_of(version, kind)
     if (version, kind) in served or is_custom(version) or (known and known.custom):
         return None
     group = version.rpartition("/")[0]

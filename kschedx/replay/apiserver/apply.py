@@ -225,8 +225,10 @@ class ManifestToApply(Record, dict=True):
         return union([fields, self._assumed()])
 
     def _owned_in_spec(self) -> Fields:
-        live, schema = self.live.get("spec") or {}, self._schema.of("spec")
-        owned, with_defaults = self._own, self.owners.with_defaults
+        live = self.live.get("spec") or {}
+        schema = self._schema.of("spec")
+        owned = self._own
+        with_defaults = self.owners.with_defaults
         if owned and with_defaults:
             owned = with_keys_of_maps(owned, live, schema)
         if self.kind not in APPLIED:
@@ -263,7 +265,8 @@ class ManifestToApply(Record, dict=True):
             return _settings_of_pods(shape, self.live, self.manifest, removes=removes)
         live = {key: part for key, part in self.live.items() if key not in NOT_WRITTEN}
         if self.kind in _FILLED_IN:
-            stated, spec = self.manifest.get("spec") or {}, live.get("spec") or {}
+            stated = self.manifest.get("spec") or {}
+            spec = live.get("spec") or {}
             live = {"spec": {name: spec[name] for name in stated if name in spec}}
         return fields_of(live, self._schema)
 

@@ -29,7 +29,8 @@ def refused_in_claim(
     proposal: Proposal, cluster: Snapshot, release: Release
 ) -> Iterator[InvalidField]:
     """Yield what the API server refuses of a claim, given the stored one or else the base."""
-    old, new = proposal.old, proposal.new
+    old = proposal.old
+    new = proposal.new
     assert isinstance(new, PersistentVolumeClaim)
     assert isinstance(old, PersistentVolumeClaim | None)
     specs = [each.get("spec") or {} for each in (proposal.last, proposal.manifest) if each]
@@ -90,7 +91,8 @@ def _maybe_dropped(stored: PersistentVolumeClaim, stated: Value) -> Iterator[Inv
 
 
 def _claim(update: SpecChange, admission: Admission) -> Iterator[InvalidField]:
-    old, new = update.old, update.new
+    old = update.old
+    new = update.new
     modes = new.spec.access_modes
     if READ_WRITE_ONCE_POD in modes and len(set(modes)) > 1:
         yield InvalidField(

@@ -67,7 +67,8 @@ def _in_fields(old: Any, new: Any, schema: Schema, path: Path) -> Iterator[Field
     if not (old or new or schema.is_map):  # such as emptyDir: {}
         yield FieldChange(path, old, new)
     for key in sorted({*(old or ()), *(new or ())}, key=str):
-        was, now = (old or {}).get(key), (new or {}).get(key)
+        was = (old or {}).get(key)
+        now = (new or {}).get(key)
         if path[-1:] == ("annotations",) and str(key).startswith(NOT_FROM_MANIFESTS):
             continue
         if schema.is_map or was not in ("", None) or now not in ("", None):
@@ -80,7 +81,8 @@ def _are_scalars(*values: Any) -> bool:
 
 def _in_items(old: list[Any], new: list[Any], schema: Schema, path: Path) -> Iterator[FieldChange]:
     if schema.keys:
-        was, now = by_merge_key(old, schema), by_merge_key(new, schema)
+        was = by_merge_key(old, schema)
+        now = by_merge_key(new, schema)
         for key in was | now:
             yield from _in_item(was.get(key), now.get(key), schema.item, (*path, f"[{key[0]}]"))
         orders = [key for key in was if key in now], [key for key in now if key in was]

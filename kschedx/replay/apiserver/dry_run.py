@@ -95,7 +95,8 @@ def question_for(
     write: Write, proposal: Proposal, first: Snapshot, now: Snapshot
 ) -> DryRunQuestion | None:
     """Return None if the server, which has not seen the earlier steps, cannot be asked."""
-    name, manifest = write.name, proposal.manifest
+    name = write.name
+    manifest = proposal.manifest
     method = proposal.method.sent_as or proposal.method
     is_new_namespace = (
         name.namespace and first.all(Namespace) and not first.get(Namespace, name.namespace)
@@ -105,7 +106,8 @@ def question_for(
     if write.is_malformed or is_new_namespace or is_scaling:
         return None
     verb: Verb = "replace" if method.replaces else "apply" if method.server_side else "merge"
-    document, last = manifest or proposal.after, proposal.last
+    document = manifest or proposal.after
+    last = proposal.last
     if method.creates:
         verb = "create"
     elif verb == "merge" and proposal.before and proposal.is_stored:
@@ -137,7 +139,8 @@ def question_for(
 
 def question_for_next_pod(write: Write, first: Snapshot) -> DryRunQuestion:
     """Return the question for a workload that gets more pods of the template that it has."""
-    kind, name = BY_TYPE[type(write.item)], write.name
+    kind = BY_TYPE[type(write.item)]
+    name = write.name
     document = {"apiVersion": kind.api_version, "kind": kind.kind, "metadata": {"name": name.name}}
     claims_for = _pod_with_new_claims(write, first)
     return DryRunQuestion("get", document, name.namespace, with_pod=True, claims_for=claims_for)
@@ -185,7 +188,8 @@ def with_answer(
 
     `admissions` are those of the cluster before the change, and after the earlier steps.
     """
-    reply, result = answer.of_object, DryRunResult(warnings=answer.of_object.warnings)
+    reply = answer.of_object
+    result = DryRunResult(warnings=answer.of_object.warnings)
     of_pod = reply if isinstance(write.new, Pod) else answer.of_pod
     codes = replayed_codes(of_pod) if of_pod else frozenset()
     was_replayed, is_confirmed = (is_replayed(codes, write.new, each) for each in admissions)

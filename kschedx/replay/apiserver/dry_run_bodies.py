@@ -63,7 +63,8 @@ def _without_lacking(spec: Value, question: DryRunQuestion) -> Value:
 
 def trial_pod(workload: Value, question: DryRunQuestion) -> Value | None:
     """Return a pod of a workload, with its owner and its claims; None without a template."""
-    kind, name = str(workload.get("kind")), str(value_at(workload, "metadata.name"))
+    kind = str(workload.get("kind"))
+    name = str(value_at(workload, "metadata.name"))
     template = value_at(value_at(workload, "spec.jobTemplate") or workload, "spec.template")
     if not isinstance(stated := value_at(template, "spec"), dict):
         return None

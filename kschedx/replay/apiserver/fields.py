@@ -45,7 +45,8 @@ class SchemaCheck:
         """The values that have another type."""
         self.repeated: list[RuleViolation] = []
         """The items whose key a later item of their list has too."""
-        self._document, self._schema = document, schema
+        self._document = document
+        self._schema = schema
         self.pruned: Value = dict(self._members(document, schema, ()))
         """The object without those fields and values."""
 
@@ -60,7 +61,8 @@ class SchemaCheck:
                 self.unknown.append(self._unknown(path, member, schema))
 
     def _unknown(self, path: Steps, value: Any, schema: Schema) -> RuleViolation:
-        key, why = str(path[-1]), "is an unknown field"
+        key = str(path[-1])
+        why = "is an unknown field"
         place = _right_place(self._document, self._schema, path, partial(_fits, value))
         if place:
             return RuleViolation(
@@ -151,7 +153,8 @@ def _right_place(
         steps, value, of = line[-1]
         line.append(((*steps, step), value[step], of.item if of.is_list else of.of(str(step))))
     *above, own = (place for place in line if not place[2].is_list)
-    key, below = str(path[-1]), [own]
+    key = str(path[-1])
+    below = [own]
     # A field of a container's securityContext may be one of the pod's.
     namesakes = [
         c
@@ -176,7 +179,8 @@ def _children(place: _Place, *, may_add: bool) -> Iterator[_Place]:
     """Yield the mappings directly below. Of a list, that is its item if it has only one."""
     steps, value, schema = place
     for key in schema.fields if isinstance(value, dict) else ():
-        child, of = value.get(key), schema.of(key)
+        child = value.get(key)
+        of = schema.of(key)
         if (
             of.is_list
             and isinstance(child, list)

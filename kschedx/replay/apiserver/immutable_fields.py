@@ -68,7 +68,9 @@ def _as_quantities(change: FieldChange) -> Iterator[Any]:
 
 def _from_stored(proposal: Proposal, rules: UpdateRules) -> Iterator[FieldChange]:
     """Yield the refused changes of the stored fields. Claims and Services have their own rules."""
-    old, new, manifest = proposal.old, proposal.new, proposal.manifest
+    old = proposal.old
+    new = proposal.new
+    manifest = proposal.manifest
     if isinstance(new, MERGED) or not proposal.is_stored:
         return
     versions = proposal.before or {}, proposal.after
@@ -92,7 +94,9 @@ def _is_stated(change: FieldChange, proposal: Proposal) -> bool:
 
 def _from_last(proposal: Proposal, rules: UpdateRules) -> Iterator[FieldChange]:
     """Yield the refused changes from the last manifest, in the fields that the input lacks."""
-    last, manifest, new = proposal.last, proposal.manifest, proposal.new
+    last = proposal.last
+    manifest = proposal.manifest
+    new = proposal.new
     shows_all = proposal.is_stored and proposal.is_whole and not isinstance(new, MERGED)
     if last is None or manifest is None or shows_all:
         return

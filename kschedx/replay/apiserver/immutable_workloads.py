@@ -65,7 +65,8 @@ def _refused_changes(before: Workload, update: Update, server: Release) -> Itera
         fields -= {"selector"}
     if isinstance(before, Job) and isinstance(update.item, Job):
         fields -= {"completions"}
-        old, new = before.spec.completions, update.item.spec.completions
+        old = before.spec.completions
+        new = update.item.spec.completions
         is_indexed = any(
             spec.get("completionMode") == "Indexed" for spec in (update.stated, *update.specs[0])
         )

@@ -65,7 +65,8 @@ class KnownObjects:
 
         An empty name stands for all of the kind. A namespace takes along all that is in it.
         """
-        gone, is_namespace = [name], name.kind == Namespace.kind_name
+        gone = [name]
+        is_namespace = name.kind == Namespace.kind_name
         if is_namespace or not name.name:
             gone += (
                 each
@@ -93,7 +94,8 @@ class KnownObjects:
 
     def of_item(self, item: Object) -> Known:
         """Return an object of a snapshot in the version that kubectl prefers."""
-        kind, name = BY_TYPE[type(item)], ObjectName.of(item)
+        kind = BY_TYPE[type(item)]
+        name = ObjectName.of(item)
         head = {"apiVersion": kind.api_version, "kind": kind.kind}
         known = self._written.get(name)
         if name not in self._written:

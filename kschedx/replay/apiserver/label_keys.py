@@ -33,7 +33,8 @@ _AFFINITY_TERMS: Final = tuple(
 
 def invalid_label_keys(proposal: Proposal, release: Release) -> list[InvalidField]:
     """Return the label keys for which the server refuses an object, or its new pods."""
-    old, new = proposal.old, proposal.new
+    old = proposal.old
+    new = proposal.new
     if new is None or BY_TYPE[type(new)].custom or is_older(release.instead_of, OLDEST):
         return []
     if isinstance(new, Pod) and old is not None:  # its selectors have the keys already

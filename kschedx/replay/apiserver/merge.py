@@ -118,7 +118,8 @@ def _list(new: Sequence[Any], live: Sequence[Any], schema: Schema, *, client_sid
         stated = dict(sorted(stated.items(), key=lambda item: first[item[0][0]]))
     others = [key for key in stored if key not in stated]
     place = {key: number for number, key in enumerate(stored)}
-    items, done = [], 0
+    items = []
+    done = 0
     for key, item in stated.items():
         while done < len(others) and place[others[done]] < place.get(key, -1):
             items.append(stored[others[done]])
@@ -148,7 +149,8 @@ def remove_dropped_fields(
     """
     kept = []
     for key, part, stated in paired_parts(owned, live, new):
-        also, inner = others.get(key), _schema_of_part(schema, key)
+        also = others.get(key)
+        inner = _schema_of_part(schema, key)
         # An item of a list stays if others own the item itself, and not only fields in it.
         stays = also is not None and (ITSELF in also or not key.startswith("k:"))
         if key not in owned:
@@ -191,7 +193,8 @@ def overwritten_fields(
     `live` holds the stored values, and `new` holds the values in the manifest.
     """
     for key, part, stated in paired_parts(fields, live, new):
-        name, inner = key.removeprefix("f:"), _schema_of_part(schema, key)
+        name = key.removeprefix("f:")
+        inner = _schema_of_part(schema, key)
         is_stated = isinstance(new, dict) and name in new
         if key not in fields or (stated is None and not is_stated):
             continue

@@ -39,7 +39,8 @@ def merge_patched(live: Any, patch: Any) -> Any:
 
 def strategically_patched(live: Any, patch: Any, schema: Schema) -> Any:
     """Apply a strategic merge patch. Raises PatchError."""
-    live, patch = copy.deepcopy(live), copy.deepcopy(patch)
+    live = copy.deepcopy(live)
+    patch = copy.deepcopy(patch)
     _follow_directives(live, patch, schema)
     return merge_strategic(patch, live, schema)
 
@@ -48,7 +49,8 @@ def _follow_directives(live: dict[str, Any], patch: dict[str, Any], schema: Sche
     """Remove from `live` what the directives delete, and from `patch` the directives."""
     _follow_own(live, patch)
     for name, part in patch.items():
-        stored, inner = live.get(name), schema.of(name)
+        stored = live.get(name)
+        inner = schema.of(name)
         if isinstance(part, dict):
             _follow_directives(stored if isinstance(stored, dict) else {}, part, inner)
         elif isinstance(part, list) and inner.merges_items(client_side=True):
@@ -103,7 +105,9 @@ def json_patched(live: Any, operations: Sequence[Any]) -> Any:
 
 
 def _operated(live: Any, operation: Mapping[str, Any]) -> Any:
-    kind, path, value = operation["op"], operation.get("path"), operation.get("value")
+    kind = operation["op"]
+    path = operation.get("path")
+    value = operation.get("value")
     if not isinstance(path, str) or not path.startswith("/"):
         raise PatchError("each operation needs a path that begins with /")
     if kind in ("copy", "move"):

@@ -74,7 +74,9 @@ class Proposal(Record, kw_only=True):
 
     def typed(self, cluster: Snapshot, release: Release) -> Self:
         """Return the proposal with the new version in its type. Raises WrongTypeError."""
-        kind, old, update = self.named.type, self.old, None
+        kind = self.named.type
+        old = self.old
+        update = None
         if kind is None:
             return self
         if old is None:
@@ -132,7 +134,8 @@ class Proposal(Record, kw_only=True):
 
     def changes(self) -> tuple[FieldChange, ...]:
         """Return the fields that differ, or that may if the object is not compared."""
-        schema, manifest = schema_in(self.after), self.manifest
+        schema = schema_in(self.after)
+        manifest = self.manifest
         stated = None
         if self.last is not None and manifest is not None:
             stated = differences(as_stored(self.last), as_stored(manifest), schema)

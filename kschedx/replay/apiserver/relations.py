@@ -137,10 +137,8 @@ def selects_some(spec: Value) -> Iterator[RuleViolation]:
 
 def replica_limits(spec: Value) -> Iterator[RuleViolation]:
     """An autoscaler's maximum is not below its minimum. Only some metrics can scale from 0."""
-    lowest, types = (
-        spec.get("minReplicas"),
-        {each.get("type") for _, each in _items(spec, "metrics")},
-    )
+    lowest = spec.get("minReplicas")
+    types = {each.get("type") for _, each in _items(spec, "metrics")}
     if (lowest or 1) > (spec.get("maxReplicas") or lowest or 1):
         yield RuleViolation(("maxReplicas",), f"must be at least minReplicas, which is {lowest}")
     if lowest == 0 and types and types.isdisjoint(("External", "Object")):

@@ -239,7 +239,8 @@ class Unique(ValidationRule):
     names: str = "name"
 
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
-        seen, names = [], self.names.split()
+        seen = []
+        names = self.names.split()
         for steps, item in values_at(value, f"{self.path}.*"):
             key = [value_at(item, name) for name in names]
             if any(key) and key in seen:

@@ -120,7 +120,8 @@ class Server:
 
     def require_namespace(self, named: Named) -> None:
         """Raise RefusedError if the namespace of a new object is known not to exist."""
-        name, known = named.address, self.snapshot.all(Namespace)
+        name = named.address
+        known = self.snapshot.all(Namespace)
         if name.namespace and self.first.all(Namespace) and name.namespace not in known:
             raise NoNamespaceError(
                 f"no Namespace {name.namespace} for {name}", code="no-such-object"
@@ -158,7 +159,8 @@ class Server:
 
     def update(self, old: Object, document: Any, manager: str = "") -> Write:
         """Store an edited copy of an object's `document`, in the name of a field manager."""
-        named, before = Named.of(old), self.document(old)
+        named = Named.of(old)
+        before = self.document(old)
         check, known = (SchemaCheck(each, schema_in(before)) for each in (document, before))
         wrong = [as_invalid(each) for each in check.wrong if each not in known.wrong]
         unknown = (each for each in check.unknown if each not in known.unknown)
@@ -167,7 +169,8 @@ class Server:
         if (name, namespace or old.namespace) != (old.name, old.namespace):
             wrong.append(InvalidField("", "its name and namespace cannot be changed"))
         write = Write(old, old, named, problems=tuple(wrong), ignored=ignored)
-        after, is_whole = check.pruned if ignored else document, self.is_whole(old)
+        after = check.pruned if ignored else document
+        is_whole = self.is_whole(old)
         proposal = Proposal(named=named, after=after, before=before, old=old, is_whole=is_whole)
         proposal = replace(proposal, method=Method(manager=manager))
         try:
@@ -177,7 +180,9 @@ class Server:
 
     def delete(self, named: Named, *, orphans: bool = False) -> Write:
         """Remove an object. Raises RefusedError."""
-        old, known, name = self.stored(named), self._find(named), named.address
+        old = self.stored(named)
+        known = self._find(named)
+        name = named.address
         is_system = isinstance(old, PriorityClass) and old.name in SYSTEM_PRIORITIES
         if is_system or (isinstance(old, Namespace) and old.name in PROTECTED_NAMESPACES):
             raise RefusedError(f"the API server does not delete {name}")
@@ -224,7 +229,8 @@ class Server:
     def _read(self, write: Write, method: Method) -> tuple[Write, Value]:
         """Check a manifest against its schema, and return what the server takes of it."""
         assert write.named is not None
-        named, manifest = write.named, dict(write.named.manifest or {})
+        named = write.named
+        manifest = dict(write.named.manifest or {})
         version, kind = (str(manifest.get(key) or "") for key in ("apiVersion", "kind"))
         problems = list(filter(None, [not_served(version, kind, self.release)]))
         is_encrypted = method.may_fill_in and manifest.pop("sops", None) is not None
@@ -239,9 +245,11 @@ class Server:
             problems += map(as_invalid, check.repeated)
         problems += self._failed_preconditions(named, method)
         if method.drops_unknown_fields and not check.wrong:
-            write, unknown = replace(write, dropped=unknown), ()
+            write = replace(write, dropped=unknown)
+            unknown = ()
         if method.is_strict:
-            problems, unknown = [*problems, *unknown], ()
+            problems = [*problems, *unknown]
+            unknown = ()
         write = replace(write, problems=tuple(problems), ignored=unknown)
         stated = check.pruned.get("metadata") or {}
         metadata = {key: stated[key] for key in WRITABLE if key in stated} | {"name": named.name}
@@ -256,7 +264,8 @@ class Server:
         """Yield what the stored object's identity refuses. An earlier write makes that unknown."""
         if self.first.assumed_nodes or self.known.was_written(named.address):
             return
-        manifest, known = dict(named.manifest or {}), self._find(named)
+        manifest = dict(named.manifest or {})
+        known = self._find(named)
         if known is None:
             is_absent = named.type is not None and self.first.read(named.type, named.namespace)
             if is_absent and method.is_server_side_apply(FieldOwners()):
@@ -270,7 +279,8 @@ class Server:
 
     def _seen_fields(self, named: Named, method: Method) -> set[Steps]:
         """Return those of a manifest's unknown fields that reach the validation."""
-        manifest, known = dict(named.manifest or {}), self._find(named)
+        manifest = dict(named.manifest or {})
+        known = self._find(named)
         schema = schema_in(manifest)
         if is_older(self.release.instead_of, _VALIDATES_FIELDS) and method.server_side is False:
             manifest = without_idle_nulls(manifest, None, schema)
@@ -284,7 +294,9 @@ class Server:
         return self.known.owners(named.address, self.stored(named), known)
 
     def _merged(self, write: Write, named: Named, method: Method, last: Value | None) -> Write:
-        name, old, known = named.address, write.old, self._find(named)
+        name = named.address
+        old = write.old
+        known = self._find(named)
         if old is None and name in self._orphaned:
             return self._adopting(write, named, method)
         owners = self._owners(named)
@@ -369,7 +381,8 @@ class Server:
             return any(each.is_certain for each in problems_of(proposal, cluster, self.release, ()))
 
         # Admission, which answers Forbidden, reads other objects. Validation does not.
-        name, is_forbidden = write.name, reply.is_forbidden
+        name = write.name
+        is_forbidden = reply.is_forbidden
         return EarlierSteps(
             {each for each in self.touched if each != name or write.old is None},
             self.deleted,
@@ -378,7 +391,8 @@ class Server:
         )
 
     def _stored(self, write: Write, proposal: Proposal) -> Write:
-        old, new = proposal.old, write.new
+        old = proposal.old
+        new = write.new
         with_start = partial(
             with_start_in_template, cluster=self.first, is_draft=proposal.may_fill_in
         )
@@ -415,7 +429,8 @@ def _proposed(
 ) -> tuple[Proposal, ManifestToApply | None]:
     """Return the version that a manifest makes of an object, and the apply if it is an update."""
     (old, known, owners), manifest = stored, dict(named.manifest or {})
-    proposal, apply = Proposal(named=named, after=manifest, method=method, last=last), None
+    proposal = Proposal(named=named, after=manifest, method=method, last=last)
+    apply = None
     if known is not None:
         apply = ManifestToApply(
             manifest, known.document, last, owners, method, named.type, known.is_whole

@@ -28,7 +28,9 @@ NEW_SERVICE: Final = RefusalAdvice(
 
 def refused_in_service(proposal: Proposal) -> Iterator[InvalidField]:
     """Yield what the API server refuses of a Service, given the stored one or else the base."""
-    old, new, has_base = proposal.old, proposal.new, proposal.last is not None
+    old = proposal.old
+    new = proposal.new
+    has_base = proposal.last is not None
     assert isinstance(new, Service)
     yield from _service(SpecChange(old, new, proposal.is_stored), has_base=has_base)
     stated = value_at(proposal.manifest, "spec") or {}
@@ -137,7 +139,8 @@ def over_service_quota(
 
 def _quota_usage(service: Service, *, allocates: bool = False) -> dict[str, int]:
     """A stored load balancer shows its node ports. A new one gets them if it `allocates`."""
-    spec, is_balanced = service.spec, service.spec.type == "LoadBalancer"
+    spec = service.spec
+    is_balanced = service.spec.type == "LoadBalancer"
     has_all = spec.type == "NodePort" or (is_balanced and allocates)
     ports = len(spec.ports if has_all else spec.node_ports)
     return {"services.loadbalancers": int(is_balanced), "services.nodeports": ports}
@@ -145,7 +148,8 @@ def _quota_usage(service: Service, *, allocates: bool = False) -> dict[str, int]
 
 def needs_dual_stack(proposal: Proposal, cluster: Snapshot) -> Iterator[InvalidField]:
     """Yield a possible refusal, unless a Service shows that the cluster has both IP families."""
-    field, stored = "spec.ipFamilyPolicy", cluster.all(Service).values()
+    field = "spec.ipFamilyPolicy"
+    stored = cluster.all(Service).values()
     was, now = (value_at(each, field) for each in (proposal.before, proposal.after))
     is_headless = value_at(proposal.after, "spec.clusterIP") == "None"
     is_new = now == "RequireDualStack" != was and not (is_headless or cluster.assumed_nodes)

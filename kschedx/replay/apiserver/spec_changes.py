@@ -28,7 +28,8 @@ class SpecChange(Record):
 
     def changes(self, remedy: RefusalAdvice, *names: str) -> Iterator[InvalidField]:
         """Yield a refusal for each of these fields of the spec that changes."""
-        old, new = as_document(self.old.spec), as_document(self.new.spec)
+        old = as_document(self.old.spec)
+        new = as_document(self.new.spec)
         for name in names:
             if old.get(name) != new.get(name):
                 field = InvalidField.changed(("spec", name), old.get(name), new.get(name), remedy)

@@ -147,7 +147,8 @@ def _name_of(item: Any) -> Any:
 
 def _refuses_items(old: list[Any], new: list[Any], refuses: Refuses, path: Path) -> bool:
     """Return whether no pairing of the old and the new items explains the change as allowed."""
-    gone, added = [], list(new)
+    gone = []
+    added = list(new)
     for item in old:
         if item in added:
             added.remove(item)
@@ -155,7 +156,8 @@ def _refuses_items(old: list[Any], new: list[Any], refuses: Refuses, path: Path)
             gone.append(item)
     if all(item in new for item in gone) and all(item in old for item in added):
         return len(old) == len(new) and refuses(path, "reorder")  # a repeated item may be merged
-    inner, surplus = (*path, ANY), len(added) - len(gone)
+    inner = (*path, ANY)
+    surplus = len(added) - len(gone)
     if surplus and refuses(inner, "add" if surplus > 0 else "remove"):
         return True
     edited = sum(

@@ -122,7 +122,8 @@ def _is_of_pods(invalid: InvalidField) -> bool:
 
 
 def _of_update(proposal: Proposal, cluster: Snapshot, release: Release) -> Iterator[InvalidField]:
-    old, new = proposal.old, proposal.new
+    old = proposal.old
+    new = proposal.new
     if old is not None and proposal.update is not None:
         yield from immutable_in_workload(old, proposal.update, release)
         if old.labels.get(QUEUE_LABEL) and cluster.all(LOCAL_QUEUE.if_loaded):

@@ -70,7 +70,8 @@ def update_of_saved(
         old, new = map(apply_older_allow_list, items) if cluster.lacks_switches else items
         return _saved_spec(old), _saved_spec(new)
 
-    kind, (last, stated) = type(before), manifests
+    kind = type(before)
+    (last, stated) = manifests
     after: Any = apply_allow_list(apply_defaults(convert({"spec": spec}, kind), release))
     specs = [saved(before, after)]
     fields, inner = _changes(before, *specs[0])
@@ -82,7 +83,8 @@ def update_of_saved(
         )
         if START not in before.metadata.annotations:
             seen -= _SAVED_LATER  # `as_saved` has left them out
-        fields, inner = fields | (all_fields - seen), inner | (all_inner - seen_inner)
+        fields = fields | (all_fields - seen)
+        inner = inner | (all_inner - seen_inner)
     return _update(before, after.spec, (fields, inner), tuple(specs), stated)
 
 
@@ -93,7 +95,8 @@ def _update(
     specs: tuple[tuple[Value, Value], ...],
     stated: Value,
 ) -> Update:
-    fields, names = changed[0], tuple(sorted(changed[1]))
+    fields = changed[0]
+    names = tuple(sorted(changed[1]))
     fields = fields | {"template"} if names else fields
     return Update(_with_spec(before, spec, names), frozenset(fields), names, specs, stated)
 
@@ -145,7 +148,8 @@ def _changes(item: Object, old: Value, new: Value) -> tuple[set[str], set[str]]:
         for path in (item if isinstance(item, Workload) else Workload).template_paths
         for name in changed_fields(_below(old, path), _below(new, path), quantity)
     }
-    one, other = normalize_spec(old), normalize_spec(new)
+    one = normalize_spec(old)
+    other = normalize_spec(new)
     names = (one.keys() | other.keys()) - {"template"}
     return {name for name in names if one.get(name) != other.get(name)}, inner
 

@@ -123,7 +123,8 @@ class Write(Record):
 
     @property
     def starts_rollout(self) -> bool:
-        old, new = self.old, self.new
+        old = self.old
+        new = self.new
         return (
             isinstance(old, Workload)
             and isinstance(new, Workload)

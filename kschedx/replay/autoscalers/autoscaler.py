@@ -88,7 +88,8 @@ class Autoscaler(Protocol):
 
 def mark_unschedulable(pod: Pod) -> Pod:
     """Return the pod with the condition for which autoscalers watch."""
-    conditions, mark = pod.status.conditions, _UNSCHEDULABLE
+    conditions = pod.status.conditions
+    mark = _UNSCHEDULABLE
     if any(
         PodCondition(condition.type, condition.status, condition.reason) == mark
         for condition in conditions

@@ -85,7 +85,8 @@ class _Planning:
 
     def if_free(self, pod: Pod, name: str) -> Plan:
         """Return the pass as if a NodePool were Ready, unlimited, and got all that it orders."""
-        node_pool, karpenter = self.snapshot.all(NodePool)[name], self._karpenter
+        node_pool = self.snapshot.all(NodePool)[name]
+        karpenter = self._karpenter
         is_kept_off = _is_kept_off(pod, node_pool)
         key = name, is_kept_off
         if key not in self._if_free:
@@ -161,7 +162,8 @@ class KarpenterAnswers(Autoscaler):
 
     def answer(self, pod: Pod) -> ScaleUp:
         planning = self._planning_for(pod)
-        planned, node_pools = planning.deciding(pod), planning.snapshot.all(NodePool)
+        planned = planning.deciding(pod)
+        node_pools = planning.snapshot.all(NodePool)
         own = own_pools(node_pools.values(), pod)
         names = {pool.name for pool in own}
         refusals = planned.refusals_of(pod).items()
@@ -186,7 +188,8 @@ class KarpenterAnswers(Autoscaler):
         if label := self._doubtful_label(node):
             why = Why.LABEL_NOT_KNOWN.of(label=label)
             return replace(base, answers=(GroupAnswer(node.template.name, why, decided=False),))
-        new, rejected = _new_node(node, pod), self._scheduler_rejection(node, pod)
+        new = _new_node(node, pod)
+        rejected = self._scheduler_rejection(node, pod)
         failed = self._launches.failure_for(pod.key, node.template.name)
         return replace(
             base, node=new, trouble=rejected or failed, retries=not rejected and bool(failed)
@@ -196,7 +199,9 @@ class KarpenterAnswers(Autoscaler):
         return doubtful_label(node, self._launches.snapshot.all(Node).values())
 
     def _declined(self, base: ScaleUp, pod: Pod, planning: _Planning) -> ScaleUp:
-        planned, snapshot, karpenter = planning.deciding(pod), planning.snapshot, self._karpenter
+        planned = planning.deciding(pod)
+        snapshot = planning.snapshot
+        karpenter = self._karpenter
         if pod.key in planned.rejected and (unread := unread_kind(pod, snapshot)):
             why = Why.KIND_NOT_READ.of(kind=unread)
             unknown = (GroupAnswer(name, why, decided=False) for name in snapshot.all(NodePool))
@@ -223,7 +228,8 @@ class KarpenterAnswers(Autoscaler):
     def shortfalls(self, pod: Pod) -> Iterator[NodePoolShortfall]:
         from kschedx.replay.autoscalers.karpenter.needs import NodePoolNeeds
 
-        owner, karpenter = pod.metadata.controller, self._karpenter
+        owner = pod.metadata.controller
+        karpenter = self._karpenter
         waiting = (view.pod for view in self._cluster.waiting.values() if view.key != pod.key)
         siblings = (each for each in waiting if owner and each.metadata.controller == owner)
         pods = [pod, *(each for each in siblings if each.namespace == pod.namespace)]
@@ -233,10 +239,8 @@ class KarpenterAnswers(Autoscaler):
         refused = [each for each in pods if each.key in planning.deciding(each).refused]
         node_pools = planning.snapshot.all(NodePool)
         for own in own_pools(node_pools.values(), pod) if refused else ():
-            left, sold_out = (
-                planning.first.left.get(own.name),
-                self._launches.sold_out.get(own.name),
-            )
+            left = planning.first.left.get(own.name)
+            sold_out = self._launches.sold_out.get(own.name)
             if left is None or not own.suits or own.name in self._launches.failures:
                 continue
             needs = NodePoolNeeds(
@@ -256,7 +260,8 @@ class KarpenterAnswers(Autoscaler):
     def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
         """Return the nodes that are starting for these pods, and those that Karpenter would add."""
         snapshot = self._cluster.snapshot.with_objects(map(mark_unschedulable, pods))
-        planned, names = self._karpenter.plan(snapshot), new_names(self._cluster)
+        planned = self._karpenter.plan(snapshot)
+        names = new_names(self._cluster)
         starting = self._starting_machines(planned, pods)
         made: list[tuple[Node, Sequence[str]]] = [
             (started_node(machine), [key for key, each in starting.items() if each is machine])

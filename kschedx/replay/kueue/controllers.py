@@ -46,7 +46,8 @@ class KueueState:
     """A Kueue that has read a snapshot, and has not tried any Workload yet."""
 
     def __init__(self, snapshot: Snapshot, settings: KueueSettings) -> None:
-        self.snapshot, self.settings = snapshot, settings
+        self.snapshot = snapshot
+        self.settings = settings
         self.queues: dict[str, ClusterQueueState] = {}
         self.circular: set[str] = set()
         self.trees: dict[QuotaNode, CohortTree] = {}
@@ -84,7 +85,9 @@ class KueueState:
                 running = local is not None and local.spec.stop_policy == NOT_STOPPED
                 queue.tree.wakes |= running
                 queue.tree.reconciles |= queue.nested
-            candidate.held, candidate.last_try, candidate.checks = None, None, ()
+            candidate.held = None
+            candidate.last_try = None
+            candidate.checks = ()
             self._enqueue(candidate, candidate.eviction.reason if candidate.eviction else "")
         return bool(evicted)
 
@@ -113,12 +116,14 @@ class KueueState:
                 queue.tree.queues.append(queue)
 
     def _inactivity(self, item: ClusterQueue) -> Iterator[Inactivity]:
-        snapshot, spec = self.snapshot, item.spec
+        snapshot = self.snapshot
+        spec = item.spec
         if spec.stop_policy != NOT_STOPPED:
             yield Inactivity("Stopped")
         flavors = [flavor.name for group in spec.resource_groups for flavor in group.flavors]
         names = sorted({rule.name for rule in spec.admission_checks_strategy.admission_checks})
-        known, checks = snapshot.all(ResourceFlavor), snapshot.all(AdmissionCheck)
+        known = snapshot.all(ResourceFlavor)
+        checks = snapshot.all(AdmissionCheck)
         off = {
             name for name, check in checks.items() if not check.status.condition("Active", "True")
         }
@@ -148,7 +153,8 @@ class KueueState:
 
     def _keep_quota(self, applicant: Applicant, since: float) -> bool:
         """Count a Workload's recorded quota. Return False if a stopped queue takes it at once."""
-        workload, status = applicant.workload, applicant.workload.status
+        workload = applicant.workload
+        status = applicant.workload.status
         if status.admission is None:
             return False
         queue = applicant.queue = self.queues.get(status.admission.cluster_queue)
@@ -171,8 +177,10 @@ class KueueState:
 
     def _enqueue(self, applicant: Applicant, evicted_for: str) -> None:
         """Put a Workload without quota into its ClusterQueue, unless something keeps it out."""
-        workload, local = applicant.workload, self.local_queue(applicant.workload)
-        pod_sets, counts = workload.spec.pod_sets, wanted_counts(workload)
+        workload = applicant.workload
+        local = self.local_queue(applicant.workload)
+        pod_sets = workload.spec.pod_sets
+        counts = wanted_counts(workload)
         applicant.demands = tuple(
             self._counter.demand(workload.namespace, p.template.spec) for p in pod_sets
         )
@@ -215,7 +223,8 @@ class KueueState:
     def _admits_namespace(self, queue: ClusterQueueState, name: str) -> bool:
         """Return whether a queue's selector matches. It is taken to match an unread namespace."""
         if (queue, name) not in self._matches:
-            selector, namespace = queue.spec.namespace_selector, self.snapshot.get(Namespace, name)
+            selector = queue.spec.namespace_selector
+            namespace = self.snapshot.get(Namespace, name)
             stated = namespace.metadata.labels if namespace else {}
             labels = {"kubernetes.io/metadata.name": name, **stated}
             try:

@@ -57,7 +57,9 @@ def settle(tree: CohortTree, now: float) -> None:
             seen.add(state)
         for queue in tree.queues if tree.reconciles else ():
             queue.generation += 1
-        wakes, tree.wakes, tree.reconciles = tree.wakes or tree.reconciles, False, False
+        wakes = tree.wakes or tree.reconciles
+        tree.wakes = False
+        tree.reconciles = False
         if not wakes or not sum(queue.wake() for queue in tree.queues):
             return
 
@@ -86,7 +88,8 @@ def _nominated(applicant: Applicant, queue: ClusterQueueState) -> QueueHead:
 
 class _AdmissionCycle:
     def __init__(self, tree: CohortTree, now: float) -> None:
-        self.tree, self.now = tree, now
+        self.tree = tree
+        self.now = now
         self.claims: list[tuple[Applicant, ClusterQueueState, Usage]] = []
         """The quota that heads have taken or set aside in this cycle."""
         self.targets: list[PreemptionTarget] = []
@@ -112,7 +115,8 @@ class _AdmissionCycle:
     def _decide(
         self, applicant: Applicant, queue: ClusterQueueState, choice: FlavorChoice
     ) -> QueueObstacle | None:
-        obstacle, usage = choice.result.obstacle, choice.usage
+        obstacle = choice.result.obstacle
+        usage = choice.usage
         applicant.behind = ""
         if obstacle is QueueObstacle.NO_FLAVOR:
             return obstacle

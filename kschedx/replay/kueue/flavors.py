@@ -90,8 +90,11 @@ def _works(choice: FlavorChoice) -> bool:
 
 class _FlavorSearch:
     def __init__(self, applicant: Applicant, queue: ClusterQueueState, starts: Starts) -> None:
-        self.applicant, self.queue, self.starts = applicant, queue, starts
-        self.settings, self.fungibility = queue.tree.settings, queue.spec.flavor_fungibility
+        self.applicant = applicant
+        self.queue = queue
+        self.starts = starts
+        self.settings = queue.tree.settings
+        self.fungibility = queue.spec.flavor_fungibility
         policy = queue.spec.preemption
         self.preempts_while_borrowing = policy.borrow_within_cohort.policy != NEVER or (
             self.settings.fair_sharing is not None and policy.reclaim_within_cohort != NEVER
@@ -109,7 +112,8 @@ class _FlavorSearch:
                 break
         usage = usage_of(pod_sets)
         level = max((level for _, (_, level) in grades), default=0)
-        obstacle, targets = None, tuple[PreemptionTarget, ...]()
+        obstacle = None
+        targets = tuple[PreemptionTarget, ...]()
         if not pod_sets or (pod_sets[-1].misfits and not pod_sets[-1].flavors):
             obstacle = QueueObstacle.NO_FLAVOR
         elif any(pod_set.misfits for pod_set in pod_sets):
@@ -130,7 +134,8 @@ class _FlavorSearch:
         starts: dict[tuple[int, str], int],
     ) -> PodSetQuota:
         """Choose a flavor in each resource group. On success, extend `grades` and `starts`."""
-        name, groups = self.applicant.wanted[index].name, self.queue.groups
+        name = self.applicant.wanted[index].name
+        groups = self.queue.groups
         requests = self.applicant.demands[index].times(count)
         if PODS in groups:
             requests[PODS] = count
@@ -190,13 +195,15 @@ class _FlavorSearch:
         self, flavor: str, asked: Mapping[str, int], earlier: Usage, misfits: list[Misfit]
     ) -> dict[str, _Grade]:
         """Grade each resource in a flavor, and extend `misfits`. Return {} if it is ruled out."""
-        queue, possible = self.queue, True
+        queue = self.queue
+        possible = True
         grades: dict[str, _Grade] = {}
         short: dict[Slot, tuple[int, int]] = {}
         for resource, request in asked.items():
             slot = slot_of(flavor, resource)
             before = earlier.get(slot, 0)
-            value, maximum = before + request, queue.maxima.get(slot, 0)
+            value = before + request
+            maximum = queue.maxima.get(slot, 0)
             if value > maximum:
                 misfits.append(AboveMaximum(flavor, resource, request, before, maximum))
                 possible = False
@@ -207,7 +214,8 @@ class _FlavorSearch:
                 continue
             may = value <= queue.total.get(slot, 0) or below_root or self.preempts_while_borrowing
             misfits.append(QuotaInUse(flavor, resource, request, before, free))
-            possible, short[slot] = possible and may, (value, level)
+            possible = possible and may
+            short[slot] = (value, level)
         if not possible:
             return {}
         failed_level = -1  # the highest level at which a resource has no victims

@@ -52,7 +52,8 @@ def find_targets(
     applicant: Applicant, queue: ClusterQueueState, needed: Usage, short: frozenset[Slot]
 ) -> tuple[PreemptionTarget, ...]:
     """Return the evictions that make room for `needed`, or none. Victims must use `short`."""
-    policy, tree = queue.spec.preemption, queue.tree
+    policy = queue.spec.preemption
+    tree = queue.tree
     if policy.within_cluster_queue == policy.reclaim_within_cohort == NEVER:
         return ()
     age = applicant.queued if policy.within_cluster_queue == _NEWER else 0
@@ -86,7 +87,10 @@ class _VictimSearch:
     def __init__(
         self, applicant: Applicant, queue: ClusterQueueState, needed: Usage, short: frozenset[Slot]
     ) -> None:
-        self.applicant, self.queue, self.needed, self.short = applicant, queue, needed, short
+        self.applicant = applicant
+        self.queue = queue
+        self.needed = needed
+        self.short = short
         self.policy = queue.spec.preemption
         self.below = {"Any": math.inf, NEVER: -math.inf}.get(
             self.policy.reclaim_within_cohort, applicant.priority
@@ -127,7 +131,8 @@ class _VictimSearch:
 
     def finish(self, *, found: bool, borrowing: bool = True) -> tuple[PreemptionTarget, ...]:
         """Spare the victims that are not needed, the latest first, and restore all usage."""
-        taken, self.taken = self.taken, []
+        taken = self.taken
+        self.taken = []
         for index in reversed(range(len(taken) - 1 if found else 0)):
             victim, queue, _ = taken[index]
             queue.add(victim.usage)
@@ -145,7 +150,8 @@ class _VictimSearch:
         Those nodes are on the path of `other`.
         """
         if other not in self.queue.branches:
-            mine, theirs = self.queue.path, other.path
+            mine = self.queue.path
+            theirs = other.path
             depth = next(depth for depth, node in enumerate(theirs) if node in mine)
             self.queue.branches[other] = mine.index(theirs[depth]), theirs[:depth]
         return self.queue.branches[other]
@@ -153,7 +159,8 @@ class _VictimSearch:
 
 class _Classical(_VictimSearch):
     def run(self) -> tuple[PreemptionTarget, ...]:
-        queue, rest = self.queue, self.needed
+        queue = self.queue
+        rest = self.needed
         self.others = _borrowers(queue.tree, self.short, self.below)
         self.entitled = len(queue.path)
         """The index of the lowest node in the queue's path that holds the request."""
@@ -202,7 +209,8 @@ class _Classical(_VictimSearch):
         """
         if self.entitled >= len(self.queue.path) - 1 if entitled else self.entitled == 0:
             return
-        policy, below = self.policy.borrow_within_cohort, -math.inf
+        policy = self.policy.borrow_within_cohort
+        below = -math.inf
         if not entitled and policy.policy != NEVER:
             threshold = policy.max_priority_threshold
             below = min(self.applicant.priority, math.inf if threshold is None else threshold + 1)
@@ -222,7 +230,9 @@ class _Classical(_VictimSearch):
 
 class _Fair(_VictimSearch):
     def run(self) -> tuple[PreemptionTarget, ...]:
-        queue, tree, settings = self.queue, self.queue.tree, self.queue.tree.settings.fair_sharing
+        queue = self.queue
+        tree = self.queue.tree
+        settings = self.queue.tree.settings.fair_sharing
         strategies = (settings and settings.preemption_strategies) or _STRATEGIES
         offers, self.ranks = tree.remember(("offers", self.short, self.below), self._offers)
         if not (offers or self.mates) or not self.within_reach():
@@ -249,7 +259,8 @@ class _Fair(_VictimSearch):
         for queue in self._by_share(self.queue.tree.root, left):
             freely = queue is self.queue or self.within_nominal
             reason = _OWN_QUEUE if queue is self.queue else _RECLAIM if freely else _FAIR_SHARING
-            listed, left[queue] = left[queue], ()
+            listed = left[queue]
+            left[queue] = ()
             for index, victim in enumerate(listed):
                 if freely or self._is_fair(victim, queue, strategy):
                     if self._evict(victim, queue, reason):
@@ -262,7 +273,8 @@ class _Fair(_VictimSearch):
         for victim, queue, _ in self.taken:
             left[queue] = [other for other in left[queue] if other is not victim]
         for queue in self._by_share(self.queue.tree.root, left):
-            victim, left[queue] = left[queue][0], ()
+            victim = left[queue][0]
+            left[queue] = ()
             fair = self._is_fair(victim, queue, _STRATEGIES[1])
             if fair and self._evict(victim, queue, _FAIR_SHARING):
                 return True
@@ -275,7 +287,8 @@ class _Fair(_VictimSearch):
     def _is_fair(self, victim: Applicant, queue: ClusterQueueState, strategy: str) -> bool:
         """Compare the shares of the preemptor's branch and the victim's, below their cohort."""
         common, branch = self.branches(queue)
-        share, theirs = self.queue.path[common - 1].share(), branch[-1]
+        share = self.queue.path[common - 1].share()
+        theirs = branch[-1]
         if strategy != _FINAL_SHARE:
             return share < theirs.share()
         queue.add(victim.usage, -1)

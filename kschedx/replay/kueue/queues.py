@@ -30,7 +30,9 @@ class Applicant:
     """A Workload that waits for quota or holds it. Times are seconds since the epoch."""
 
     def __init__(self, workload: KueueWorkload, created: float) -> None:
-        self.workload, self.key, self.priority = workload, workload.key, workload.spec.priority
+        self.workload = workload
+        self.key = workload.key
+        self.priority = workload.spec.priority
         self.created = self.queued = created
         self.queue: ClusterQueueState | None = None
         self.barred: QueueObstacle | None = None
@@ -68,7 +70,9 @@ class ClusterQueueState(QuotaNode):
 
     def __init__(self, item: ClusterQueue, inactive: tuple[Inactivity, ...]) -> None:
         super().__init__(item.name, item.spec)
-        self.item, self.spec, self.inactive = item, item.spec, inactive
+        self.item = item
+        self.spec = item.spec
+        self.inactive = inactive
         self.strict = item.spec.queueing_strategy == "StrictFIFO"
         groups = reversed(item.spec.resource_groups)
         self.groups = {name: group for group in groups for name in group.covered_resources}
@@ -90,7 +94,8 @@ class ClusterQueueState(QuotaNode):
     def enqueue(self, applicant: Applicant) -> None:
         insort(self.line, applicant, key=Applicant.order)
         self._twins.setdefault(applicant.shape, []).append(applicant)
-        applicant.twin, self._first = self._unfit.get(applicant.shape, ""), 0
+        applicant.twin = self._unfit.get(applicant.shape, "")
+        self._first = 0
         applicant.parked = bool(applicant.barred or applicant.twin)
 
     def dequeue(self, applicant: Applicant) -> None:
@@ -123,8 +128,10 @@ class ClusterQueueState(QuotaNode):
             if applicant.parked and applicant.namespace_matches and not applicant.barred
         ]
         for entry in woken:
-            entry.parked, entry.twin = False, ""
-        self._unfit, self._first = {}, 0
+            entry.parked = False
+            entry.twin = ""
+        self._unfit = {}
+        self._first = 0
         return bool(woken)
 
     def hold(self, applicant: Applicant, pod_sets: tuple[PodSetQuota, ...], since: float) -> None:
@@ -157,7 +164,9 @@ class CohortTree:
     def __init__(
         self, root: QuotaNode, settings: KueueSettings, flavors: Mapping[str, ResourceFlavorSpec]
     ) -> None:
-        self.root, self.settings, self.flavors = root, settings, flavors
+        self.root = root
+        self.settings = settings
+        self.flavors = flavors
         self.queues: list[ClusterQueueState] = []
         """The active queues."""
         self.wakes = False

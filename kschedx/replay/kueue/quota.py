@@ -80,7 +80,8 @@ class QuotaNode:
                 used[slot] += sign * value
             # The parent counts only the use beyond what is kept.
             if node.kept and not node.kept.keys().isdisjoint(usage):
-                kept, changes = node.kept, usage.items()
+                kept = node.kept
+                changes = usage.items()
                 usage = {
                     slot: sign * (max(used[slot], amount) - max(used[slot] - sign * value, amount))
                     if (amount := kept.get(slot))
@@ -93,10 +94,12 @@ class QuotaNode:
 
     def free(self, slot: Slot) -> int:
         """Return what the node can take now, with borrowing. It is negative after a quota cut."""
-        total, used = self.total.get(slot, 0), self.used[slot]
+        total = self.total.get(slot, 0)
+        used = self.used[slot]
         if self.parent is None:
             return total - used
-        above, kept = self.parent.free(slot), self.kept.get(slot, 0)
+        above = self.parent.free(slot)
+        kept = self.kept.get(slot, 0)
         if slot in self.borrowing_limit:
             above = min(above, total + self.borrowing_limit[slot] - max(used, kept))
         return above + kept - used if kept > used else above

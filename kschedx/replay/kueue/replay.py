@@ -111,12 +111,16 @@ def _standing(queue: ClusterQueueState, lent: Usage, gaps: GapFinder) -> QueueSt
 def _verdict(
     applicant: Applicant, state: KueueState, gaps: GapFinder, place: int | None, *, had_quota: bool
 ) -> WorkloadVerdict:
-    obstacle, behind, victims = None, "", applicant.victims
+    obstacle = None
+    behind = ""
+    victims = applicant.victims
     standing = AdmissionState.RESERVED if applicant.checks else AdmissionState.ADMITTED
-    local, admission = state.local_queue(applicant.workload), applicant.workload.status.admission
+    local = state.local_queue(applicant.workload)
+    admission = applicant.workload.status.admission
     named = local.spec.cluster_queue if local else ""
     if applicant.held is None:
-        standing, (obstacle, behind) = AdmissionState.WAITING, _obstacle(applicant)
+        standing = AdmissionState.WAITING
+        (obstacle, behind) = _obstacle(applicant)
         if obstacle is QueueObstacle.PREEMPTING and applicant.last_try:
             victims = {victim.key: victim for victim in applicant.last_try.victims} | victims
     elif admission:
@@ -185,7 +189,8 @@ def _lent(node: QuotaNode, usage: Usage) -> Iterator[tuple[QuotaNode, Usage]]:
         for child, value in spare.items():
             if value > 0:
                 parts[child][slot] = part = rest * value // idle
-                rest, idle = rest - part, idle - value
+                rest = rest - part
+                idle = idle - value
     for child, amounts in parts.items():
         yield from _lent(child, amounts)
 
@@ -198,7 +203,8 @@ class GapFinder:
     """Lists what was not checked. Create it before the first cycle."""
 
     def __init__(self, state: KueueState, *, has_settings: bool) -> None:
-        self._state, self._snapshot = state, state.snapshot
+        self._state = state
+        self._snapshot = state.snapshot
         ready = state.settings.wait_for_pods_ready
         everywhere = [UncheckedPart(KueueGap.FEATURE_GATE, n) for n in state.settings.feature_gates]
         if not has_settings:
@@ -227,7 +233,8 @@ class GapFinder:
         }
 
     def _of_queue(self, queue: ClusterQueueState) -> Iterator[UncheckedPart]:
-        snapshot, spec = self._snapshot, queue.spec
+        snapshot = self._snapshot
+        spec = queue.spec
         if queue.name in self._state.circular:
             yield UncheckedPart(KueueGap.COHORT_CIRCLE, spec.cohort_name)
         for name in dict.fromkeys(flavor for flavor, _ in queue.nominal):
@@ -266,7 +273,8 @@ class GapFinder:
         return tuple(found)
 
     def _of_waiting(self, applicant: Applicant) -> Iterator[UncheckedPart]:
-        snapshot, workload = self._snapshot, applicant.workload
+        snapshot = self._snapshot
+        workload = applicant.workload
         if applicant.barred is QueueObstacle.NOT_READ and applicant.queue is None:
             kind = "ClusterQueue" if self._state.local_queue(workload) else "LocalQueue"
             yield UncheckedPart(KueueGap.UNREAD_KIND, kind)

@@ -37,7 +37,8 @@ class RequestCounter:
     """Counts the requests of pod templates, each different template once."""
 
     def __init__(self, snapshot: Snapshot, settings: ResourceSettings) -> None:
-        self._snapshot, self._settings = snapshot, settings
+        self._snapshot = snapshot
+        self._settings = settings
         self._known: dict[tuple[str, str], PodDemand] = {}
         self._ranges: dict[str, dict[str, LimitRangeItem]] = {}
         for _, limit_range in sorted(snapshot.all(LimitRange).items()):
@@ -81,7 +82,8 @@ class RequestCounter:
         """Apply the settings to requests in thousandths, and return them in whole units."""
         excluded = self._settings.exclude_resource_prefixes
         asked = {name: value for name, value in total.items() if not name.startswith(excluded)}
-        counted, made = dict(asked), dict[str, int]()
+        counted = dict(asked)
+        made = dict[str, int]()
         for rule in (rule for rule in self._settings.transformations if rule.input in asked):
             factor = asked[rule.input] * asked.get(rule.multiply_by, 1000)
             for name, each in rule.outputs.items():
@@ -104,7 +106,8 @@ def wanted_counts(workload: KueueWorkload) -> dict[str, int]:
 
 def held_quota(workload: KueueWorkload) -> Iterator[PodSetQuota]:
     """Yield the quota that a Workload's status records, less that of reclaimable pods."""
-    wanted, admission = wanted_counts(workload), workload.status.admission
+    wanted = wanted_counts(workload)
+    admission = workload.status.admission
     stated = {pod_set.name: pod_set.count for pod_set in workload.spec.pod_sets}
     for assignment in admission.pod_set_assignments if admission else ():
         count = stated.get(assignment.name, 0) if assignment.count is None else assignment.count
@@ -113,7 +116,8 @@ def held_quota(workload: KueueWorkload) -> Iterator[PodSetQuota]:
             for name, quantity in assignment.resource_usage.items()
         }
         if (left := wanted.get(assignment.name, count)) < count:
-            held, count = {name: value // count * left for name, value in held.items()}, left
+            held = {name: value // count * left for name, value in held.items()}
+            count = left
         yield PodSetQuota(assignment.name, count, held, assignment.flavors)
 
 
@@ -132,7 +136,8 @@ def _reduced(spec: PodSpec) -> PodSpec:
     def reduced(containers: tuple[Container, ...]) -> tuple[Container, ...]:
         return tuple(replace(container, image="") for container in containers)
 
-    main, first = reduced(spec.containers), reduced(spec.init_containers)
+    main = reduced(spec.containers)
+    first = reduced(spec.init_containers)
     return replace(spec, containers=main, init_containers=first, volumes=())
 
 

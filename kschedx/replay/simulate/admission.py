@@ -83,7 +83,9 @@ class SimulatedAdmission:
             if stored.key not in self._not_checked:
                 self._admitted[owner] = made_from, stored
             return stored
-        name, time, uid = metadata.name, metadata.creation_timestamp, self._next_uid()
+        name = metadata.name
+        time = metadata.creation_timestamp
+        uid = self._next_uid()
         metadata = replace(known[1].metadata, name=name, uid=uid, creation_timestamp=time)
         return replace(known[1], metadata=metadata)
 

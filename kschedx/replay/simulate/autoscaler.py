@@ -91,7 +91,8 @@ def mark_unknown_scale_ups(world: World, pods: Iterable[LivePod]) -> None:
     if world.autoscaling is None:
         return
     pods = list(pods)
-    by_owner, model = dict[object, ScaleUp | None](), model_now(world, pods)
+    by_owner = dict[object, ScaleUp | None]()
+    model = model_now(world, pods)
     for live in pods:
         if group := _unknown_group_that_matters(world, live):
             world.not_checked.setdefault(live.key, Unknown.EMPTY_GROUP.of(group))
@@ -119,7 +120,8 @@ def _unknown_group_that_matters(world: World, live: LivePod) -> str:
 
     It may take the pods that keep this one off a new node, or those that its node came for.
     """
-    owner, ordered = world.store.workload_of(live), world.ordered_for
+    owner = world.store.workload_of(live)
+    ordered = world.ordered_for
     if live.node:  # only an expendable pod gets no node of its own
         is_expendable = live.view.priority < EXPENDABLE_PRIORITY_CUTOFF
         return ordered.get(live.node, ("", ()))[0] if is_expendable else ""
@@ -139,7 +141,8 @@ def unknown_scale_up(world: World, pod: PodView, model: _Model | None = None) ->
     if attempt.winners or attempt.prefilter is not None or attempt.error:
         return None
     is_marked = model is not None and pod.key in world.last_failures
-    asked, model = mark_unschedulable(pod.pod) if is_marked else pod.pod, model or model_now(world)
+    asked = mark_unschedulable(pod.pod) if is_marked else pod.pod
+    model = model or model_now(world)
     if (autoscaler := model()) is None or autoscaler.plans_node_for(asked):
         return None
     answer = scale_up(world, asked, model)
@@ -188,7 +191,8 @@ def _is_no_better(now: Snapshot, before: Snapshot) -> bool:
     """Return whether no change since `before` can make an autoscaler add a node for an old pod."""
     for kind in now.objects.keys() - {Pod, PodDisruptionBudget, CSINode}:
         for key in before.changed_keys(kind, now):
-            old, new = before.get(kind, key), now.get(kind, key)
+            old = before.get(kind, key)
+            new = now.get(kind, key)
             if not isinstance(new, Node):
                 return False
             if isinstance(old, Node) and not (
@@ -243,7 +247,8 @@ class AutoscalerLoop:
             self._world.event_queue.add(self._world.now + SCAN_SECONDS, AUTOSCALER, self._scan)
 
     def _is_as_last_time(self) -> bool:
-        world, last = self._world, self._last_synced
+        world = self._world
+        last = self._last_synced
         state = world.cache.waiting, world.pods_changed_at, len(self._starting_nodes)
         self._last_synced = world.snapshot, state
         if last is None or last[1] != state:
@@ -270,7 +275,9 @@ class AutoscalerLoop:
         }
 
     def _scan(self) -> None:
-        world, self._scan_planned, self._last_synced = self._world, False, None
+        world = self._world
+        self._scan_planned = False
+        self._last_synced = None
         waiting = self._waiting()
         self._seen = self._state(waiting)
         pods = []
@@ -329,13 +336,15 @@ class AutoscalerLoop:
     def _has_chance(self, pod: Pod) -> bool:
         if self._was_hopeless(pod):
             return False
-        chances, key = self._current_chances(), (pod.metadata.controller, replica_key(pod))
+        chances = self._current_chances()
+        key = (pod.metadata.controller, replica_key(pod))
         if key not in chances.by_pod:
             chances.by_pod[key] = chances.model.may_add_for(pod)
         return chances.by_pod[key]
 
     def _current_chances(self) -> _Chances:
-        last, now = self._chances, self._world.snapshot
+        last = self._chances
+        now = self._world.snapshot
         if last is not None and last.snapshot.differs_only_in([PodDisruptionBudget], now):
             return last
         known = last.by_pod if last is not None and _is_no_better(now, last.snapshot) else {}
@@ -359,7 +368,8 @@ class AutoscalerLoop:
 
     def _never_joins(self, ordered: AddedNode, pods: Sequence[LivePod]) -> bool:
         """Return whether the node must come from an autoscaler that fails all its pods."""
-        world, name = self._world, autoscaler_of_node(ordered.node)
+        world = self._world
+        name = autoscaler_of_node(ordered.node)
         if ordered.node.labels.get(ZONE) in self._world.lost_zones:
             for live in pods:
                 if _may_avoid_zones(live.pod.spec):
@@ -380,7 +390,9 @@ class AutoscalerLoop:
         self._world.queue.remove(live.key)
 
     def _retry_stranded(self) -> None:
-        world, keys, self._unqueued = self._world, self._unqueued, []
+        world = self._world
+        keys = self._unqueued
+        self._unqueued = []
         for key in filter(world.cache.waiting.__contains__, keys):
             world.enqueue(world.store.pods[key])
 

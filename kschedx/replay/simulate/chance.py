@@ -124,7 +124,8 @@ class VictimSearch:
         self._outcomes.append(outcome)
         self._kinds.add(outcome.harm.figures)
         self._preemptors |= _preemptors(world)
-        known, self._harm = self._harm, Harm.across(self._outcomes)
+        known = self._harm
+        self._harm = Harm.across(self._outcomes)
         if self._harm.figures != known.figures:
             self._last_change = self._samples
 

@@ -80,7 +80,9 @@ class Apply(Step):
     """
 
     def perform(self, simulation: Simulation) -> None:
-        world, written, not_ready = simulation.world, list[Workload](), []
+        world = simulation.world
+        written = list[Workload]()
+        not_ready = []
         for item in self.workloads:
             owner = Owner.of(item)
             if self.deletes_old_pods and waits_for_deletion(item, world.store.workloads.get(owner)):

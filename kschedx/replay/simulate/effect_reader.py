@@ -75,7 +75,8 @@ class EffectReader(Record, dict=True):
 
     def _is_touched(self, owner: Owner) -> bool:
         """Return whether the change has stopped, added or scheduled a pod of the workload."""
-        world, events = self.world, self._events[owner]
+        world = self.world
+        events = self._events[owner]
         if is_one_per_node(events[0].pod.pod) and not world.simulates(owner):
             is_stopped = any(each.disruption not in (None, Disruption.NODE_LOST) for each in events)
             return is_stopped or any(map(self._ends_a_wait, events))
@@ -92,9 +93,12 @@ class EffectReader(Record, dict=True):
         return has_waited and event.pod.key not in self._bound_at_start
 
     def _read(self, owner: Owner) -> Effect:
-        world, events = self.world, self._events.get(owner, ())
-        first, last = active_pods_of(owner, self.before.store), active_pods_of(owner, world.store)
-        before, wanted = len(self.ready_in(first)), self._wanted(owner, first)
+        world = self.world
+        events = self._events.get(owner, ())
+        first = active_pods_of(owner, self.before.store)
+        last = active_pods_of(owner, world.store)
+        before = len(self.ready_in(first))
+        wanted = self._wanted(owner, first)
         ready = self.ready_in(active_pods_of(owner, world.initial.store))
         counts, after = ready_counts(ready, events)
         lowest = min(before, *(count for _, count in counts))
@@ -102,7 +106,8 @@ class EffectReader(Record, dict=True):
         unplaced = max(0, _count_with_node(first) - _count_with_node(last))
         if self._preempted_without_controller(owner):
             returning = unplaced - min(unplaced, self._copies_without_node[owner])
-            after, unplaced = min(before, after + returning), unplaced - returning
+            after = min(before, after + returning)
+            unplaced = unplaced - returning
         doubt = self._why_unknown(owner, stopped, last) if stopped else ""
         effect = Effect(
             ObjectName(*owner) if owner in self.subjects else name_of(owner, first, self.before),
@@ -142,7 +147,9 @@ class EffectReader(Record, dict=True):
     @cached_property
     def _copies_without_node(self) -> Mapping[Owner, int]:
         """For preempted pods whose controller was not read, how many copies would get no node."""
-        world, cluster, found = self.world, self.world.cluster, Counter[Owner]()
+        world = self.world
+        cluster = self.world.cluster
+        found = Counter[Owner]()
         stopped = [e for owner in self._events for e in self._preempted_without_controller(owner)]
         # A copy that fits more nodes than there are copies leaves room for all that are like it.
         ample = max(len(stopped), _MIN_AMPLE_NODES)
@@ -174,7 +181,8 @@ class EffectReader(Record, dict=True):
 
     def _broken_by_own_change(self, owner: Owner, lowest: int) -> tuple[str, ...]:
         """Return the budgets below which a rollout or a scale-down goes, as neither asks them."""
-        world, item = self.world, self.world.store.workloads.get(owner)
+        world = self.world
+        item = self.world.store.workloads.get(owner)
         if owner not in self.subjects or item is None or item.members:
             return ()  # an operator moves roles and budgets as it goes
         ready = [live for live in active_pods_of(owner, world.initial.store) if live.ready]
@@ -198,8 +206,10 @@ class EffectReader(Record, dict=True):
 
         Each preemption on its own may be within a budget, whose status follows only later.
         """
-        initial, down = self.world.initial, Counter[str]()
-        budgets, found = initial.snapshot.all(PodDisruptionBudget), dict[Identity, list[str]]()
+        initial = self.world.initial
+        down = Counter[str]()
+        budgets = initial.snapshot.all(PodDisruptionBudget)
+        found = dict[Identity, list[str]]()
         kept = self.world.snapshot.all(PodDisruptionBudget)
         unasked = (each.disruption not in (None, Disruption.EVICTED) for each in self.world.events)
         for event in self.world.events if budgets and any(unasked) else ():

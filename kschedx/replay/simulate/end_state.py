@@ -156,7 +156,8 @@ class EndState(Record, dict=True):
         return effect.before, effect.lowest.min, effect.after.min
 
     def _stop(self) -> Stop | None:
-        world, pods = self.world, self._pods
+        world = self.world
+        pods = self._pods
         if sum(live.ready for live in self._new) == self._wanted == len(pods):
             return None
         if pending := next((live for live in pods if not live.node), None):
@@ -201,7 +202,8 @@ class EndState(Record, dict=True):
 
         It also has those by other waiting pods on a node that a fix has changed, as by an uncordon.
         """
-        found, losers = list[SimulationEvent](), set[Owner | None]()
+        found = list[SimulationEvent]()
+        losers = set[Owner | None]()
         for event in self._events:
             follows = event.pod.owner in losers and not self.world.initial.has(event.pod)
             is_caused = self.whole is not None and not self.whole.anyway.has(event.pod)
@@ -271,7 +273,8 @@ class EndState(Record, dict=True):
 
         A changed pool grows for all who wait for it, so all its new nodes count.
         """
-        world, owners = self.world, {live.owner for live in self._victims} - {None}
+        world = self.world
+        owners = {live.owner for live in self._victims} - {None}
         bound = (event for event in self._events if event.code == "bound")
         used = {e.node for e in bound if self._owns(e) or e.pod.owner in owners}
         is_changed = any(
@@ -288,12 +291,14 @@ class EndState(Record, dict=True):
         return (PoolGrowth(pool, count, name) for (pool, name), count in sorted(counts.items()))
 
     def _others_placed(self) -> Iterator[str]:
-        old, new = self.before.cluster, self.world.initial.cluster
+        old = self.before.cluster
+        new = self.world.initial.cluster
         own = {*(live.node for live in self._pods), *self._new_nodes}
         evicted = {key for event in self._preemptions for key in event.facts["victims"]}
         for event in self._events:
             if event.code == "bound" and event.pod.key in old.waiting and not self._owns(event):
-                was, now = old.nodes.get(event.node), new.nodes.get(event.node)
+                was = old.nodes.get(event.node)
+                now = new.nodes.get(event.node)
                 is_edited = now is not None and (was is None or _differ(was, now))
                 stays = event.pod.key not in evicted
                 if stays and (is_edited or (now is None and event.node in own)):
@@ -385,7 +390,8 @@ def with_moves(
 
 def _with_move(known: Effect | None, owner: Owner, move: Evictions, before: InitialState) -> Effect:
     """Return the effect on a workload whose pods were moved, and may be preempted as well."""
-    pods, count = active_pods_of(owner, before.store), len(move.pods)
+    pods = active_pods_of(owner, before.store)
+    count = len(move.pods)
     ready = sum(live.ready for live in pods)
     if known is None:
         after = Range.of(max(0, ready - move.left_pending))

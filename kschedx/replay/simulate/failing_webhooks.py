@@ -62,7 +62,8 @@ class FailingWebhooks:
                 return
 
     def _refusal(self, call: _FailedCall, pod: Pod, now: Snapshot) -> CreationRefusal | None:
-        refusal, report = call.refusal, call.refusal.report
+        refusal = call.refusal
+        report = call.refusal.report
         if report is None or not lasts(report, call.namespace, now):
             return None
         if named := [webhook for _, webhook in webhooks_named(refusal.name, now)]:

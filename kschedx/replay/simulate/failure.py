@@ -45,7 +45,8 @@ class FailNodes(Step):
     """The zones that fail as a whole, also with the nodes that a fix or an autoscaler adds."""
 
     def perform(self, simulation: Simulation) -> None:
-        world, cluster = simulation.world, simulation.world.cluster
+        world = simulation.world
+        cluster = simulation.world.cluster
         world.lost_zones = self.zones
         in_zones = (n for n, node in cluster.nodes.items() if node.labels.get(ZONE) in self.zones)
         names = sorted({*self.names, *(in_zones if self.zones else ())})

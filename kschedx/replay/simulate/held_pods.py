@@ -14,7 +14,8 @@ def why_held_is_unknown(live: LivePod, held: PluginResult, snapshot: Snapshot) -
     `held` says why the scheduler does not try the pod now, such as a scheduling gate. Return ""
     if the pod is known to stay held back.
     """
-    cause, namespace = held.causes[0], live.pod.namespace
+    cause = held.causes[0]
+    namespace = live.pod.namespace
     read = snapshot.read(RESOURCE_CLAIM_TEMPLATE.if_loaded, namespace)
     if isinstance(cause, DEVICE_CLAIM_PENDING.if_loaded) and not read:
         return SnapshotLacks("ResourceClaimTemplate", namespace=namespace).sentence()

@@ -138,7 +138,8 @@ class InitialState(Record, dict=True):
     @cached_property
     def _covered(self) -> LazyDict[str, Mapping[str, Sequence[str]]]:
         """The keys of the pods of each budget, by namespace."""
-        budgets, snapshot = self.budgets, self.snapshot
+        budgets = self.budgets
+        snapshot = self.snapshot
         return LazyDict(lambda name: budgets.covered(snapshot.in_namespace(Pod, name).values()))
 
     @cached_property
@@ -158,7 +159,8 @@ class InitialState(Record, dict=True):
     def of(cls, cluster: ClusterView) -> InitialState:
         """Build the initial state of a cluster in O(pods + nodes)."""
         snapshot = cluster.snapshot
-        pods, calendar = snapshot.all(Pod), Calendar.of(snapshot)
+        pods = snapshot.all(Pod)
+        calendar = Calendar.of(snapshot)
         dead = _dead_nodes({*cluster.nodes, *_hosts(pods)}, cluster)
         store = _store_of(PodTable(SnapshotPods(cluster, calendar, dead)), snapshot)
         return cls(snapshot, cluster, calendar, store, dead, _last_serial(pods.values()))
@@ -184,7 +186,8 @@ class InitialState(Record, dict=True):
             or is_later
         ):
             return InitialState.of(cluster)  # the LivePods of unchanged pods may differ too
-        table, source = self.store.pods.copy(), SnapshotPods(cluster, self.calendar, dead)
+        table = self.store.pods.copy()
+        source = SnapshotPods(cluster, self.calendar, dead)
         for key in keys:
             if key in changed:
                 table.put(source.live[key])
@@ -201,12 +204,14 @@ class InitialState(Record, dict=True):
         self, table: PodTable, snapshot: Snapshot, touched: Sequence[Pod]
     ) -> ObjectStore | None:
         """Return the store with the changed workloads; None if any is new, gone or another's."""
-        before, store = self.snapshot, self.store.copy()
+        before = self.snapshot
+        store = self.store.copy()
         store.pods = table
         namespaces = {pod.namespace for pod in touched}
         for kind in (*WORKLOADS, *(each.type for each in OPERATED)):
             for key in before.changed_keys(kind, snapshot):
-                old, new = before.get(kind, key), snapshot.get(kind, key)
+                old = before.get(kind, key)
+                new = snapshot.get(kind, key)
                 if old is None or new is None or _links(old) != _links(new):
                     return None
                 if isinstance(new, Workload) and store.workloads.get(Owner.of(new)) is old:
@@ -247,7 +252,8 @@ def _links(item: Object) -> object:
 
 def _store_of(table: PodTable, snapshot: Snapshot) -> ObjectStore:
     """Return a store with these pods and the snapshot's workloads."""
-    store, labelled = ObjectStore(table), labelled_owners(snapshot)
+    store = ObjectStore(table)
+    labelled = labelled_owners(snapshot)
     for kind in WORKLOADS:
         for item in snapshot.all(kind).values():
             if not labelled or labelled_owner(item, snapshot) is None:

@@ -13,7 +13,8 @@ def missing_facts_of(world: World, workloads: Iterable[Owner]) -> dict[Owner, Mi
     created = {event.workload: event.pod for event in world.events if event.code == "created"}
     found = {}
     for owner in workloads:
-        live, item = created.get(owner), world.store.workloads.get(owner)
+        live = created.get(owner)
+        item = world.store.workloads.get(owner)
         if live and (fact := missing_fact(live.pod, item or live.pod, world.snapshot)):
             found[owner] = fact
     return found

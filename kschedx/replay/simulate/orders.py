@@ -249,9 +249,11 @@ def explore(
         max_runs = min(max_runs, runs_after(worst))
     if order != "both" or not first.options or max_runs == 1:
         return Exploration(worst, best, 1, complete=not first.options)
-    seen, made_runs = {tuple(first.made)}, [worst]
+    seen = {tuple(first.made)}
+    made_runs = [worst]
     queue = deque([Choices(last=True), *first.alternatives()])
-    runs, max_runs = 1, max_runs + first.sample_count
+    runs = 1
+    max_runs = max_runs + first.sample_count
     while queue and worst.succeeds == best.succeeds:
         if runs >= max_runs or (is_enough() and (runs > 1 or worst.succeeds)):
             return Exploration(worst, best, runs, complete=False, all_runs=tuple(made_runs))

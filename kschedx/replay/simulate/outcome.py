@@ -160,7 +160,8 @@ class Harm(Record):
         lost: dict[ObjectName, list[Evictions]] = {}
         for each in (each for run in runs for each in run.preempted):
             lost.setdefault(each.workload, []).append(each)
-        counts, pending = [len(run.victims) for run in runs], [run.left_pending for run in runs]
+        counts = [len(run.victims) for run in runs]
+        pending = [run.left_pending for run in runs]
         budgets = [set(run.broken_budgets) for run in runs]
         always = set.intersection(*budgets)
         return cls(
@@ -401,10 +402,12 @@ class Outcome(Record):
         lost = {each.workload for run in runs for each in run.preempted}
         possible = lost.union(*(run.evicted_instead for run in runs))
         certain = {each.workload for each in worst.preempted}
-        instead, cascades = tuple(sorted(possible - certain)), any(run.cascades for run in runs)
+        instead = tuple(sorted(possible - certain))
+        cascades = any(run.cascades for run in runs)
         effects = combine_across_orders([run.effects for run in runs])
         worst = replace(worst, evicted_instead=instead, cascades=cascades, effects=effects)
-        harm, lowest = Harm.across(runs), min(run.lowest_ready for run in runs)
+        harm = Harm.across(runs)
+        lowest = min(run.lowest_ready for run in runs)
         varies = harm.figures != worst.harm.figures
         worst = replace(worst, lowest_ready=lowest, harm_range=harm if varies else None)
         worst = replace(worst, stuck_neighbours=tuple(StuckNeighbour.across(runs)))

@@ -120,7 +120,8 @@ def count_placed(pods: Sequence[PodView], cluster: ClusterView, scheduler: Sched
     count = 0
     for pod in in_queue_order(pods):
         if (after := bind_to_best(pod, cluster, scheduler)) is not None:
-            cluster, count = after, count + 1
+            cluster = after
+            count = count + 1
     return count
 
 

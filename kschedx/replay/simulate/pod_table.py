@@ -64,7 +64,8 @@ class PodTable:
 
     def put(self, live: LivePod) -> None:
         """Create or update a pod."""
-        key, old = live.key, self.get(live.key)
+        key = live.key
+        old = self.get(live.key)
         if old is None or old.owner != live.owner:
             if old is not None:
                 self.remove(key)

@@ -50,7 +50,8 @@ class Refusals:
     """The reports are those of the cluster as it was read. Simulations with changes share them."""
 
     def __init__(self, snapshot: Snapshot, server: Release) -> None:
-        self._snapshot, self._server = snapshot, server
+        self._snapshot = snapshot
+        self._server = server
         self._record = cache(self._find)
         self._webhooks = cache(self._find_webhooks)
 
@@ -130,7 +131,8 @@ class Refusals:
 
     def _find(self, owner: Owner) -> _Record | None:
         """Return what a workload's controller reports, unless the replay finds the same."""
-        kind, snapshot = WORKLOADS_BY_NAME.get(owner.kind), self._snapshot
+        kind = WORKLOADS_BY_NAME.get(owner.kind)
+        snapshot = self._snapshot
         stored = snapshot.get(kind, f"{owner.namespace}/{owner.name}") if kind else None
         if stored is None or not has_failure_on_record(snapshot, stored):
             return None

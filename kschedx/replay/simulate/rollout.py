@@ -352,7 +352,8 @@ class SimulatedRollout(Record, dict=True):
 
     def without_recovery(self) -> SimulatedRollout:
         """Return the run in which the pods that are not Ready do not recover, if that one fails."""
-        unready, rollout = self.world.initial.unready, self.rollout
+        unready = self.world.initial.unready
+        rollout = self.rollout
         if not self.succeeds or self.world.not_checked or not unready.has_lasting_fault(self.owner):
             return self
         feared = replace(rollout, recovery=Recovery.NONE).simulate(self.choices.repeat())
@@ -376,7 +377,8 @@ class SimulatedRollout(Record, dict=True):
     @property
     def refusals(self) -> Iterator[CreationRefusal]:
         """The refusals that hold the rollout up. An old ReplicaSet may lack pods without harm."""
-        store, reasons = self.world.store, self.world.blocked.reasons
+        store = self.world.store
+        reasons = self.world.blocked.reasons
         for owner in sorted(reasons.keys() & store.with_replica_sets(self.owner)):
             workload = store.workloads[owner]
             is_old = (
@@ -395,7 +397,8 @@ class SimulatedRollout(Record, dict=True):
 
     def unstopped_obstacles(self) -> list[LivePod]:
         """Return the pods that never stop and are the workload's own, or hold what it waits for."""
-        world, live = self.world, self.stuck_pod
+        world = self.world
+        live = self.stuck_pod
         stuck = sorted(
             (pod for pod in world.store.pods.unsettled() if pod.stuck), key=lambda p: p.key
         )

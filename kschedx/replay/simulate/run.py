@@ -84,7 +84,8 @@ def run(
     `choices` selects the order of events. By default, it is the one most likely to fail.
     """
     world = _world_for(plane, snapshot, change, choices or Choices())
-    simulation, conditions = Simulation(world), change.conditions
+    simulation = Simulation(world)
+    conditions = change.conditions
     for step in change.setup:
         step.perform(simulation)
     if conditions.queued_later is not None:

@@ -46,7 +46,8 @@ def sample_effects(
     `simulate` returns None for an order that ends otherwise, and so does not count. `first` is a
     run that shows what one order costs.
     """
-    orders, is_large = list(known), len(first.world.initial.cluster.nodes) > chance.MAX_NODES
+    orders = list(known)
+    is_large = len(first.world.initial.cluster.nodes) > chance.MAX_NODES
     is_large |= any(first.world.unsimulated_pods.values())  # a workload is at the limit of pods
     effects = combine_across_orders(orders)
     if not may_vary(effects):
@@ -62,7 +63,8 @@ def sample_effects(
         if (found := simulate(choices)) is None:
             continue
         orders.append(found)
-        before, effects = effects, combine_across_orders(orders)
+        before = effects
+        effects = combine_across_orders(orders)
         if _figures(effects) != _figures(before):
             last_change = number + 1
     return Sampled(effects, is_one_of_many=len(orders) == 1)

@@ -18,11 +18,13 @@ class SchedulerCache:
         """The schedulers for which a pod has waited."""
 
     def set_view(self, cluster: ClusterView) -> None:
-        self._cluster, self._changed = cluster, {}
+        self._cluster = cluster
+        self._changed = {}
 
     def view(self) -> ClusterView:
         if self._changed:
-            self._cluster, self._changed = self._cluster.with_nodes(self._changed.values()), {}
+            self._cluster = self._cluster.with_nodes(self._changed.values())
+            self._changed = {}
         return self._cluster
 
     @property

@@ -107,7 +107,8 @@ def _choose_among_equals(world: World, entry: QueuedPod) -> QueuedPod:
     ):
         # New pods of changed workloads have the order in which these were written.
         return entry
-    one, another = world.store.pods.get(entry.key), world.store.pods.get(other.key)
+    one = world.store.pods.get(entry.key)
+    another = world.store.pods.get(other.key)
     if one is None or another is None or one.owner == another.owner:
         return entry
     if world.keeps_first_order and world.initial.has(one) and world.initial.has(another):
@@ -140,7 +141,8 @@ def _choose_by_backoff(world: World, entry: QueuedPod) -> QueuedPod:
             return queued.attempts > 0 and queued.pod.priority >= entry.pod.priority
         return queued.attempts > 0 or group_of(entry) is not None  # else see NEW_POD_OVERTAKES
 
-    due, competitors = list(islice(world.queue.due(), MAX_COMPETITORS)), [entry]
+    due = list(islice(world.queue.due(), MAX_COMPETITORS))
+    competitors = [entry]
     for due_pod in due:
         if (
             may_lead(due_pod)
@@ -157,7 +159,8 @@ def _choose_by_backoff(world: World, entry: QueuedPod) -> QueuedPod:
 
 
 def _are_alike(one: QueuedPod, other: QueuedPod) -> bool:
-    first, second = one.pod.pod, other.pod.pod
+    first = one.pod.pod
+    second = other.pod.pod
     return bool(first.labels) and first.labels == second.labels and first.spec == second.spec
 
 

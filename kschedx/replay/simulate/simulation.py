@@ -157,7 +157,8 @@ class Simulation:
 
     def _resume(self, live: LivePod) -> None:
         """Plan the next step of a pod that is starting or terminating in the snapshot."""
-        world, timing = self.world, self.world.timing
+        world = self.world
+        timing = self.world.timing
         if live.terminating:
             due = world.initial.calendar.seconds(live.pod.metadata.deletion_timestamp)
             overdue = due is not None and world.initial.calendar.known and due < -_OVERDUE_SECONDS
@@ -282,7 +283,9 @@ class Simulation:
             return
         event = world.event_queue.pop(self._swaps)
         world.now = max(world.now, event.at)
-        code, subject, uid = event.code, event.subject, event.uid
+        code = event.code
+        subject = event.subject
+        uid = event.uid
         if code == RESYNC:
             if subject in world.store.workloads:
                 world.dirty[subject] = None

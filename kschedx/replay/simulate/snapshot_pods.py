@@ -28,7 +28,8 @@ class SnapshotPods:
     """Converts a snapshot's pods to LivePods on first use, as a simulation looks at few of them."""
 
     def __init__(self, cluster: ClusterView, calendar: Calendar, dead: frozenset[str]) -> None:
-        self._cluster, self._dead = cluster, dead
+        self._cluster = cluster
+        self._dead = dead
         self._seconds = cache(calendar.seconds)  # the pods of a workload are often created at once
         self._has_labelled_owners = bool(labelled_owners(cluster.snapshot))
         self._views = LazyDict(self._views_on)

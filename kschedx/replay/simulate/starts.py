@@ -33,7 +33,8 @@ class Starts:
 
     def delay_of(self, live: LivePod) -> int:
         """Return the seconds before a pod's probes begin."""
-        source, delays = self._source(live), self._initial.start_delays
+        source = self._source(live)
+        delays = self._initial.start_delays
         key = source.metadata.annotations.get(START) or _owner_of(live, self._store)
         if key not in delays:
             settings = start_settings_of(source, self._initial.snapshot)
@@ -42,14 +43,16 @@ class Starts:
 
     def obstacle_of(self, live: LivePod, node: Node, cluster: Snapshot) -> StartObstacle | None:
         """Return what certainly keeps a pod from becoming Ready, and note what only may."""
-        owner, source = _owner_of(live, self._store), self._source(live)
+        owner = _owner_of(live, self._store)
+        source = self._source(live)
         stored = self._initial.store.workloads.get(owner)
         is_as_stored = source is stored and self._store.workloads.get(owner) is stored
         if is_as_stored and not (cluster.read_keys or self.has_changed(cluster)):
             return None
         systems = frozenset(filter(None, [node.labels.get(OS_LABEL)]))
         start = PodStart(source, live.pod.spec, stored, cluster, systems)
-        marks, images = source.metadata.annotations, (c.image for c in live.pod.spec.containers)
+        marks = source.metadata.annotations
+        images = (c.image for c in live.pod.spec.containers)
         key = (
             live.owner or owner,
             live.revision,

@@ -39,7 +39,9 @@ class UnreadyPods:
         cluster: ClusterView,
         attached: Callable[[], Mapping[str, Attached]],
     ) -> None:
-        self._store, self._cluster, self._attached = store, cluster, attached
+        self._store = store
+        self._cluster = cluster
+        self._attached = attached
         self.failing: dict[str, LivePod] = {}
         """The pods that show an error or have long been not Ready, and those in `young`."""
         self.young: set[str] = set()
@@ -63,7 +65,8 @@ class UnreadyPods:
         self._long_broken = self.broken & {(live.owner, live.revision) for live in lasting}
 
     def _classify(self, live: LivePod) -> None:
-        cluster, status = self._cluster, live.pod.status
+        cluster = self._cluster
+        status = live.pod.status
         progress = StartProgress.of(live.pod, cluster.snapshot, cluster.calendar)
         restarts = progress.restarts or any(
             container.restart_count for container in status.container_statuses

@@ -39,7 +39,8 @@ class WebhookEndpoints:
     """Follows the pods of the served webhooks through one simulation."""
 
     def __init__(self, served: Sequence[ServedWebhook], store: ObjectStore) -> None:
-        self._served, self._store = served, store
+        self._served = served
+        self._store = store
         self.doubted: list[tuple[LivePod, ServedWebhook]] = []
         """The pods that were admitted, although their webhook may have refused them for good."""
         self.interrupted: dict[str, None] = {}

@@ -571,7 +571,8 @@ class World:
 
         A race may delay the old ones.
         """
-        woken, pods = self.queue.move(event, self.now), self.store.pods
+        woken = self.queue.move(event, self.now)
+        pods = self.store.pods
         if not (woken and self.has_races):
             return woken
         old = (pod for pod in woken if pod.key in pods and self.initial.has(pods[pod.key]))

@@ -44,14 +44,16 @@ def higher_maxima(
         pool = [each for each in groups if each.name == group.name]
         parts = tuple(part for each in pool for part in each.statuses)
         like = next(node for each in pool for node in each.nodes)
-        name, before = group.name, status.health.max_size
+        name = group.name
+        before = status.health.max_size
         is_pool = bool(group.zone) or not parts[1:]
         total = total_maximum(pool)
         before = total or before
         is_shared = GKE_POOL in like.labels and all(p.health.max_size == before for p in parts)
         if not (is_shared or total):
             own = f"{name} in {group.zone}" if group.zone else status.name
-            name, parts = own if parts[1:] else name, (status,)
+            name = own if parts[1:] else name
+            parts = (status,)
             like = next(iter(group.nodes), like)
         yield RaiseGroupMaximum(name, before, before + more, parts, like.name, is_pool, bool(total))
 
@@ -100,7 +102,8 @@ class NodeGroupSearch(Record):
     def _guess(self, most: GroupEdits) -> GroupEdits:
         """Return the maxima to which the groups of the pod's controller would grow without any."""
         _, cluster = apply_all(most, self.pod, self.outcomes.cluster)
-        pods, owner = [view.pod for view in cluster.waiting.values()], self.pod.metadata.controller
+        pods = [view.pod for view in cluster.waiting.values()]
+        owner = self.pod.metadata.controller
         own = {
             self.pod.key,
             *(pod.key for pod in pods if owner and pod.metadata.controller == owner),
@@ -143,7 +146,8 @@ class NodeGroupSearch(Record):
         pod = cluster.waiting.get(key) or cluster.view(self.pod)
         target_pools = TargetPools(pod.pod, cluster)
         for node in islice(node_copy_edits(pod, target_pools), _MAX_NEW_GROUPS * 2):
-            pool, labels = target_pools.all_pools.by_node[node.like], dict(node.labels)
+            pool = target_pools.all_pools.by_node[node.like]
+            labels = dict(node.labels)
             is_new = labels.pop(ZONE, None) not in (None, *pool.zones) or node.room
             if is_new and pool.autoscaler == CLUSTER_AUTOSCALER and not (labels or node.untainted):
                 zone = dict(node.labels).get(ZONE) or cluster.nodes[node.like].labels.get(ZONE)

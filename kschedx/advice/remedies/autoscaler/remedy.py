@@ -39,7 +39,8 @@ def _propose(incident: Incident) -> Iterator[Proposal]:
 
 def _reported_maximum(incident: Incident, found: Investigation) -> Iterator[Proposal]:
     """Yield the step that raises a maximum which only an event reports, if a new node helps."""
-    evidence, scale_up = found.evidence, found.evidence.scale_up
+    evidence = found.evidence
+    scale_up = found.evidence.scale_up
     if scale_up is None or scale_up.event is None or not is_at_maximum_size(scale_up):
         return
     if isinstance(found.diagnosis, AutoscalerHeldBack):  # that has the step

@@ -28,7 +28,8 @@ class AtFault(Record, dict=True):
     @cached_property
     def start_obstacles(self) -> list[StartObstacle]:
         """What keeps its new pods from starting. A stuck command may wait for any pod."""
-        world, own = self.result.worst.world, {Owner(*name.parts) for name in self.issue.objects}
+        world = self.result.worst.world
+        own = {Owner(*name.parts) for name in self.issue.objects}
         is_any = not own and self.issue.code is RiskCode.STUCK
         pods = {event.pod.uid for event in world.events if is_any or event.workload in own}
         return [obstacle for uid, obstacle in world.cannot_start.items() if uid in pods]

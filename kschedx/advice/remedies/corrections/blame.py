@@ -99,7 +99,8 @@ class Blame(Record, dict=True):
         return sorted(filter(self._can_reach, self.change.parts), key=self._rank)
 
     def _can_reach(self, part: ChangePart) -> bool:
-        issue, write = self.issue, part.write
+        issue = self.issue
+        write = part.write
         if is_about_request(issue):
             return bool(write.mistakes) and self.at_fault.has_object(part.name)
         if issue.code is RiskCode.NO_ENDPOINTS:

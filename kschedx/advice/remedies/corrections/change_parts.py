@@ -64,7 +64,8 @@ class ChangePart(Record):
     @property
     def requoted(self) -> Any:
         """The new value with other quotes. A text keeps its spelling, such as yes or 1.10."""
-        other, file = with_other_quotes(self.new), self.write.named and self.write.named.file
+        other = with_other_quotes(self.new)
+        file = self.write.named and self.write.named.file
         if not (file and isinstance(other, str)):
             return other
         found = documents(file.text, file.name, as_written=True)
@@ -83,7 +84,8 @@ class ChangePart(Record):
     @property
     def is_typo(self) -> bool:
         """Whether the new value differs from the old one as by a slip of the hand."""
-        old, new = self.old, self.new
+        old = self.old
+        new = self.new
         return (
             isinstance(old, str) and isinstance(new, str) and bool(likely_intended_name(new, [old]))
         )
@@ -222,9 +224,11 @@ def _unit_of(change: FieldChange, write: Write) -> Path:
     """Return the outermost field that comes or goes as a whole with a change."""
     schema = schema_in(write.after or {})
     for length, step in enumerate(change.path, 1):
-        path, is_by_index = change.path[:length], is_item(step) and not schema.keys
+        path = change.path[:length]
+        is_by_index = is_item(step) and not schema.keys
         keys = schema.keys
-        schema, below = schema.item if is_item(step) else schema.of(step), _below(path, write)
+        schema = schema.item if is_item(step) else schema.of(step)
+        below = _below(path, write)
         was, now = (field_at(each, path[:-1]) or () for each in (write.before, write.after))
         if is_by_index and len(was) != len(now):
             return path[:-1]  # the other items have moved

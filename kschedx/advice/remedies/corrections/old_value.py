@@ -8,6 +8,7 @@ from kschedx.diagnosis.rows.row import Row
 
 def keep_old_value(*notes: Row) -> Candidate:
     """Return the fix that takes a refused change back."""
-    result, kind = "the API server accepts the manifest", RemedyKind.ROLLBACK
+    result = "the API server accepts the manifest"
+    kind = RemedyKind.ROLLBACK
     step = ManualStep("Keep the old value", notes, result=result, remedy=kind, repairs_cause=True)
     return Candidate.of_manual_step(step)

@@ -70,9 +70,11 @@ class _Search(Record):
 
     def results(self, *, only_mistakes: bool) -> Iterator[Corrected]:
         """Yield what is known after each step, since the limit of work may end the search."""
-        blame, found = self.blame, Corrected()
+        blame = self.blame
+        found = Corrected()
         if meant := next(filter(None, map(self._tested, self._similar_names())), None):
-            fix, wrong = meant.candidate, self._parts_of(meant)
+            fix = meant.candidate
+            wrong = self._parts_of(meant)
             found = Corrected(tuple(map(blamed_part, wrong)), (fix,), parts=wrong, is_slip=True)
             yield found
         for followed in filter(None, map(self._tested, self._counterparts())):
@@ -147,7 +149,8 @@ class _Search(Record):
 
     def _is_mistake(self, part: ChangePart) -> bool:
         """Return whether a part names nothing or is refused, and so is not wanted as it is."""
-        issue, change = self.blame.issue, self.blame.change
+        issue = self.blame.issue
+        change = self.blame.change
         if isinstance(issue, Doubt):  # the new name may well exist
             return part.is_typo
         if not part.path:
@@ -199,7 +202,8 @@ class _Search(Record):
                 continue
             for wrong in self.blame.change.wrong_names(part):
                 if wrong.value not in deleted and (meant := wrong.correction()):
-                    leaf, fixed = part.at(wrong.path), FieldCorrection(part.name, part.line, *meant)
+                    leaf = part.at(wrong.path)
+                    fixed = FieldCorrection(part.name, part.line, *meant)
                     gone = (
                         ()
                         if meant[0] == wrong.path
@@ -215,10 +219,13 @@ class _Search(Record):
 
     def _counterparts(self) -> Iterator[list[ReplacedPart]]:
         """Yield the value with which a written field follows the rest of the change."""
-        origin, result = self.blame.issue.origin, self.blame.change.result
+        origin = self.blame.issue.origin
+        result = self.blame.change.result
         if origin is None or not isinstance(facts := origin.facts, KnownCorrection):
             return
-        name, path, value = facts.object, facts.path, facts.value
+        name = facts.object
+        path = facts.path
+        value = facts.value
         for write in (each for each in result.writes if each.name == name):
             line = next((c.end.command.line for c in result.commands if write in c.end.writes), 0)
             part = ChangePart(write, line, path, field_at(write.after, path))
@@ -228,7 +235,8 @@ class _Search(Record):
         """Yield the limits that follow the requests which the change has raised above them."""
         for part in (each for each in self.blame.suspects if each.write.mistakes):
             if part.path[-3:-1] == ("resources", "requests"):
-                path, name = (*part.path[:-2], "limits", part.path[-1]), part.path[-1]
+                path = (*part.path[:-2], "limits", part.path[-1])
+                name = part.path[-1]
                 limit = ChangePart(part.write, part.line, path)
                 if limit.new and raised_limits({name: part.new}, {name: limit.new}):
                     yield ReplacedPart(
@@ -260,7 +268,8 @@ class _Search(Record):
         self, replacements: Sequence[ReplacedPart], kind: type[CorrectChange] = CorrectChange
     ) -> TriedCorrection | None:
         """Return the trial, if the issue is then gone in all orders of events."""
-        change, issue = self.blame.change, self.blame.issue
+        change = self.blame.change
+        issue = self.blame.issue
         corrections = [correction for each in replacements for correction in each.corrections]
         trial = change.trial(corrections, in_all_orders=True)
         if not is_gone(issue, change.result.assessment, trial.assessment):

@@ -58,7 +58,8 @@ class ReplacedPart(Record):
     @property
     def clause(self) -> str:
         """What to do. The name of the object follows."""
-        part, new = self.part, self.corrections[0]
+        part = self.part
+        new = self.corrections[0]
         if not part.path:
             return f"leave out the {'deletion' if part.is_deletion else 'write'} of"
         if new.path != part.path:
@@ -96,7 +97,8 @@ def _what_it_does(part: ChangePart, field: str) -> str:
         return f"{'deletes' if part.is_deletion else 'writes'} {part.name}"
     if part.new is None:
         return f"removes {field}"
-    old, new = part.shown(part.old), part.shown(part.new)
+    old = part.shown(part.old)
+    new = part.shown(part.new)
     if part.old is None or not (old and new):
         verb = "sets" if part.old is None else "changes"
         return f"{verb} {field}{f' to {new}' if new else ''}"
@@ -159,7 +161,8 @@ class TriedCorrection(Record, dict=True):
 
     def writes_same_as(self, other: Candidate) -> bool:
         """Return whether another candidate makes all of these corrections."""
-        edit, own = other.edits[0], _corrections(self.replacements)
+        edit = other.edits[0]
+        own = _corrections(self.replacements)
         return isinstance(edit, CorrectChange) and all(each in edit.corrections for each in own)
 
     def worded(self, candidate: Candidate) -> Fix:
@@ -277,7 +280,8 @@ def _step(own: Sequence[ReplacedPart], edit: CorrectChange) -> Step:
 
 
 def _diff(own: Sequence[ReplacedPart]) -> Diff | None:
-    name, manifests = own[0].part.name, _old_and_new(own)
+    name = own[0].part.name
+    manifests = _old_and_new(own)
     return diff_of(f"{name.kind} {name.name}", *manifests) if manifests else None
 
 

@@ -145,7 +145,8 @@ def _candidates(target: Target, plan: ApplyPlan) -> Iterator[_Workaround]:
     written = plan.manifests.written.original(target.item)
     for field in (invalid.field for invalid in target.refused if invalid.has_workaround):
         if not value_at(written, field):
-            strategy, name = field.removesuffix(".rollingUpdate"), target.shown
+            strategy = field.removesuffix(".rollingUpdate")
+            name = target.shown
             value = {"type": value_at(written, f"{strategy}.type")}
             patch = [{"op": "replace", "path": f"/{strategy.replace('.', '/')}", "value": value}]
             action = "Patch the strategy before you apply, which restarts no pod"
@@ -163,7 +164,8 @@ def _with_claims(
     workaround: _Workaround, before: Object, manifest: Object, plan: ApplyPlan
 ) -> _Workaround:
     """Add what becomes of the existing claims, and the commands that expand them."""
-    old, new = as_rollable(before), as_rollable(manifest)
+    old = as_rollable(before)
+    new = as_rollable(manifest)
     if old is None or new is None:
         return workaround
     rows, commands = expansion_of(old, new, plan.before)
@@ -181,11 +183,13 @@ def _with_claims(
 def _recreations(
     target: Target, before: Object, manifest: Object, plan: ApplyPlan
 ) -> Iterator[_Workaround]:
-    item, name = apply_defaults(manifest, plan.sync.release), target.shown
+    item = apply_defaults(manifest, plan.sync.release)
+    name = target.shown
     fresh = Target(item, None, name, target.place, NEW)
     where = f"{name.kind.lower()}/{name.name}", "-n", name.namespace
     start = f"Delete the {name.kind}"
-    old, new = as_rollable(before), as_rollable(item)
+    old = as_rollable(before)
+    new = as_rollable(item)
     if old is None or new is None:
         action = f"Use another name, or delete the {name.kind} before you apply"
         command = kubectl("delete", *where, "--cascade=foreground")

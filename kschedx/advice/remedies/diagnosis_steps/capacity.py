@@ -164,12 +164,14 @@ def nodes_full_steps(found: NodesFull, evidence: Evidence) -> Iterator[ManualSte
 
 def _step_for_large_neighbour(shortage: Shortage, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield advice on the largest pod of a pinned pod's node, if half of its request will do."""
-    resource, node = shortage.resource, evidence.cluster.nodes[shortage.closest]
+    resource = shortage.resource
+    node = evidence.cluster.nodes[shortage.closest]
     is_pinned = len(evidence.cluster.nodes) > 1 and HOSTNAME in evidence.pod.spec.node_selector
     if not is_pinned or shortage.resources not in ((CPU,), (MEMORY,)) or not node.pods:
         return
     largest = max(node.pods, key=lambda view: view.requests.get(resource, 0))
-    held, name = largest.requests.get(resource, 0), evidence.workload_of(largest.pod)
+    held = largest.requests.get(resource, 0)
+    name = evidence.workload_of(largest.pod)
     lacks = round_up(resource, shortage.need(resource) - node.free(resource))
     # If half of its own request fits, a lower one is the fix.
     is_far = shortage.need(resource) > 2 * node.free(resource)
@@ -269,7 +271,8 @@ class RequestRaisedProposer(Proposer):
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         """Propose a request of its own for a container that has the default of a LimitRange."""
         found = self.diagnosis
-        spec, name = evidence.pod.spec, found.origin_of_request(evidence).container
+        spec = evidence.pod.spec
+        name = found.origin_of_request(evidence).container
         free = shortage_of(evidence).most_free(found.resource)
 
         def excess(pod: Pod) -> int:
@@ -367,10 +370,8 @@ class ResourceMissingProposer(Proposer):
 
     def _plugin_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         found = self.diagnosis
-        actor, step = (
-            found.actor(evidence),
-            partial(ManualStep, result=f"a node offers {found.resource}"),
-        )
+        actor = found.actor(evidence)
+        step = partial(ManualStep, result=f"a node offers {found.resource}")
         notes = (Row(Label.NOTE, actor.known.check),) if actor.known.check else ()
         if not actor.known.per_node:
             yield step(actor.known.check).with_check(
@@ -516,7 +517,8 @@ def _action(found: AutoscalerHeldBack, scale_up: ScaleUpReport, evidence: Eviden
 
 def _higher_maximum_was_tried(evidence: Evidence) -> bool:
     """Return whether the search for fixes has replayed the pod's node groups without maxima."""
-    scale_up, waiting = scale_up_of(evidence), evidence.waiting_outcome
+    scale_up = scale_up_of(evidence)
+    waiting = evidence.waiting_outcome
     is_stuck = waiting is None or bool(waiting.stop and waiting.stop.code is StopCode.NO_NODE)
     is_known = scale_up.event is None and bool(scale_up.forecast.suitable_groups)
     return is_known and is_stuck and bool(evidence.autoscaler and evidence.waiting)

@@ -76,7 +76,8 @@ def recreate_step(
     result: str = "a new pod starts afresh",
 ) -> ManualStep:
     """Return the step that deletes the pod and has it created again, with its risk."""
-    pod, owner = evidence.pod, evidence.pod.metadata.controller
+    pod = evidence.pod
+    owner = evidence.pod.metadata.controller
     step = partial(ManualStep, result=result, remedy=RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM)
     if owner is None:
         command = recreate_command(pod, (), evidence.snapshot) if evidence.exists else ""
@@ -127,7 +128,8 @@ def inclusion_steps(
         if (has := node.labels.get(key)) == value:
             continue
         if has is not None:
-            name, path = object_name(item), "spec.template.spec.nodeSelector"
+            name = object_name(item)
+            path = "spec.template.spec.nodeSelector"
             yield replace(
                 step,
                 action=f"Correct the nodeSelector of {name}{proviso}",
@@ -179,10 +181,12 @@ def last_check(evidence: Evidence) -> Check:
 
 def last_resort_steps(evidence: Evidence) -> Iterator[ManualStep]:
     """Yield one general piece of advice for a Pending pod for which no fix was found."""
-    pod, situation = evidence.pod, evidence.situation
+    pod = evidence.pod
+    situation = evidence.situation
     if pod.spec.node_name or situation in _NEEDS_NO_STEP or evidence.gets_new_node:
         return
-    shortage, left = evidence.shortage, evidence.funnel.left
+    shortage = evidence.shortage
+    left = evidence.funnel.left
     if shortage is not None and not shortage.too_small:
         room = "a pod slot" if shortage.resource == PODS else evidence.unit(shortage.resource).noun
         yield ManualStep(
@@ -216,7 +220,9 @@ def with_command(manual: ManualStep, edit: Edit, evidence: Evidence) -> ManualSt
 
 def check_step(actor: Actor) -> ManualStep:
     """Return the advice to look at an actor that is not known to be broken."""
-    known, lease, name = actor.known, actor.lease, actor.name
+    known = actor.known
+    lease = actor.lease
+    name = actor.name
     if actor.pod is not None and actor.certainty is Certainty.SEEN:
         if known.remover:
             return find_pods_step(f"Check the log of {known.remover}")

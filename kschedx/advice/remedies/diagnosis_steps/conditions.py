@@ -50,7 +50,8 @@ def is_unprovable(edits: Edits, found: Investigation) -> bool:
 def is_up_to_autoscaler(edits: Edits, found: Investigation) -> bool:
     """Return whether they add or change a node by hand where an autoscaler does that."""
     evidence = found.evidence
-    autoscaler, scale_up = evidence.autoscaler, evidence.scale_up
+    autoscaler = evidence.autoscaler
+    scale_up = evidence.scale_up
     if scale_up and _adds_node(edits):
         # If it only announces nodes in vain, nothing shows that one added by hand would fail too.
         is_in_vain = scale_up.event is not None and scale_up.event.is_repeated
@@ -64,7 +65,8 @@ def is_up_to_autoscaler(edits: Edits, found: Investigation) -> bool:
 @_for_waiting_pod
 def bypasses_fault(edits: Edits, found: Investigation) -> bool:
     """Return whether they replace the only machine, or use a dead zone or an unprepared node."""
-    evidence, lead = found.evidence, found.decisive_lead
+    evidence = found.evidence
+    lead = found.decisive_lead
     if _adds_node(edits) and is_one_computer(evidence.cluster):
         return {group.stage for group in evidence.funnel.left} == {FunnelStage.STATE}
     taints = (edit.taint.key for edit in edits if isinstance(edit, AddToleration | RemoveTaint))

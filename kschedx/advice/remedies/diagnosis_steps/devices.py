@@ -232,7 +232,8 @@ def _claim_diff(obstacle: DeviceObstacle, shortage: DeviceShortage) -> Diff | No
             return _selector_diff(obstacle)
         case ConstraintViolated(distinct=distinct, attribute=attribute):
             rule = {"distinctAttribute" if distinct else "matchAttribute": attribute}
-            old, new = {"constraints": [rule]}, {"constraints": list[object]()}
+            old = {"constraints": [rule]}
+            new = {"constraints": list[object]()}
             return diff_of("The spec of the claim or its template", old, new, "devices")
         case CapacityShort(capacity=name, needed=needed, left=left):
             amounts = {} if left is None else {name: "AMOUNT_THAT_THEY_ALLOW"}
@@ -244,7 +245,8 @@ def _claim_diff(obstacle: DeviceObstacle, shortage: DeviceShortage) -> Diff | No
 
 def _selector_diff(obstacle: NotSelected) -> Diff:
     """Return the claim's own selector, with a placeholder for the part that the devices fail."""
-    old, other = obstacle.expression.strip(), "CONDITION_THAT_THEY_MEET"
+    old = obstacle.expression.strip()
+    other = "CONDITION_THAT_THEY_MEET"
     new = old.replace(obstacle.part, other) if obstacle.part and obstacle.part in old else other
     path = f"selectors[{obstacle.selector}].cel.expression"
     return field_diff(_REQUEST, path, old, new)

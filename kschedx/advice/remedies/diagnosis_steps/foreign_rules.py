@@ -83,7 +83,8 @@ def clear_annotation_step(annotation: str, evidence: Evidence) -> ManualStep:
     If `annotation` is empty, the selector is OpenShift's default, which an empty annotation
     overrides.
     """
-    pod, key = evidence.pod, annotation or OPENSHIFT_SELECTOR
+    pod = evidence.pod
+    key = annotation or OPENSHIFT_SELECTOR
     then = ", and recreate the pod" if evidence.exists else ""
     clear = kubectl("annotate", "namespace", pod.namespace, f"{key}=", "--overwrite")
     delete = [delete_command([pod.key])] if pod.metadata.controller and evidence.exists else []

@@ -113,7 +113,8 @@ def advice_step(
     remedy = RemedyKind.CORRECT_VALUE if key in IN_POD else RemedyKind.REPAIR_COMPONENT
     action = advice.action.format(plugin=plugin)
     rows = Row(Label.HARM, advice.harm), Row(Label.NOTE, advice.note)
-    notes, check = [row for row in rows if row.text], advice_check(advice, evidence)
+    notes = [row for row in rows if row.text]
+    check = advice_check(advice, evidence)
     notes += [NO_FIX] if advice.is_no_fix else []
     result = "" if advice.is_no_fix else result
     step = step_for(evidence, action, check, *notes, result=result, changes=False, remedy=remedy)
@@ -127,7 +128,9 @@ def advice_step(
 
 def advice_check(advice: Advice, evidence: Evidence) -> Check:
     """Return the check of the advice for the pod's error."""
-    pod, node, look_for = evidence.pod, evidence.pod.spec.node_name, advice.look_for
+    pod = evidence.pod
+    node = evidence.pod.spec.node_name
+    look_for = advice.look_for
     if advice.on_node:
         return checks.on_node(node, advice.on_node, look_for)
     if not look_for:
@@ -208,7 +211,8 @@ def _one_volume_diff(repeated: RepeatedClaim, evidence: Evidence) -> Diff:
 
 def _is_only_user(evidence: Evidence) -> bool:
     """Return whether the pod has claims, and a complete list shows no other pod with any."""
-    pod, snapshot = evidence.pod, evidence.snapshot
+    pod = evidence.pod
+    snapshot = evidence.snapshot
     claims = {claim_name(pod, volume) for volume in pod.spec.volumes} - {None}
     users = {
         other.name
@@ -283,7 +287,8 @@ def _correction(action: str, check: Check, evidence: Evidence) -> ManualStep:
 def _with_pull_secret(step: ManualStep, evidence: Evidence) -> ManualStep:
     """Add the command that creates the pull secret, and the edit that names a new one."""
     missing = missing_pull_secret(evidence)
-    name, place = missing or "NEW_SECRET", ("-n", evidence.pod.namespace)
+    name = missing or "NEW_SECRET"
+    place = ("-n", evidence.pod.namespace)
     source = "--from-file=.dockerconfigjson=DOCKER_CONFIG"  # no password in the shell's history
     command = kubectl("create", "secret", "docker-registry", name, *place, source)
     diff = None if missing else spec_diff(evidence, {}, {"imagePullSecrets": [{"name": name}]})
@@ -320,10 +325,8 @@ def image_not_pulled_steps(found: ImageNotPulled, evidence: Evidence) -> Iterato
 
 
 def wrong_platform_steps(found: WrongPlatform, evidence: Evidence) -> Iterator[ManualStep]:
-    key, platform = (
-        found.platform_label(),
-        found.os if found.os == WINDOWS else found.architecture,
-    )
+    key = found.platform_label()
+    platform = found.os if found.os == WINDOWS else found.architecture
     values = [node.labels.get(key, platform) for node in evidence.snapshot.all(Node).values()]
     others = [value for value in values if value != platform]
     if platform and others and not selects(evidence.pod, key):
@@ -478,7 +481,8 @@ def not_started_steps(found: NotStarted, evidence: Evidence) -> Iterator[ManualS
 
 def _kubelet_log_step(evidence: Evidence, *notes: Row) -> ManualStep:
     pod = evidence.pod
-    action, lines = f"Read the kubelet's log on {pod.spec.node_name}", f"lines about {pod.name}"
+    action = f"Read the kubelet's log on {pod.spec.node_name}"
+    lines = f"lines about {pod.name}"
     return reading_step(action, "journalctl -u kubelet", *notes, look_for=lines)
 
 

@@ -217,7 +217,8 @@ class KeptApartProposer(Proposer):
         if other is None or any(isinstance(edit, NarrowAntiAffinity) for edit in offered):
             yield from super().last_steps(evidence, offered)
             return
-        name, cluster = evidence.workload_of(other), evidence.cluster
+        name = evidence.workload_of(other)
+        cluster = evidence.cluster
         terms = cluster.view(other).affinity.required_anti
         repels = any(matches(term, evidence.attempt.pod, cluster) for term in terms)
         own_rule = " and remove its own anti-affinity" if repels else ""
@@ -261,7 +262,8 @@ def _relabelling_diff(other: Pod, evidence: Evidence, *, repels: bool) -> Diff:
 
 def _distinct_label(excluded: Pod, holder: Pod) -> str:
     """Return a lasting label of the excluded pod that the holder does not share; else ""."""
-    own, other = excluded.metadata.labels, holder.metadata.labels
+    own = excluded.metadata.labels
+    other = holder.metadata.labels
     lasting = (key for key in sorted(own) if not re.search("hash|uid|index|pod-?name", key))
     keys = (key for key in (*_NAMING_LABELS, *lasting) if key in own and own[key] != other.get(key))
     return next(keys, "")
@@ -322,7 +324,8 @@ def _ports_diff(owner: str, ports: Sequence[int]) -> Diff:
 
 def host_port_in_use_steps(found: HostPortInUse, evidence: Evidence) -> Iterator[ManualStep]:
     pods = pods_named(found.holders, evidence)
-    service, other = service_of(evidence.pod), found.service(evidence)
+    service = service_of(evidence.pod)
+    other = found.service(evidence)
     remedy = RemedyKind.CORRECT_VALUE if service else RemedyKind.STOP_OTHER
     if found.own_replicas:
         return

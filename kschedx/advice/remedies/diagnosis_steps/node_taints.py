@@ -68,7 +68,8 @@ class FargateOnlyProposer(Proposer):
 
 def _profile_step(evidence: Evidence) -> ManualStep:
     """Return the advice to create a profile, with what gets the pod onto Fargate afterwards."""
-    pod, owner = evidence.pod, rollable_owner(evidence.pod, evidence.snapshot)
+    pod = evidence.pod
+    owner = rollable_owner(evidence.pod, evidence.snapshot)
     profile = f"Create a Fargate profile for namespace {pod.namespace} if none matches"
     result = "new pods run on Fargate"
     if opts_out(pod):
@@ -78,7 +79,8 @@ def _profile_step(evidence: Evidence) -> ManualStep:
     if not evidence.exists:
         return ManualStep(profile, result=result, remedy=RemedyKind.CREATE_MISSING)
     if owner is not None and owner.replaces_waiting_pods and not is_custom_workload(owner.kind):
-        name, item = f"{owner.kind} {owner.name}", f"{owner.kind.lower()}/{owner.name}"
+        name = f"{owner.kind} {owner.name}"
+        item = f"{owner.kind.lower()}/{owner.name}"
         return ManualStep(
             f"{profile}, then restart {name}",
             (Row(Label.HARM, f"restarts all pods of {name}"),),

@@ -172,7 +172,8 @@ class NamedNodeMissingProposer(Proposer):
 
     def _removal(self, evidence: Evidence) -> list[ManualStep]:
         """Return the step that removes a Deployment or an operator's pod that is tied to a node."""
-        owner, operated = evidence.template_owner, operator_of_pod(evidence.pod, evidence.snapshot)
+        owner = evidence.template_owner
+        operated = operator_of_pod(evidence.pod, evidence.snapshot)
         is_removable = isinstance(owner, Deployment) or (operated and owner is None)
         if len(self.diagnosis.names) > 1 or not is_removable:
             return []
@@ -227,7 +228,8 @@ def likely_value(unmet: FailedRequirement, evidence: Evidence) -> str:
     choices = [{near for wanted in unmet.values for near in near_names(wanted, values)}]
     is_pool = unmet.key in POOL_LABELS or POOL_KEY.search(unmet.key)
     if is_pool and evidence.scale_up is None:
-        nodes, target_pools = evidence.cluster.nodes, evidence.target_pools
+        nodes = evidence.cluster.nodes
+        target_pools = evidence.target_pools
         open_nodes = target_pools.access.tolerated if target_pools.prefers_pool_names else ()
         choices += values, values & {nodes[name].labels.get(unmet.key) for name in open_nodes}
     return next((min(each) for each in choices if len(each) == 1), "")

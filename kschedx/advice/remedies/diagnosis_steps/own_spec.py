@@ -73,7 +73,8 @@ def with_lower_requests(
     step: ManualStep, most: Mapping[str, int | None], evidence: Evidence
 ) -> ManualStep:
     """Add the edit that lowers the requests of the pod's largest container. None is unknown."""
-    spec, first = evidence.pod.spec, next(iter(most))
+    spec = evidence.pod.spec
+    first = next(iter(most))
     parts = [(f"containers[{each.name}].", each.resources) for each in spec.containers]
     parts += [(f"initContainers[{each.name}].", each.resources) for each in spec.init_containers]
     parts = [("", spec.resources)] if spec.resources and first in spec.resources.requests else parts
@@ -121,7 +122,8 @@ def toleration_diff(evidence: Evidence, key: str) -> Diff:
 
 
 def _template_diff(evidence: Evidence, before: Any, after: Any, path: str) -> Diff:
-    pod, owner = evidence.pod, evidence.template_owner
+    pod = evidence.pod
+    owner = evidence.template_owner
     kind = ObjectIdentity.of(owner).kind if owner is not None else ""
     if not pod.metadata.controller and owner is None:
         return diff_of("The pod" if pod.name == UNNAMED else f"Pod {pod.name}", before, after, path)

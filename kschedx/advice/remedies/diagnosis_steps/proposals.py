@@ -238,7 +238,8 @@ def _actor_steps(lead: Lead, actor: Actor, facts: LeadFacts) -> Iterator[ManualS
 
 def _restart_leader(actor: Actor) -> ManualStep | None:
     """Return the advice for an idle leader that renews its Lease, unless its log can be read."""
-    lease, has_log = actor.lease, actor.pod is not None and actor.certainty is Certainty.SEEN
+    lease = actor.lease
+    has_log = actor.pod is not None and actor.certainty is Certainty.SEEN
     if has_log or lease is None or not (holder := lease.spec.holder_identity.partition("_")[0]):
         return None
     return ManualStep(
@@ -293,7 +294,9 @@ def _repair_pod(name: str, pod: Pod, facts: LeadFacts) -> ManualStep:
 
 def _provide_pod(actor: Actor, program: Program, facts: LeadFacts) -> ManualStep:
     """Return the step for an actor that has no pod, or none on the node that needs it."""
-    workload, name, evidence = program.workload, actor_title(actor, program), facts.evidence
+    workload = program.workload
+    name = actor_title(actor, program)
+    evidence = facts.evidence
     if workload is None:
         return ManualStep(
             f"Let {name} run on {actor.node}: check its selector and its tolerations"

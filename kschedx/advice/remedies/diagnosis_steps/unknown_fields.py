@@ -43,7 +43,9 @@ def is_certain(fix: Candidate, evidence: Evidence) -> bool:
     No message shows that. The scheduler records the first filter that rejects a node, and the rules
     about other pods come last. Only the pods that already run can show what these rules allow.
     """
-    pod, snapshot, recorded = evidence.pod, evidence.snapshot, evidence.agreement.recorded
+    pod = evidence.pod
+    snapshot = evidence.snapshot
+    recorded = evidence.agreement.recorded
     if not fix.replayed or any(_is_blind(step, snapshot) for step in fix.steps):
         return fix.codes == (ManualStep.code,)
     if not (lacks := lacking(pod, snapshot)):
@@ -73,7 +75,8 @@ def _replicas_prove(fix: Candidate, evidence: Evidence) -> bool:
 
     One on a node meets all rules there. Two on a node do not repel each other by any of its labels.
     """
-    pod, nodes = evidence.attempt.pod, evidence.cluster.nodes
+    pod = evidence.attempt.pod
+    nodes = evidence.cluster.nodes
     owner = pod.pod.metadata.controller
     if owner is None or not workload_kind(owner).holds_one_revision or not fix.nodes:
         return False
@@ -104,7 +107,8 @@ def _is_blind(step: Step, snapshot: Snapshot) -> bool:
 
 def steps_without_proof(found: Sequence[Candidate], evidence: Evidence) -> Iterator[ManualStep]:
     """Yield how to get a tested answer, if one is lacking, and the usual steps if all are."""
-    pod, snapshot = evidence.pod, evidence.snapshot
+    pod = evidence.pod
+    snapshot = evidence.snapshot
     certain = [is_certain(each, evidence) for each in found]
     if not all(certain) or (evidence.situation in LACKS_A_NODE and lacking(pod, snapshot)):
         if not any(certain):

@@ -58,7 +58,8 @@ def with_advice_on_budget(
 
 
 def _first_steps(simulated: SimulatedMaintenance, *, has_fix: bool) -> Iterator[ManualStep]:
-    operators, world = simulated.operators, simulated.world
+    operators = simulated.operators
+    world = simulated.world
     for blocked in simulated.blocked[:1]:
         for key in blocked.budgets:
             obstacle = operators.obstacle(key, blocked.pod)
@@ -89,7 +90,8 @@ def _awaited(
     """Return the fewest of these pods that must get Ready for a budget to allow the evictions."""
     status = simulated.world.snapshot.all(PodDisruptionBudget)[key].status
     node = simulated.blocked[0].pod.node
-    up, down = list[LivePod](), list[LivePod]()
+    up = list[LivePod]()
+    down = list[LivePod]()
     for live in pods:
         (up if is_up(live) else down).append(live)
     down.sort(key=lambda live: (live.node == node, bool(live.node) is pending_first))
@@ -113,7 +115,8 @@ def last_check(simulated: SimulatedMaintenance) -> Check:
 
 def _repair(pods: Sequence[LivePod], cluster: ClusterView) -> ManualStep:
     """Return the advice for the pods that have kept a budget at zero since before the drain."""
-    live, names = pods[0], noun_and_names("pod", [each.key for each in pods])
+    live = pods[0]
+    names = noun_and_names("pod", [each.key for each in pods])
     action = (
         f"Get {names} {'replaced' if all(each.terminating for each in pods) else 'Ready'} first"
     )
@@ -179,7 +182,8 @@ def _steps_for_tied_pod(
             result="no pod is tied to an old node",
         )
     elif claims and blocked.node == node:
-        initial, operators = simulated.world.initial, simulated.operators
+        initial = simulated.world.initial
+        operators = simulated.operators
         here = (initial.store.pods[view.key] for view in initial.cluster.nodes[node].pods)
         to_delete = tuple(sorted(live.key for live in here if operators.managed_of(live) == owner))
         # Without the cordon, the pods would come back at once.

@@ -49,7 +49,8 @@ def with_node_steps(fix: Fix, stuck: SimulatedMaintenance) -> Fix:
     shown = nodes[:1] if nodes[_MAX_SPELLED_OUT:] else nodes
     steps = [step for step in fix.steps if step.code not in (edit.code, AddDrainOptions.code)]
     for name in shown:
-        drain, done = kubectl("drain", name, *sorted(flags)), f"until your work on {name} is done"
+        drain = kubectl("drain", name, *sorted(flags))
+        done = f"until your work on {name} is done"
         steps.append(Step(edit.code, f"drain {name}", command=drain, wait=done))
         steps.append(Step(edit.code, f"uncordon {name}", command=kubectl("uncordon", name)))
     if rest := nodes[len(shown) :]:

@@ -25,7 +25,8 @@ def budget_check(key: str) -> Check:
 
 def mover_step(simulated: SimulatedMaintenance, blocked: LivePod, mover: LivePod) -> ManualStep:
     """Return the advice if a component has pods moved once their eviction has been tried."""
-    plan, log = simulated.maintenance, log_command(mover.pod)
+    plan = simulated.maintenance
+    log = log_command(mover.pod)
     look_for = f"what it has done about {blocked.pod.name}"
     if _cordon_of(blocked, simulated) and plan.replacement is None:
         action = "Run the drain: its first attempt to evict the pod tells the operator to move it"

@@ -36,7 +36,8 @@ def for_stuck_drain(goal: Goal) -> Iterator[Trial]:
     blockers = goal.blockers
     if blockers is None or not _is_stuck(blockers.stuck):
         return
-    stuck, blocking = blockers.stuck, tuple(blockers.pods.values())
+    stuck = blockers.stuck
+    blocking = tuple(blockers.pods.values())
     chains = _Chains(goal, stuck, blocking, REMEDIES)
     if goal.wanted == 1 and (best := chains.unbeatable()):
         yield from best
@@ -100,7 +101,8 @@ class _Chains(Record):
 
     def unbeatable(self) -> list[Trial]:
         """Return the fixes that come before any which the other remedies could give."""
-        goal, candidates = self.goal, replace(self, remedies=PREFERRED_REMEDIES).candidates()
+        goal = self.goal
+        candidates = replace(self, remedies=PREFERRED_REMEDIES).candidates()
 
         def is_flawless(candidate: Trial) -> bool:
             fix = goal.tested(candidate)
@@ -139,7 +141,8 @@ class _Chains(Record):
             return None
         more = edit.for_more(1)
         step = more.linked_step(self.stuck.blocked[0].pod.pod, self.stuck.maintenance.cluster)
-        edits, steps = (more, *trial.edits[1:]), (step, *trial.steps[1:])
+        edits = (more, *trial.edits[1:])
+        steps = (step, *trial.steps[1:])
         plan = with_node_edits(trial.plan, (more,))
         candidate, after = self._simulate(replace(trial, edits=edits, steps=steps, plan=plan))
         return None if _is_stuck(after) or after.left_pending else candidate
@@ -165,7 +168,8 @@ class _Chains(Record):
         Pods whose budgets only wait for room may profit from the same edit, so they get none yet.
         """
         first = simulated.blocked[0]
-        extended, done = self._extend(trial, simulated, first), {first.budgets}
+        extended = self._extend(trial, simulated, first)
+        done = {first.budgets}
         for other in others:
             if (
                 extended is not None

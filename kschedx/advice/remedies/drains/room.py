@@ -51,7 +51,8 @@ def room_for_drain(
     Other pods that were Pending already are scheduled first, so they need room too. The searches
     for different pods share their simulations.
     """
-    cluster, plane = plan.cluster, plan.control_plane
+    cluster = plan.cluster
+    plane = plan.control_plane
     pods = sum(len(cluster.nodes[name].pods) for name in plan.nodes) + len(cluster.waiting)
 
     @cache
@@ -68,7 +69,8 @@ def room_for_drain(
         closed = plan.nodes
         if plan.replacement and not all(map(simulated.is_new, wanted(simulated))):
             closed = (simulated.stopped_at,)  # a node whose turn comes later can be used until then
-        most, ending = min(pods, _MAX_NEW_NODES), cache(partial(simulate, wanted))
+        most = min(pods, _MAX_NEW_NODES)
+        ending = cache(partial(simulate, wanted))
         return MoreRoom(
             cluster, plane.scheduler, ending, most, plan.nodes, closed, plane.autoscaling
         )
@@ -83,7 +85,8 @@ def competitors_for_new_node(
 
     The real queue is ordered by each pod's last attempt, which no snapshot shows.
     """
-    world, awaited = after.world, {live.key for live in stuck.awaited}
+    world = after.world
+    awaited = {live.key for live in stuck.awaited}
     bound = [e for e in world.events if e.code == "bound" and e.pod.key in awaited]
     new = {e.node for e in bound if e.node not in stuck.world.initial.cluster.nodes}
     lowest = min((event.pod.view.priority for event in bound), default=0)

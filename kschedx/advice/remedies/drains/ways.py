@@ -192,7 +192,8 @@ class Remedies(Record):
 
     def wait_differently(self) -> Iterator[DrainTrial]:
         """Let kubectl drain wait without a timeout, or not wait for a pod that never stops."""
-        options, blocked = self.plan.options, self.blocked
+        options = self.plan.options
+        blocked = self.blocked
         live = self.world.store.pods.get(blocked.pod.key) or blocked.pod
         if self.plan.replacement is not None and options.timeout_seconds:
             return  # the time limit is the managed service's own
@@ -260,14 +261,16 @@ class Remedies(Record):
 
     def relax_rule(self) -> Iterator[DrainTrial]:
         """Relax the rule that keeps a pod which the budget awaits from all other nodes."""
-        item, awaited = self._workload(), (*self.simulated.awaited, *self.simulated.left_pending)
+        item = self._workload()
+        awaited = (*self.simulated.awaited, *self.simulated.left_pending)
         if item is None or self.blocked.why is not BlockReason.BUDGET:
             return
         own = [live for live in awaited if self.world.store.workload_of(live) == Owner.of(item)]
         if not own:
             return
         for edits in looser_rules(self.world, own[0], item):
-            trial, changed = self.trial, item
+            trial = self.trial
+            changed = item
             for edit in (each for each in edits if isinstance(each, PodEdit)):
                 changed = edit.apply_to_workload(changed)
                 made = replace(self, trial=trial)._with_workload_edit(edit, changed)
@@ -292,7 +295,8 @@ class Remedies(Record):
         if is_only_copy(self.simulated, self.blocked):
             return
         budget = self.world.snapshot.all(PodDisruptionBudget)[self.blocked.budgets[0]]
-        pods, more = budget.status.expected_pods, item.replicas + 1
+        pods = budget.status.expected_pods
+        more = item.replicas + 1
         enough = not never_allows(budget.spec, pods + 1)
         if pods and never_allows(budget.spec, pods) and (enough or pods == 1):
             cordoned = () if self.plan.replacement else self.plan.nodes
@@ -316,7 +320,8 @@ class Remedies(Record):
         order = (*(name for name in plan.nodes if name != self.node), self.node)
         if order in tried:
             return
-        edit, changed = OrderNodes(order), replace(plan, nodes=order)
+        edit = OrderNodes(order)
+        changed = replace(plan, nodes=order)
         trial = self.trial.without_edits(OrderNodes)
         yield trial.with_edit(edit, changed, self._step(edit, changed))
 
@@ -331,7 +336,9 @@ class Remedies(Record):
             yield from self._with_room(Remedies._find_nodes)
 
     def _find_nodes(self) -> list[Edits]:
-        stuck, plan, choices = self.simulated, self.plan, list[Edits]()
+        stuck = self.simulated
+        plan = self.plan
+        choices = list[Edits]()
         room_for = room_for_drain(stuck, plan)
         if stuck.awaited:
             for_all = room_for(
@@ -393,7 +400,9 @@ class Remedies(Record):
 
     def add_instance(self) -> Iterator[DrainTrial]:
         """Give an operator's database with one instance a replica."""
-        plan, simulated, pod = self.plan, self.simulated, self.blocked.pod.pod
+        plan = self.plan
+        simulated = self.simulated
+        pod = self.blocked.pod.pod
         for key, managed in self._writers():
             row = managed.rules.switchover
             if row is None or not simulated.operators.governs(key):
@@ -410,7 +419,8 @@ class Remedies(Record):
 
     def one_at_a_time(self) -> Iterator[DrainTrial]:
         """Split a drain of several nodes, if a budget waits for a pod that needs one of them."""
-        plan, blocked = self.plan, self.blocked
+        plan = self.plan
+        blocked = self.blocked
         several = plan.replacement is None and len(plan.nodes) > 1
         waits = blocked.why is BlockReason.BUDGET and not never_leaves(self.simulated, blocked)
         options = [edit for edit in self.trial.edits if isinstance(edit, AddDrainOptions)]
@@ -423,9 +433,11 @@ class Remedies(Record):
 
     def loosen_in_resource(self) -> Iterator[DrainTrial]:
         """Change the resource so that its operator allows one eviction, or has no budgets."""
-        plan, simulated = self.plan, self.simulated
+        plan = self.plan
+        simulated = self.simulated
         for key, managed in self._writers():
-            rules, budget = managed.rules, plan.snapshot.get(PodDisruptionBudget, key)
+            rules = managed.rules
+            budget = plan.snapshot.get(PodDisruptionBudget, key)
             if rules.max_unavailable and budget and simulated.never_allows(key, self.blocked.pod):
                 pods = len(self.world.initial.covered_keys(key))
                 spec = replace(budget.spec, min_available=pods - 1, max_unavailable=None)
@@ -495,7 +507,9 @@ def _place(managed: Managed) -> tuple[ObjectIdentity, str]:
 
 def _replica_of(pod: Pod, roles: dict[str, str], simulated: SimulatedMaintenance) -> list[Object]:
     """Return a new pod like this one with the labels `roles`, and new claims for it."""
-    snapshot, volumes, claims = simulated.world.initial.snapshot, [], []
+    snapshot = simulated.world.initial.snapshot
+    volumes = []
+    claims = []
     new = replacement_of(pod, snapshot)
     for volume in new.spec.volumes:
         source = volume.persistent_volume_claim

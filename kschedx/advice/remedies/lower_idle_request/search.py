@@ -71,7 +71,8 @@ class UnusedRoom(Record):
 
     def _oversized(self, pod: Pod) -> _Oversized | None:
         """Return the pod's container that can spare the most."""
-        resource, cluster = self.shortage.resource, self.incident.cluster
+        resource = self.shortage.resource
+        cluster = self.incident.cluster
         request = OversizedRequest.of(pod, resource, cluster)
         if request is None:
             return None
@@ -176,7 +177,8 @@ class UnusedRoom(Record):
         return rolls_out and self._is_clean(edits, self.incident.pod)
 
     def _candidate(self, edits: Edits, found: _Oversized) -> Candidate:
-        pod, check = self.incident.pod, self._check(found)
+        pod = self.incident.pod
+        check = self._check(found)
         first, *rest = steps_for_edits(edits, pod, self.incident.cluster)
         first = replace(first, confirm=check.command, look_for=check.look_for, is_check_first=True)
         fix = Candidate(edits, steps=(first, *rest), notes=tuple(self._basis(found)))
@@ -194,17 +196,20 @@ class UnusedRoom(Record):
 
     def _is_deeper_for_surge(self, edits: Edits) -> bool:
         """Return whether a neighbour could keep more if its rollout had no extra pod."""
-        edit, snapshot = edits[0], self.evidence.snapshot
+        edit = edits[0]
+        snapshot = self.evidence.snapshot
         if not isinstance(edit, LowerOtherRequest) or edit.strategy:
             return False
-        item, milder = rollable_owner(edit.pod_in(snapshot), snapshot), edit.milder()
+        item = rollable_owner(edit.pod_in(snapshot), snapshot)
+        milder = edit.milder()
         if not (milder and item and item.replica_limits):
             return False
         return self._is_enough((_without_surge(milder[-1], item),))
 
     def _question(self, found: _Oversized) -> Candidate:
         """Name a workload whose request only its peak could show to be too high."""
-        resource, check = found.cut.resource, self._check(found)
+        resource = found.cut.resource
+        check = self._check(found)
         request = self.evidence.unit(resource).amount(found.cut.before, needed=True)
         fate = "killed" if resource == MEMORY else "throttled"
         step = reading_step(
@@ -230,7 +235,8 @@ class UnusedRoom(Record):
 
     def _basis(self, found: _Oversized) -> Iterator[Row]:
         yield Row(Label.UNSURE, self._sample(found))
-        resource, use = found.cut.resource, found.use
+        resource = found.cut.resource
+        use = found.use
         if use.bounded_by:
             most = self.evidence.unit(resource).part(use.recommended)
             text = f"VerticalPodAutoscaler {use.bounded_by} recommends at most {most}"

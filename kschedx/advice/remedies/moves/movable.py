@@ -81,7 +81,8 @@ class Movable(Record, dict=True):
         return self._lost_by_owner[key]
 
     def _price(self, view: PodView) -> Price:
-        pod, kind = view.pod, workload_kind(view.pod.metadata.controller)
+        pod = view.pod
+        kind = workload_kind(view.pod.metadata.controller)
         if kind.runs_to_completion:
             return Price.LOST_WORK
         if count_pods(pod, self.cluster).placed == 1:

@@ -46,7 +46,8 @@ class MoveSolver(Record):
         self, known: Sequence[Candidate], outcomes: Outcomes | None, review: Review
     ) -> list[Candidate]:
         """Return the best plan, if there is any. One that moves only the culprit is the best."""
-        adds_nodes, plan = any(AddNode.code in each.codes for each in known), None
+        adds_nodes = any(AddNode.code in each.codes for each in known)
+        plan = None
         if blamed := {pod.key for pod in blamed_pods(review.problem)}:
             only = replace(self, may_move=lambda pod: pod.key in blamed and self.may_move(pod))
             plan, review.moves = only._best(outcomes, adds_nodes=adds_nodes)
@@ -58,7 +59,8 @@ class MoveSolver(Record):
         self, outcomes: Outcomes | None, *, adds_nodes: bool
     ) -> tuple[Candidate | None, MoveOutcome | None]:
         """Return the best plan and how the search has ended."""
-        nodes, ending = list(self._blocked_nodes()), None
+        nodes = list(self._blocked_nodes())
+        ending = None
         if not nodes or Ability.FILTER_NODE not in self.scheduler.abilities:
             return None, None
         pods = [self.attempt.pod, *map(self.cluster.view, self.siblings)]

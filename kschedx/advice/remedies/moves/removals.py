@@ -33,7 +33,8 @@ def room_after_removals(
     charge_work(Units.NODE_OR_POD_PASSED * len(node.pods))
     counts = [len(pods)] * (most + 1)
     for name in (PODS, *pods[0].requests):
-        need, free = min(_amount(pod, name) for pod in pods), spare_amount(node, name)
+        need = min(_amount(pod, name) for pod in pods)
+        free = spare_amount(node, name)
         if need and free < need * len(pods):
             freed = sorted((_amount(pod, name) for pod in removable), reverse=True)
             fitting = (max(free + sum(freed[:count]), 0) // need for count in range(most + 1))

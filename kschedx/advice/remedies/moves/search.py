@@ -115,7 +115,8 @@ class MoveSearch:
         """
         if self.harmless.moves:
             return self.harmless
-        competitors, self._competitors = self._competitors, []
+        competitors = self._competitors
+        self._competitors = []
         if not (alone := self._search(max(Price), self._max_moves)).moves:
             return alone
         after = self._start.cluster
@@ -137,7 +138,8 @@ class MoveSearch:
         return () if end_state is None else self._plan(end_state).moves
 
     def _search(self, max_price: Price, max_moves: int) -> MovePlan:
-        self._max_price, self._was_cut_short = max_price, False
+        self._max_price = max_price
+        self._was_cut_short = False
         if Ability.FILTER_NODE not in self._scheduler.abilities:
             return MovePlan(MoveOutcome.LIMIT)
         with Allowance(SearchKind.MOVES):
@@ -166,7 +168,8 @@ class MoveSearch:
         yield from filter(cluster.nodes.__contains__, hosts)
 
     def _plan(self, end_state: _State) -> MovePlan:
-        moves, stay_cordoned = list[MovePod](), self._start.cluster.cordoned
+        moves = list[MovePod]()
+        stay_cordoned = self._start.cluster.cordoned
         used = dict.fromkeys(
             name for each in end_state.moves for name in (*each.also_cordons, each.node)
         )
@@ -245,7 +248,8 @@ class MoveSearch:
 
     def _choices(self, pod: PodView, state: _State, left: int) -> Iterator[tuple[str, Pods]]:
         """Yield a node and the pods to move off it: fewer pods first, and then cheaper ones."""
-        cluster, moved = state.cluster, {move.pod for move in state.moves}
+        cluster = state.cluster
+        moved = {move.pod for move in state.moves}
         if not moved and pod in self.waiting:
             for pods in self._suspects:
                 if 0 < len(pods) <= left and all(map(self._is_allowed, pods)):
@@ -376,17 +380,18 @@ class MoveSearch:
 
     def _with_waiting_placed(self, state: _State, node: str) -> _State:
         """Let the waiting pods take the freed node, those of others first."""
-        cluster, placed, waiting = state.cluster, dict(state.placed), []
+        cluster = state.cluster
+        placed = dict(state.placed)
+        waiting = []
         for pod in self._competitors:
             if pod.key not in placed and self._takes(pod, cluster, cluster.nodes[node]):
-                cluster, placed[pod.key] = self._scheduler.bind(pod, cluster, node), node
+                cluster = self._scheduler.bind(pod, cluster, node)
+                placed[pod.key] = node
         for pod in state.waiting:
             may_fit = self._suspects or cluster.nodes[node].has_room_for(pod)
             if may_fit and (winners := self._winners(pod, cluster)):
-                cluster, placed[pod.key] = (
-                    self._scheduler.bind(pod, cluster, winners[0]),
-                    winners[0],
-                )
+                cluster = self._scheduler.bind(pod, cluster, winners[0])
+                placed[pod.key] = winners[0]
             else:
                 waiting.append(pod)
         return replace(state, cluster=cluster, waiting=tuple(waiting), placed=tuple(placed.items()))

@@ -66,7 +66,8 @@ class SpareRoom:
     ) -> Iterator[NodeView]:
         """Yield these nodes, and the schedulable ones to which pods may move from there on."""
         reached = list(dict.fromkeys(nodes))
-        known, followed = {*reached, *self._cluster.cordoned}, set[frozenset[str]]()
+        known = {*reached, *self._cluster.cordoned}
+        followed = set[frozenset[str]]()
         for name in reached:  # the list grows meanwhile
             yield (node := self._cluster.nodes[name])
             for pod in node.pods:

@@ -55,7 +55,8 @@ def find_competitors(
     """
     if Ability.FILTER_NODE not in scheduler.abilities:
         return []
-    known, empty = {pod.key for pod in pods}, node.empty_node(cluster)
+    known = {pod.key for pod in pods}
+    empty = node.empty_node(cluster)
     usual = replace(node, room=()).empty_node(cluster) if node.room else None
     kinds: dict[str, list[PodView]] = {}
     for key, pod in cluster.waiting.items():
@@ -183,7 +184,8 @@ class _Placer:
         for model, count in counts.items():
             names = replace(model, count=count).names
             cluster = cluster.with_objects(model.objects(names, self._cluster))
-        waiting, placed = self._pods, set[str]()
+        waiting = self._pods
+        placed = set[str]()
         while waiting:
             for pod in waiting:
                 after = bind_to_best(pod, cluster, self._scheduler)
@@ -202,14 +204,16 @@ class _Placer:
 
         Among many empty nodes, the scheduler spreads small pods, and large ones then find no room.
         """
-        cluster, waiting = self._start, [pod for pod in self._pods if pod.key in keys]
+        cluster = self._start
+        waiting = [pod for pod in self._pods if pod.key in keys]
         for count, name in enumerate(node.names, start=1):
             cluster = cluster.with_objects(node.objects([name], self._cluster))
             left: list[PodView] = []
             for pod in waiting:
                 has_room = cluster.nodes[name].has_room_for(pod)
                 after = bind_to_best(pod, cluster, self._scheduler) if has_room else None
-                cluster, left = after or cluster, left if after else [*left, pod]
+                cluster = after or cluster
+                left = left if after else [*left, pod]
             if not (waiting := left):
                 return count
         return node.count

@@ -82,7 +82,8 @@ def machine_steps(evidence: Evidence) -> Iterator[ManualStep]:
 
 def node_group_steps(evidence: Evidence, proposer: Proposer) -> Iterator[ManualStep]:
     """Yield advice to add a matching node group, if the autoscaler has or gets none."""
-    scale_up, confirm = evidence.scale_up, describe_command(evidence.pod)
+    scale_up = evidence.scale_up
+    confirm = describe_command(evidence.pod)
     look_for = "a new event of the autoscaler that announces a node"
     step = partial(ManualStep, result=_ADDS_NODE, confirm=confirm, look_for=look_for)
     if scale_up is None or is_outside_node_pools(evidence):
@@ -148,7 +149,8 @@ def with_node_pool_remedy(
     step: ManualStep, scale_up: ScaleUpReport, evidence: Evidence
 ) -> ManualStep:
     """Add the edit that removes the obstacle of the pod's NodePool, or the Check that finds it."""
-    forecast, snapshot = scale_up.forecast, evidence.snapshot
+    forecast = scale_up.forecast
+    snapshot = evidence.snapshot
     nearest = None if scale_up.event else forecast.nearest
     names = [nearest.name] if nearest else [each.name for each in forecast.own_pools if each.suits]
     pool = snapshot.get(NodePool, names[0]) if len(names) == 1 else None
@@ -159,7 +161,8 @@ def with_node_pool_remedy(
         wanted = "the condition that is not True, and the field that it names"
         return step.with_check(checks.manifest(ref.kind.lower(), ref.name, wanted))
     if scale_up.obstacle is Obstacle.NO_MACHINE:
-        diff, notes = _more_machines(pool), list[Row]()
+        diff = _more_machines(pool)
+        notes = list[Row]()
     else:
         diff, notes = _edit_against(nearest.reason if nearest else None, pool, evidence)
     if diff is None:
@@ -172,16 +175,19 @@ def with_node_pool_remedy(
 def _edit_against(
     reason: Reason | None, pool: NodePool, evidence: Evidence
 ) -> tuple[Diff | None, list[Row]]:
-    diff, notes = None, list[Row]()
+    diff = None
+    notes = list[Row]()
     match reason:
         case Reason(Why.LIMIT_OF_ZERO, {"resource": str(resource)}):
-            diff, notes = _higher_limit(pool, resource), [_SWITCHED_OFF]
+            diff = _higher_limit(pool, resource)
+            notes = [_SWITCHED_OFF]
         case Reason(Why.LIMIT | Why.LIMIT_FOR_POD, {"resource": str(resource)}):
             diff = _higher_limit(pool, resource)
         case Reason(Why.NODE_LIMIT):
             diff = _higher_limit(pool, "nodes")
         case Reason(Why.POD_LABEL_UNDEFINED, {"label": str(key)}):
-            label, path = {key: _required_value(key, evidence.pod)}, "spec.template.metadata.labels"
+            label = {key: _required_value(key, evidence.pod)}
+            path = "spec.template.metadata.labels"
             diff = diff_of(f"A copy of NodePool {pool.name}", {}, label, path)
         case Reason(Why.POD_LABEL_CLASH, {"label": str(key)}):
             diff = _copy_with(pool, key, _required_value(key, evidence.pod))
@@ -232,7 +238,8 @@ def for_quota(step: ManualStep, scale_up: ScaleUpReport, evidence: Evidence) -> 
         return step
     nodes = (view.node for view in evidence.cluster.nodes.values())
     node = next(filter(cloud_of, nodes), None)
-    name, needed = quota_name(scale_up.failure), needed_limit(scale_up.failure)
+    name = quota_name(scale_up.failure)
+    needed = needed_limit(scale_up.failure)
     quota = f"quota {name}".rstrip()
     if node is None or (cloud := cloud_of(node)) is None:
         return replace(step, action=f"Raise the {quota} in your cloud account, or free some of it")
@@ -291,7 +298,8 @@ def with_new_pool(step: ManualStep, nodes: AddNode, evidence: Evidence) -> Manua
     if pool is None:
         look_for = "the present instance type, to choose a larger one"
         return step.with_check(checks.get("nodes", "-L", INSTANCE_TYPE, look_for=look_for))
-    made, selectors = pool.fill(step.instructions), tuple(pool.selector_edits())
+    made = pool.fill(step.instructions)
+    selectors = tuple(pool.selector_edits())
     diff = edit_diff(evidence, *selectors) if selectors else None
     return replace(step, notes=(*step.notes, *made.hints), command=made.command, diff=diff)
 

@@ -162,10 +162,8 @@ def rank_of(edit: AddNode, target_pools: TargetPools) -> tuple[int, ...]:
     """Return the key that sorts new nodes: the usual ones of the pod's own pools come first."""
     if not target_pools.prefers_pool_names:
         return edit.needs_new_pool, edit.differences
-    pool, like = (
-        target_pools.all_pools.by_node[edit.like],
-        target_pools.cluster.nodes[edit.like].node,
-    )
+    pool = target_pools.all_pools.by_node[edit.like]
+    like = target_pools.cluster.nodes[edit.like].node
     is_unusual = machine_type(like) != pool.machine_type
     return edit.needs_new_pool, edit.differences, target_pools.rank(edit.like), is_unusual
 

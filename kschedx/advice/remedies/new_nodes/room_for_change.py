@@ -37,7 +37,8 @@ def room_for(goal: Goal, *, for_others_too: bool = True) -> MoreRoom | None:
 
 
 def _room_for(goal: Goal, owners: Sequence[Owner]) -> MoreRoom:
-    world, plane = goal.run.world, goal.run.scenario.control_plane
+    world = goal.run.world
+    plane = goal.run.scenario.control_plane
 
     def simulate(edits: Edits) -> Ending:
         tried = goal.simulate(Trial(edits))

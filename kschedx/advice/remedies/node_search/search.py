@@ -177,7 +177,8 @@ class _PodSolver(Solver[Trial]):
     @cached_property
     def _may_preempt(self) -> bool:
         """Whether the pod outranks a running pod, and does not preempt yet."""
-        preemption, priority = self.attempt.preemption, self.attempt.pod.priority
+        preemption = self.attempt.preemption
+        priority = self.attempt.pod.priority
         outranks = any(lowest < priority for lowest in self.cluster.by_lowest_priority)
         return outranks and not (preemption is not None and preemption.nominated)
 
@@ -224,7 +225,8 @@ class _PodSolver(Solver[Trial]):
             return self._fix_from(trial.edits)
 
     def _fix_from(self, edits: Edits) -> Candidate | None:
-        fix, kind = self._replay(edits), self.kind_of(edits)
+        fix = self._replay(edits)
+        kind = self.kind_of(edits)
         is_of_diagnosis = edits in self.hints.first
         is_repair = is_of_diagnosis and kind.is_repair
         if fix is None and is_of_diagnosis and isinstance(edits[0], CorrectNodeLabel):
@@ -344,10 +346,12 @@ class _PodSolver(Solver[Trial]):
 
         placed = 0
         for name in islice(cordoned, min(len(self.siblings), _MAX_UNCORDONS)):
-            placed, more = placed or count(edits), (*edits, Uncordon(name))
+            placed = placed or count(edits)
+            more = (*edits, Uncordon(name))
             if placed == len(pods) or (higher := count(more)) <= placed:
                 break
-            edits, placed = more, higher
+            edits = more
+            placed = higher
         return edits
 
     def _is_pointless_cut(self, edit: Edit) -> bool:
@@ -417,7 +421,8 @@ class _PodSolver(Solver[Trial]):
         The old nodes need not be filtered again. Only the DaemonSet pods of the new node could
         open one of them, by satisfying an affinity or by evening out a topology spread.
         """
-        pod, (edit, *more) = self.attempt.pod, edits
+        pod = self.attempt.pod
+        (edit, *more) = edits
         if (
             more
             or not isinstance(edit, AddNode)

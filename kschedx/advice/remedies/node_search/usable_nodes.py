@@ -49,7 +49,8 @@ class UsableNodes(Record):
 
     @classmethod
     def of(cls, attempt: Attempt, cluster: ClusterView, *, cannot_grow: bool) -> Self:
-        closed, for_workers = closed_control_plane(attempt.pod.pod, cluster), False
+        closed = closed_control_plane(attempt.pod.pod, cluster)
+        for_workers = False
         by_node = attempt.grouped.causes
         for name in sorted(by_node, key=closed.__contains__):
             if name in closed and for_workers:

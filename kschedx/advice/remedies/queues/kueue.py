@@ -122,7 +122,8 @@ class QueueingChange(Edit):
 
 def _patch(code: str, message: str, item: Object, patch: Any, *notes: Row) -> QueueingChange:
     """Return a change of one of Kueue's objects. A dict is merged, and a list is a JSON patch."""
-    merges, kind = isinstance(patch, dict), BY_TYPE[type(item)]
+    merges = isinstance(patch, dict)
+    kind = BY_TYPE[type(item)]
     if merges:
         patch = {"spec": patch}
         after = convert(_merged(as_document(item), patch), type(item))
@@ -160,7 +161,9 @@ def _add(path: str, value: object) -> Operation:
 
 def repairs(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield the changes that are needed in any case, each for a fault of its own."""
-    queue, name, now = evidence.queue, evidence.queue_name, evidence.current_attempt
+    queue = evidence.queue
+    name = evidence.queue_name
+    now = evidence.current_attempt
     for item in (evidence.local_queue, queue):
         if item.spec.stop_policy != api.NOT_STOPPED:
             message = f"start {item.kind_name} {item.name} again, unless it is stopped on purpose"
@@ -195,7 +198,8 @@ def repairs(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
 
 
 def _label_namespace(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
-    selector, name = evidence.queue.spec.namespace_selector, evidence.namespace
+    selector = evidence.queue.spec.namespace_selector
+    name = evidence.namespace
     if selector is None or (item := evidence.snapshot.get(Namespace, name)) is None:
         return
     terms = (
@@ -220,7 +224,9 @@ def _cover(evidence: AdmissionEvidence, flavors: int) -> QueueingChange:
 
     The least quota for this workload would let the whole queue run only one like it at a time.
     """
-    path, quotas, patch = "/spec/resourceGroups/0", [], []
+    path = "/spec/resourceGroups/0"
+    quotas = []
+    patch = []
     for name, needed in evidence.uncovered.items():
         nodes = (node.status.allocatable for node in evidence.snapshot.all(Node).values())
         quota = format_exact(
@@ -237,7 +243,9 @@ def _cover(evidence: AdmissionEvidence, flavors: int) -> QueueingChange:
 
 def policies(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield changes of the queue's order and of its preemption policy, the mildest first."""
-    queue, name, lower = evidence.queue, evidence.queue_name, "LowerPriority"
+    queue = evidence.queue
+    name = evidence.queue_name
+    lower = "LowerPriority"
     is_strict = queue.spec.queueing_strategy == "StrictFIFO"
     if is_strict and evidence.verdict.obstacle is QueueObstacle.BEHIND_HEAD:
         message = f"set the queueingStrategy of {name} to BestEffortFIFO"
@@ -263,7 +271,8 @@ def _quotas(queue: ClusterQueue, field: str, extra: Mapping[Slot, int]) -> Itera
     for _, flavor in _flavors(queue):
         for quota in flavor.resources:
             limits = {"borrowingLimit": quota.borrowing_limit, "lendingLimit": quota.lending_limit}
-            name, old = quota.name, limits.get(field, quota.nominal_quota)
+            name = quota.name
+            old = limits.get(field, quota.nominal_quota)
             if old is None or (flavor.name, name) not in extra:
                 continue
             before = scheduler_amount(name, old)
@@ -276,14 +285,16 @@ def _quotas(queue: ClusterQueue, field: str, extra: Mapping[Slot, int]) -> Itera
 
 def _raised(queue: ClusterQueue, field: str, quotas: tuple[_Quota, ...]) -> QueueingChange:
     """Return the change that raises a field of some quotas."""
-    patch, words = list[Operation](), []
+    patch = list[Operation]()
+    words = []
     places = {
         (flavor.name, each.name): (path, f"{path}/resources/{r}")
         for path, flavor in _flavors(queue)
         for r, each in enumerate(flavor.resources)
     }
     for quota in quotas:
-        name, (path, place) = quota.resource, places[quota.flavor, quota.resource]
+        name = quota.resource
+        (path, place) = places[quota.flavor, quota.resource]
         patch += [_test(path, quota.flavor), _test(place, name)]
         patch.append(_add(f"{place}/{field}", format_exact(name, quota.after)))
         unit = Unit.of(name, quota.after, [quota.before])
@@ -299,9 +310,11 @@ def _of_job(
     evidence: AdmissionEvidence, step: Step, diffs: Sequence[Diff] = (), **spec: Any
 ) -> QueueingChange:
     """Return a change of a job, which gives all its waiting Workloads these fields."""
-    owner, item = evidence.queued.owner, evidence.queued.item
+    owner = evidence.queued.owner
+    item = evidence.queued.item
     mutable = isinstance(item, Workload) and item.runs_to_completion and item.suspended
-    patch, exists = step.patch if mutable else (), evidence.workload.metadata.uid
+    patch = step.patch if mutable else ()
+    exists = evidence.workload.metadata.uid
     command = (patch_command(*owner, patch) if patch else step.command) if exists else ""
     step = replace(step, target=ObjectIdentity(*owner), patch=patch, command=command)
     objects = tuple(
@@ -332,7 +345,8 @@ def _job_name(evidence: AdmissionEvidence) -> str:
 
 def _queue_command(evidence: AdmissionEvidence, name: str) -> str:
     """Return the command that names another queue; empty if Kueue's webhook would refuse it."""
-    queued, owner = evidence.queued, evidence.queued.owner
+    queued = evidence.queued
+    owner = evidence.queued.owner
     label = "-n", owner.namespace, f"{QUEUE_LABEL}={name}", "--overwrite"
     is_labelled = queued.item and QUEUE_LABEL in queued.item.metadata.labels
     if queued.integration.keeps_queue and is_labelled:
@@ -351,7 +365,8 @@ def _queue_command(evidence: AdmissionEvidence, name: str) -> str:
 
 def fewer_pods(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield the change to one pod at a time. The search raises that as far as it can."""
-    stuck, shortfalls = evidence.stuck, evidence.shortfalls
+    stuck = evidence.stuck
+    shortfalls = evidence.shortfalls
     has_some_quota = shortfalls and all(missing(each) < each.request for each in shortfalls)
     if stuck and stuck.count > 1 and has_some_quota and not evidence.queued.integration.keeps_size:
         yield _with_fewer_pods(evidence, stuck.name, (_PodCount(stuck.count, 1),))
@@ -360,7 +375,8 @@ def fewer_pods(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
 def _with_fewer_pods(
     evidence: AdmissionEvidence, name: str, counts: tuple[_PodCount]
 ) -> QueueingChange:
-    pod_sets, count = evidence.workload.spec.pod_sets, counts[0].after
+    pod_sets = evidence.workload.spec.pod_sets
+    count = counts[0].after
     pods = format_count(count, "pod") + (f" of pod set {name}" if pod_sets[1:] else "")
     message = f"run {pods} at once instead of {counts[0].before}, if they need not run together"
     patch = (_add("/spec/parallelism", count),) if (pod_sets[0].min_count or 0) < count else ()
@@ -377,7 +393,8 @@ def _with_fewer_pods(
 
 def other_flavors(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield changes that let the pods use a flavor: tolerations, or a shorter nodeSelector."""
-    item, pod_sets = evidence.queued.item, evidence.workload.spec.pod_sets
+    item = evidence.queued.item
+    pod_sets = evidence.workload.spec.pod_sets
     misfits = evidence.stuck.misfits if evidence.stuck else ()
     tainted = [misfit.flavor for misfit in misfits if isinstance(misfit, FlavorTaint)]
     excluded = [misfit.flavor for misfit in misfits if isinstance(misfit, FlavorLabels)]
@@ -390,11 +407,14 @@ def other_flavors(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
         which = f"pod set {join_few_names(changed)}" if pod_sets[1:] else "its pods"
         if name in tainted:
             taints = join_few_names(list(map(str, flavor.node_taints)))
-            code, what = "add-toleration", f"let {which} tolerate {taints}"
+            code = "add-toleration"
+            what = f"let {which} tolerate {taints}"
         else:
             keys = join_few_names(list(flavor.node_labels), "or")
-            code, what = "drop-node-selector", f"remove {keys} from the nodeSelector of {which}"
-        step, diffs = Step(code, f"{what}, to use flavor {name}"), []
+            code = "drop-node-selector"
+            what = f"remove {keys} from the nodeSelector of {which}"
+        step = Step(code, f"{what}, to use flavor {name}")
+        diffs = []
         if isinstance(item, Workload) and (after := edit(item.template, flavor)) != item.template:
             step = replace(step, patch=json_patch(item.template, after, "/spec/template"))
             documents = as_document(item.template), as_document(after)
@@ -419,7 +439,8 @@ def _not_excluding(template: PodTemplate, flavor: api.ResourceFlavorSpec) -> Pod
 
 
 def _tolerating(template: PodTemplate, flavor: api.ResourceFlavorSpec) -> PodTemplate:
-    tolerations, taints = template.spec.tolerations, flavor.node_taints
+    tolerations = template.spec.tolerations
+    taints = flavor.node_taints
     new = (
         Toleration(t.key, "Equal", t.value, t.effect)
         for t in taints
@@ -457,7 +478,9 @@ class AdmissionSolver:
     """Proposes changes for one Workload, and keeps those that help in a replay."""
 
     def __init__(self, evidence: AdmissionEvidence, diagnosis: AdmissionDiagnosis) -> None:
-        self.evidence, self.diagnosis, self.replays = evidence, diagnosis, 0
+        self.evidence = evidence
+        self.diagnosis = diagnosis
+        self.replays = 0
         self._kept: list[TriedChange] = []
 
     def run(self, review: Review) -> list[TriedChange]:
@@ -512,7 +535,8 @@ class AdmissionSolver:
         after = replace(before, queued=replace(before.queued, workload=workload))
         queues = before.queue.name, after.local_queue.spec.cluster_queue
         after = replace(after, kueue=before.kueue.around(queues, change.objects))
-        diagnosis, evicts = diagnose_admission(after), newly_evicted(before, after)
+        diagnosis = diagnose_admission(after)
+        evicts = newly_evicted(before, after)
         outcome = admission_outcome(after, diagnosis, evicts)
         assert outcome.queue is not None
         is_progress = is_repair(change.made.code) or (
@@ -523,7 +547,8 @@ class AdmissionSolver:
 
     def _raises(self) -> Iterator[TriedChange]:
         """Yield changes that raise a limit, and else the quota, by what it takes to admit it."""
-        evidence, name = self.evidence, self.evidence.queue.name
+        evidence = self.evidence
+        name = self.evidence.queue.name
         is_tried = evidence.verdict.obstacle is not QueueObstacle.BEHIND_HEAD
         if is_tried and not evidence.uncovered:
             for shortage in evidence.shortfalls[:1]:
@@ -534,7 +559,9 @@ class AdmissionSolver:
 
     def _raise(self, queue: ClusterQueue, field: str, flavor: str) -> Iterator[TriedChange]:
         """Yield ever higher amounts, because Workloads ahead in line take their part first."""
-        extra, waiting, quotas = Counter[Slot](), self.evidence, tuple[_Quota, ...]()
+        extra = Counter[Slot]()
+        waiting = self.evidence
+        quotas = tuple[_Quota, ...]()
         for step in range(_MAX_TRIES):
             for shortage in waiting.shortfalls_in(flavor) or waiting.shortfalls:
                 ahead = _ahead(waiting, shortage.resource) if step >= _MAX_SMALL_STEPS else 0

@@ -154,7 +154,8 @@ def _no_suitable_flavor(
     found: NoSuitableFlavor, evidence: AdmissionEvidence
 ) -> Iterator[ManualStep]:
     specs = {each.name: each.template.spec for each in evidence.workload.spec.pod_sets}
-    owner, misfits = evidence.queued.owner, evidence.stuck.misfits if evidence.stuck else ()
+    owner = evidence.queued.owner
+    misfits = evidence.stuck.misfits if evidence.stuck else ()
     pods = f"pod set {found.pod_set}" if len(specs) > 1 else f"{owner.kind} {owner.name}"
     for name in (misfit.flavor for misfit in misfits if isinstance(misfit, FlavorLabels)):
         labels = evidence.snapshot.all(ResourceFlavor)[name].spec.node_labels
@@ -225,7 +226,8 @@ def _quota_used(evidence: AdmissionEvidence) -> Iterator[ManualStep]:
 
 
 def _creation_step(kind: str, names: Sequence[str], result: str) -> ManualStep:
-    action, ask = f"Create {noun_and_names(kind, names)}", Row(Label.ASK, ADMINISTRATOR)
+    action = f"Create {noun_and_names(kind, names)}"
+    ask = Row(Label.ASK, ADMINISTRATOR)
     diff = new_object(kind, names[0], _NEW_SPECS[kind])
     return ManualStep(
         action, (ask,), result=result, remedy=RemedyKind.CREATE_MISSING, diff=diff

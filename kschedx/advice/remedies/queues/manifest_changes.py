@@ -44,7 +44,8 @@ def _accepting(rules: Sequence[_Rule], labels: Mapping[str, str]) -> Iterator[_R
 
 def managing_step(action: str, selector: LabelSelector, namespace: Namespace) -> ManualStep:
     """Return the advice that lets the selector match this namespace, and no further one."""
-    name, labels = namespace.name, dict(selector.match_labels)
+    name = namespace.name
+    labels = dict(selector.match_labels)
     rules = selector.match_expressions
     if labels.get(_NAME, name) != name:
         rules = (*rules, LabelSelectorRequirement(_NAME, "In", (labels.pop(_NAME),)))

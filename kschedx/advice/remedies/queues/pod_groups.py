@@ -90,7 +90,8 @@ class GroupSolver(Solver[Trial]):
         return map(Trial, dict.fromkeys(filter(None, self._candidates())))
 
     def replay(self, trial: Trial) -> Candidate | None:
-        key, session = self.group.key, cache(self._session_with)
+        key = self.group.key
+        session = cache(self._session_with)
         outcome = cache(lambda edits: self._outcome_in(session(edits) or self.batch))
 
         def helps(edits: Edits) -> bool:
@@ -117,7 +118,8 @@ class GroupSolver(Solver[Trial]):
     # Candidates
 
     def _candidates(self) -> Iterator[Edits]:
-        group, queues = self.group, self.cluster.snapshot.all(Queue)
+        group = self.group
+        queues = self.cluster.snapshot.all(Queue)
         queue = queues.get(group.queue)
         if queue is None:
             for name in closest_names(group.queue, queues, 1):
@@ -263,7 +265,8 @@ class GroupSolver(Solver[Trial]):
 
     def _outcome_in(self, batch: Batch) -> Outcome:
         """Return how far the group gets. A pod for which others are evicted counts as placed."""
-        group, waited = batch.groups[self.group.key], self.cluster.waiting
+        group = batch.groups[self.group.key]
+        waited = self.cluster.waiting
         known = self.cluster.snapshot.all(Pod)
         waiting = [m for m in group.members if m.pod in waited or m.pod not in known]
         evicts = any(one.for_pod == m.pod for one in batch.evictions for m in waiting)

@@ -121,7 +121,8 @@ class _Action(Record, dict=True):
     progress: Progress
 
     def install(self) -> Parts:
-        call, history = self.command.call, self._history
+        call = self.command.call
+        history = self._history
         is_free = history.status in (UNINSTALLED, FAILED) and (
             call.verb == "upgrade" or call.is_set("replace")
         )
@@ -167,7 +168,8 @@ class _Action(Record, dict=True):
         return succeeds
 
     def rollback(self) -> Parts:
-        history, stated = self._history, int((*self.command.call.arguments, "0")[1])
+        history = self._history
+        stated = int((*self.command.call.arguments, "0")[1])
         if not history.revisions:
             raise self._not_installed("check its namespace")
         number = stated or history.last - 1
@@ -182,7 +184,8 @@ class _Action(Record, dict=True):
         return (yield from self._deploy("rollback", target, history.newest))
 
     def uninstall(self) -> Parts:
-        call, history = self.command.call, self._history
+        call = self.command.call
+        history = self._history
         if history.status == UNINSTALLED:
             if not (history.revisions or (history.is_whole and call.is_set("ignore-not-found"))):
                 raise self._not_installed("check its namespace")
@@ -249,8 +252,11 @@ class _Action(Record, dict=True):
         )
 
     def _render(self, base: ReleaseRevision | None) -> Generator[Command, None, ReleaseRevision]:
-        server, renderer = self.progress.server(), self.command.renderer
-        line, number, good = self.command.line, self._history.last + 1, self._history.good_numbers
+        server = self.progress.server()
+        renderer = self.command.renderer
+        line = self.command.line
+        number = self._history.last + 1
+        good = self._history.good_numbers
         renderer = renderer.with_arguments(server.helm_arguments.get(line, ()))
         upgrade = Upgrade(line, self.release, renderer, number, base, server.release, good)
         yield RenderingPhase(**self._part(), request=Request(), upgrade=upgrade)
@@ -277,7 +283,8 @@ class _Action(Record, dict=True):
         return {"true": True, "false": False}.get(self.command.call.text("server-side"), by_default)
 
     def _namespace(self) -> Iterator[Command]:
-        known, name = self.progress.server().snapshot.all(Namespace), self.release.namespace
+        known = self.progress.server().snapshot.all(Namespace)
+        name = self.release.namespace
         if known and name not in known:
             if not self.command.call.is_set("create-namespace"):
                 raise RefusedError(f"no Namespace {name}", "add --create-namespace")
@@ -290,7 +297,8 @@ class _Action(Record, dict=True):
 
     def _deploy(self, event: str, new: ReleaseRevision, base: ReleaseRevision | None) -> Parts:
         assert new.content is not None
-        succeeds, created = (yield from self._hooks(new, f"pre-{event}")), []
+        succeeds = yield from self._hooks(new, f"pre-{event}")
+        created = []
         if succeeds:
             created = self._new_objects(new.content, base)
             succeeds = yield from self._run(
@@ -325,7 +333,8 @@ class _Action(Record, dict=True):
         *,
         server_side: bool | None,
     ) -> Command:
-        call, server = self.command.call, self.progress.server()
+        call = self.command.call
+        server = self.progress.server()
         replaces = call.is_set("force") or call.is_set("force-replace")
         if replaces and server_side and base:
             raise RefusedError(
@@ -382,7 +391,8 @@ class _Action(Record, dict=True):
 
         `keep` is None in an uninstall.
         """
-        snapshot, cascade = self.progress.server().snapshot, self.command.call.text("cascade")
+        snapshot = self.progress.server().snapshot
+        cascade = self.command.call.text("cascade")
         if revision.content is not None:
             objects = revision.content.objects
         else:
@@ -394,7 +404,8 @@ class _Action(Record, dict=True):
             yield self.report(notes=[UNSEEN_IN_RELEASES])
 
         def is_kept(name: ObjectName, named: Named) -> bool:
-            stored, manifest = stored_object(named, name, snapshot), metadata_of(named.manifest)
+            stored = stored_object(named, name, snapshot)
+            manifest = metadata_of(named.manifest)
             options = ObjectOptions(snapshot, stored, manifest, last=manifest)
             if keep is not None:
                 return options.has(HELM_KEEP)
@@ -457,7 +468,8 @@ class _Action(Record, dict=True):
         return True
 
     def _hook(self, hook: Named, revision: ReleaseRevision) -> Parts:
-        part, server_side = self._part(hook), bool(self._is_server_side(revision))
+        part = self._part(hook)
+        server_side = bool(self._is_server_side(revision))
         method = replace(_CREATING, server_side=server_side, is_strict=server_side)
         if not (yield from self._delete_hooks([hook], BEFORE_CREATION)):
             return False

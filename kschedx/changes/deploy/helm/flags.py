@@ -64,7 +64,8 @@ def parse_helm(words: Sequence[str]) -> KubectlCall:
             f"it reads {join_all(CHANGING_VERBS)}, and runs no plugin",
         )
     flags = flags_in(words, f"{_GLOBAL} {_FLAGS[verb]}", strict=True)
-    call, (counts, needed) = KubectlCall(verb, flags.pop("")[1:], flags), _ARGUMENTS[verb]
+    call = KubectlCall(verb, flags.pop("")[1:], flags)
+    (counts, needed) = _ARGUMENTS[verb]
     if len(call.arguments) not in counts or not all(call.arguments):
         raise UnreadableError(f"helm {verb} needs {needed}")
     return call

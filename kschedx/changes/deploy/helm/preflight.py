@@ -44,7 +44,8 @@ def require_creatable(
     workstation: Workstation,
 ) -> None:
     """Raise RefusedError if Helm would not begin to write, and UndecidedError if it cannot tell."""
-    release, own = new.release, base.content.objects if base and base.content else {}
+    release = new.release
+    own = base.content.objects if base and base.content else {}
     added = {name: named for name, named in new.content.objects.items() if name not in own}
     for name, named in added.items():
         item = stored_object(named, name, server.snapshot)
@@ -81,10 +82,8 @@ def _foreign(name: ObjectName, release: ReleaseName, marks: Mapping[str, str]) -
     owner = ReleaseName(
         marks.get(RELEASE_NAMESPACE, release.namespace), marks.get(RELEASE_NAME, release.name)
     )
-    message, rename = (
-        f"{name} exists, and is no part of {release}",
-        "give it another name in the values",
-    )
+    message = f"{name} exists, and is no part of {release}"
+    rename = "give it another name in the values"
     if owner == release:  # no release has it, so none would lose it
         return RefusedError(message, f"{rename}, or add --take-ownership to adopt it")
     hint = (

@@ -88,7 +88,8 @@ class ChartRenderer(Record, dict=True):
     @cached_property
     def _given(self) -> Values:
         """The values that the command itself states."""
-        options, texts = setting_options(self.call), []
+        options = setting_options(self.call)
+        texts = []
         for key, _, path in (each.partition("=") for each in self._listed("set-file")):
             options.append(f"--set-file={key}={self.workstation.absolute(path)}")
             texts.append(self.workstation.file(path).content.decode(errors="replace").strip())
@@ -141,7 +142,8 @@ class ChartRenderer(Record, dict=True):
         old: list[dict[str, Any]],
         server: Release,
     ) -> RenderedRevision:
-        build, values = self._build(release, number, server), self._given
+        build = self._build(release, number, server)
+        values = self._given
         parsed = partial(self._parsed, release, server)
         if old:
             # Helm parses the new values alone, and then merges. The options stay on top, as JSON
@@ -178,7 +180,8 @@ class ChartRenderer(Record, dict=True):
         """Return the command's own values, as Helm parses them."""
         if release not in self._own_values:
             build = _with_values(self._build(release, 1, server), self._given, None)
-            alone, downloads = replace(build, cluster_options=()), self.workstation.downloads
+            alone = replace(build, cluster_options=())
+            downloads = self.workstation.downloads
             self._own_values[release] = printed_values(alone, downloads, with_chart=False)
         return self._own_values[release]
 

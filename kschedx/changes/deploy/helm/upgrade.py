@@ -105,7 +105,8 @@ class Upgrade(Record, dict=True):
     def _settings(self, name: ObjectName, address: Address, goal: Any) -> Iterator[NewValue]:
         """Yield keys with values that may give a field its wanted value, the most likely first."""
         manifest = self.manifests()[name]
-        now, wanted = value_in(manifest, address), value_in(goal, address)
+        now = value_in(manifest, address)
+        wanted = value_in(goal, address)
         if list(scalar_addresses(now)) == [()]:
             for values in (self.given, self.values) if wanted is not ABSENT else (self.given,):
                 same = [
@@ -125,7 +126,8 @@ class Upgrade(Record, dict=True):
 
 def _changes_below(key: Address, new: Any, old: Any) -> Sequence[NewValue]:
     """Return the earlier single values below a key. One that was not set has the default."""
-    now, before = value_in(new, key), value_in(old, key)
+    now = value_in(new, key)
+    before = value_in(old, key)
     if isinstance(now, dict) and isinstance(before, dict):
         return list(differences(now, before, key))
     return [(key, before)]

@@ -47,10 +47,8 @@ class CreateFrom(WriteManifests, kw_only=True):
             raise UndecidedError(f"no {named.kind.name} was read", DoubtCode.NOT_READ)
         for item in self._find(named, named.kind, server):
             manifest = self.derive(item, server)
-            kind, name = (
-                kind_in(manifest["apiVersion"], manifest["kind"]),
-                manifest["metadata"]["name"],
-            )
+            kind = kind_in(manifest["apiVersion"], manifest["kind"])
+            name = manifest["metadata"]["name"]
             super()._send_any(Named(kind, name, item.namespace, manifest), server, request)
 
 
@@ -69,7 +67,8 @@ def job_from_cron_job(call: KubectlCall) -> Derive:
 
 def autoscaler(call: KubectlCall) -> Derive:
     """Read `kubectl autoscale`. Its metrics do not matter, as the load is not simulated."""
-    lowest, highest = call.number("min", -1), call.number("max", -1)
+    lowest = call.number("min", -1)
+    highest = call.number("max", -1)
     if highest < max(lowest, 1):
         raise UnreadableError("kubectl autoscale needs --max with at least 1 and at least --min")
 
@@ -89,7 +88,8 @@ def service(call: KubectlCall) -> Derive:
     """Read `kubectl expose`."""
 
     def derive(item: Object, server: ScriptServer) -> Value:
-        document, name = server.document(item), ObjectName.of(item)
+        document = server.document(item)
+        name = ObjectName.of(item)
         if name.kind not in _SELECTORS:
             raise RefusedError(f"{name} cannot be exposed")
         selector = _pairs(call.text("selector")) or value_at(document, _SELECTORS[name.kind])

@@ -81,7 +81,8 @@ def _assignments(pairs: Sequence[str]) -> dict[str, str | None]:
 
 def scale(call: KubectlCall) -> Edited:
     """Read `kubectl scale`."""
-    replicas, expected = call.number("replicas", -1), call.number("current-replicas", -1)
+    replicas = call.number("replicas", -1)
+    expected = call.number("current-replicas", -1)
     if replicas < 0:
         raise UnreadableError("kubectl scale needs --replicas with a number of at least 0")
 
@@ -98,7 +99,8 @@ def scale(call: KubectlCall) -> Edited:
 def mark(call: KubectlCall) -> Edited:
     """Read `kubectl label` or `kubectl annotate`."""
     objects, pairs = _objects_and_pairs(call)
-    values, overwrites = _assignments(pairs), call.is_set("overwrite")
+    values = _assignments(pairs)
+    overwrites = call.is_set("overwrite")
     field = "labels" if call.verb == "label" else "annotations"
     if any(label_key_error(key) for key, value in values.items() if value is not None):
         raise UnreadableError("a key may have only letters, digits, -, _ and . after its prefix")
@@ -140,7 +142,8 @@ def taint(call: KubectlCall) -> Edited:
     is_taint = [bool({"=", ":"} & set(word)) or word.endswith("-") for word in call.arguments]
     if not any(is_taint):
         raise UnreadableError("kubectl taint needs a taint, such as KEY=VALUE:NoSchedule")
-    first, overwrites = is_taint.index(True), call.is_set("overwrite")
+    first = is_taint.index(True)
+    overwrites = call.is_set("overwrite")
     if any("/" in word for word in call.arguments[:first]):
         raise UnreadableError("kubectl taint does not take KIND/NAME", "write: taint nodes NAME")
     added = [_taint(word) for word in call.arguments[first:] if not word.endswith("-")]

@@ -181,7 +181,8 @@ def _verb(leading: Sequence[str]) -> tuple[str, int]:
     """Return the verb that the first two arguments name, and how many of them it takes."""
     if not leading:
         raise UnreadableError("kubectl has no verb", "write a whole command")
-    verbs, both = [*_FLAGS, *_LENIENT], " ".join(leading)
+    verbs = [*_FLAGS, *_LENIENT]
+    both = " ".join(leading)
     if leading[1:] and (verb := _SYNONYMS.get(both, both)) in verbs:
         return verb, 2
     has_parts = any(verb.startswith(f"{leading[0]} ") for verb in verbs)
@@ -224,7 +225,8 @@ def _split(
             continue
         spelling, equals, value = word.partition("=")
         if is_run_on := (not word.startswith("--") and len(spelling) > 2):
-            spelling, value = word[:2], word[2:]
+            spelling = word[:2]
+            value = word[2:]
         if spelling not in known and strict:
             hint = _HINTS.get(spelling) or did_you_mean(closest_names(spelling, known, 1)) or None
             raise UnreadableError(f"kschedx cannot read the flag {shown(spelling)} here", hint)

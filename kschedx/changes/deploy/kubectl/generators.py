@@ -38,8 +38,10 @@ def generated(call: KubectlCall) -> Named:
         or (call.arguments[1:] and "image" not in call.flags)
     ):
         raise UnreadableError(f"{call.name} needs exactly one name")
-    word, name = call.verb.removeprefix("create "), call.arguments[0]
-    kind, fields = parse_kind(word), _FIELDS[word](call, name) if word in _FIELDS else {}
+    word = call.verb.removeprefix("create ")
+    name = call.arguments[0]
+    kind = parse_kind(word)
+    fields = _FIELDS[word](call, name) if word in _FIELDS else {}
     metadata = {"name": name, **fields.pop("metadata", {})}
     manifest = {"apiVersion": kind.api_version, "kind": kind.kind, "metadata": metadata, **fields}
     return Named(kind, name, manifest=manifest)
@@ -59,7 +61,8 @@ def printed_manifest(call: KubectlCall) -> Value:
 
 def _unread_object(call: KubectlCall) -> Named:
     """Return an object of which only the name and the keys matter, such as a Secret."""
-    kind, words = kind_named(call.verb.removeprefix("create ")), list(call.arguments)
+    kind = kind_named(call.verb.removeprefix("create "))
+    words = list(call.arguments)
     keys = list(_KEYS_OF_SECRETS.get(words.pop(0), ())) if kind.name == "Secret" and words else []
     if not words or not words[0]:
         raise UnreadableError(f"{call.name} needs a name")
@@ -100,7 +103,8 @@ def _service(call: KubectlCall) -> Named:
 
 def _binding(call: KubectlCall, kind: str, name: str) -> Value:
     """Return a binding with its role, which cannot be changed later."""
-    group, of = "rbac.authorization.k8s.io", "Role" if call.text("role") else "ClusterRole"
+    group = "rbac.authorization.k8s.io"
+    of = "Role" if call.text("role") else "ClusterRole"
     role = {"apiGroup": group, "kind": of, "name": _required(call, of.lower())}
     return {"apiVersion": f"{group}/v1", "kind": kind, "metadata": {"name": name}, "roleRef": role}
 
@@ -113,7 +117,8 @@ def _required(call: KubectlCall, flag: str) -> str:
 
 def _deployment(call: KubectlCall, name: str) -> Value:
     _required(call, "image")
-    images, labels = ",".join(call.flags["image"]).split(","), {"app": name}
+    images = ",".join(call.flags["image"]).split(",")
+    labels = {"app": name}
     containers = [{"name": _container_name(image), "image": image} for image in images]
     if (port := call.number("port", -1)) >= 0:
         containers[0] |= {"ports": [{"containerPort": port}]}  # type: ignore[dict-item]

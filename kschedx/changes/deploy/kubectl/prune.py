@@ -60,7 +60,8 @@ class ApplyAndPrune(ChangingCommand, kw_only=True):
         server = progress.server()
         applied = {self._placed(named, server).address for named in self.selection.named}
         namespaces = {"", *(name.namespace for name in applied)}
-        gone, unknown = [], []
+        gone = []
+        unknown = []
         for kind in self.kinds:
             if not _is_read(kind, server):
                 unknown.append(kind.name)

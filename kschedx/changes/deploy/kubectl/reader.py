@@ -144,7 +144,8 @@ class _Reader(Record):
         return [deletion, replace(command, verb="create", mode="create")]
 
     def _command(self) -> Command:
-        verb, dry_run = self.call.verb, self.call.text("dry-run", "none")
+        verb = self.call.verb
+        dry_run = self.call.text("dry-run", "none")
         if verb in READING_VERBS:
             return self._reading()
         if verb == "config set-context":
@@ -227,7 +228,8 @@ class _Reader(Record):
                 yield document.value, file._replace(line=document.line)
 
     def _patch(self) -> Command:
-        text, path = self.call.text("patch"), self.call.text("patch-file")
+        text = self.call.text("patch")
+        path = self.call.text("patch-file")
         if bool(text) == bool(path):
             raise UnreadableError("kubectl patch needs either -p or --patch-file")
         written = (each.value for each in _parsed(text, "the patch"))
@@ -236,7 +238,8 @@ class _Reader(Record):
         return EditObjects(**self._editing, selection=self._selection(words), edit=edit, patch=body)
 
     def _reading(self) -> Command:
-        call, selection = self.call, Selection((), "")
+        call = self.call
+        selection = Selection((), "")
         place = self._place | {"without_effect": ONLY_READS}
         if call.verb == "diff":
             apply = None
@@ -309,7 +312,8 @@ class _Reader(Record):
         return KubectlCall(self.call.verb, (), {"namespace": (self.call.text("namespace"),)})
 
     def _method(self, mode: str) -> Method:
-        call, is_apply = self.call, mode == "apply"
+        call = self.call
+        is_apply = mode == "apply"
         return Method(
             tool=KUBECTL,
             manager=call.text("field-manager"),
@@ -320,7 +324,8 @@ class _Reader(Record):
         )
 
     def _delete(self, selection: Selection | None = None) -> Command:
-        call, cascade = self.call, self.call.text("cascade", "true")
+        call = self.call
+        cascade = self.call.text("cascade", "true")
         if cascade not in ("true", "false", "background", "foreground", "orphan"):
             raise UnreadableError("--cascade must be background, foreground or orphan")
         grace = 1 if call.is_set("now") else call.number("grace-period", -1)
@@ -340,7 +345,8 @@ class _Reader(Record):
         )
 
     def _drain(self) -> Command:
-        call, pods = self.call, self.call.text("pod-selector")
+        call = self.call
+        pods = self.call.text("pod-selector")
         grace = call.number("grace-period", -1)
         options = DrainOptions(
             ignore_daemonsets=call.is_set("ignore-daemonsets"),
@@ -356,7 +362,8 @@ class _Reader(Record):
         return DrainNodes(**self._place, selection=selection, options=options)
 
     def _wait(self) -> Command:
-        call, is_rollout = self.call, self.call.verb == "rollout status"
+        call = self.call
+        is_rollout = self.call.verb == "rollout status"
         stated = call.text("for").lower().removesuffix("=true")
         if not is_rollout and stated not in _CONDITIONS:
             raise UnreadableError(

@@ -137,7 +137,8 @@ class ApplyPlan(Record, dict=True):
 
     def corrected(self, corrections: Sequence[FieldCorrection]) -> ApplyPlan:
         """Return the delivery with other values in some manifests, and without some deletions."""
-        documents, kept = self.manifests.documents, {c.name for c in corrections if not c.path}
+        documents = self.manifests.documents
+        kept = {c.name for c in corrections if not c.path}
         names = {each.name for each in corrections if each.path}
         manifests = self.manifests.with_values(
             {
@@ -449,9 +450,11 @@ def _dropped_scalers(
 def _pruned_objects(
     change: ManifestChange, last: Sequence[Object], plan: ApplyPlan
 ) -> tuple[Object, ...]:
-    first, delayed = list[Object](), list[Object]()
+    first = list[Object]()
+    delayed = list[Object]()
     for item in last:
-        kind, key = type(item), key_of(item)
+        kind = type(item)
+        key = key_of(item)
         stored = plan.before.get(kind, key)
         if isinstance(item, Namespace) and not plan.before.read(Namespace):
             stored = stored or item

@@ -51,7 +51,8 @@ def find_unknown_removals(keeping: ApplyPlan, change: ManifestChange) -> Unknown
             proof = "--server-side, --client-side or a new snapshot"
         doubt = f"which fields of {join_names(changed)} were applied last, and how"
         rows.append(Row(Label.UNSURE, f"{doubt}: use {proof}"))
-    pruned, by_option = list[str](), dict[str, list[str]]()
+    pruned = list[str]()
+    by_option = dict[str, list[str]]()
     for name in uncertain:
         if option := keeping.application_option(name, *ARGO_CD.keep):
             by_option.setdefault(option.word, []).append(str(name))

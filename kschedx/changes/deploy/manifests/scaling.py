@@ -79,7 +79,8 @@ class Scaling(Record):
 
     def tested_with(self, subject: str) -> str:
         """Return the clause that says why the tested number is not the applied one."""
-        replicas, scaler = format_count(self.final, "replica"), self.limits.scaler
+        replicas = format_count(self.final, "replica")
+        scaler = self.limits.scaler
         if self.is_idle:
             return f"{subject} is tested with {replicas}, because {scaler} scales it from 0"
         verb = "sets" if self.dip is None else "returns to"
@@ -128,7 +129,8 @@ class Scalers(Record, dict=True):
         limits = self._of(item)
         if limits is None:
             return None
-        now, applied = replicas_of(before) if before else 0, item.replicas
+        now = replicas_of(before) if before else 0
+        applied = item.replicas
         if before is not None and self._survives_removal(before):
             applied = now
         if self.sync.stored.assumed_nodes and _stated(item, self.sync.manifests.written):

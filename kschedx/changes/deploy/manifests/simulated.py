@@ -97,7 +97,8 @@ class ManifestApply(Scenario, kw_only=True):
     def of(cls, plan: ApplyPlan, plane: ControlPlane) -> Self:
         cluster = apply_non_workloads(plan, plane.server)
         admission = Admission(cluster, plane.server)
-        refused, doubts = {}, {}
+        refused = {}
+        doubts = {}
         for target in plan.targets:
             found = list(_refusals_of(target, admission, plane))
             if certain := {refusal.message: refusal for refusal in found if refusal.is_certain}:
@@ -111,7 +112,8 @@ class ManifestApply(Scenario, kw_only=True):
 
     def change(self) -> Change:
         """Create and scale the workloads, and then roll out those in `rolling`."""
-        release, new = self.control_plane.server, list(self.simulated(NEW, SCALED))
+        release = self.control_plane.server
+        new = list(self.simulated(NEW, SCALED))
         claims = self.plan.manifests.objects.all(PersistentVolumeClaim).values()
         admission = Admission(self.snapshot, release)
         pods = (target.item for target in new if isinstance(target.item, Pod))
@@ -299,7 +301,8 @@ def _refusals_of(
 
     An unchanged one has some only if it lacks pods now.
     """
-    item, cluster = target.item, admission.snapshot
+    item = target.item
+    cluster = admission.snapshot
     reporter = recorded_for(target, cluster)
     if target.change != SAME:
         yield from plane.refusals.of(item, admission, reporter)

@@ -50,9 +50,11 @@ class Senders(Record, dict=True):
 
     def method_for(self, manifest: Manifest, old: Object | None, method: Method) -> Method:
         """Return the method with the tool's manager, force and marks."""
-        deployer, model = self.manifests.deployer(manifest.key), self._model(manifest, old)
+        deployer = self.manifests.deployer(manifest.key)
+        model = self._model(manifest, old)
         owners = field_owners(model, self.stored) if model else FieldOwners()
-        tool, server_side = deployer.tool or owners.deploy_tool, method.server_side
+        tool = deployer.tool or owners.deploy_tool
+        server_side = method.server_side
         if server_side is None:
             server_side = deployer.is_server_side or owners.server_side
         if tool.keeps_releases and owners.server_side is False:
@@ -137,7 +139,8 @@ class Sync(Record, dict=True):
         """The write of each manifest, also if it is refused. A recreated object has no `old`."""
         if self.answered is not None:
             return self.answered
-        server, documents = self._server(), self.manifests.documents.values()
+        server = self._server()
+        documents = self.manifests.documents.values()
         due = (each for each in documents if self.manifests.hook_rules.runs(each.item))
         in_order = sorted(due, key=lambda each: each.kind not in _POLICIES)
         writes = dict(self._written(in_order, server))
@@ -176,7 +179,8 @@ class Sync(Record, dict=True):
                 yield write.name, write
 
     def _write(self, manifest: Manifest, server: Server) -> Write | None:
-        named, item = as_named(manifest), manifest.item
+        named = as_named(manifest)
+        item = manifest.item
         old = server.stored(named)
         tool = deployer_of(old, self.stored).deploy_tool if old else UNKNOWN
         if tool is UNKNOWN and not isinstance(old, APPLIED):
@@ -207,7 +211,8 @@ class Sync(Record, dict=True):
 
 def as_named(manifest: Manifest) -> Named:
     """Return a manifest as a request names it."""
-    kind, value = kind_in(manifest.api_version, manifest.kind), manifest.value
+    kind = kind_in(manifest.api_version, manifest.kind)
+    value = manifest.value
     if kind.name == Node.kind_name:  # otherwise a manifest could add a node with any capacity
         value = {key: part for key, part in value.items() if key != "status"}
     return Named(kind, manifest.item.name, manifest.item.namespace, value)

@@ -106,8 +106,10 @@ def _key(name: ObjectName) -> tuple[str, str]:
 
 
 def _target(manifest: Object, sync: Sync) -> Target:
-    before, write = sync.stored.get(type(manifest), key_of(manifest)), sync.write_of(manifest)
-    name, place = ObjectName.of(manifest), sync.manifests.source(manifest)
+    before = sync.stored.get(type(manifest), key_of(manifest))
+    write = sync.write_of(manifest)
+    name = ObjectName.of(manifest)
+    place = sync.manifests.source(manifest)
     if write is None and before is not None:
         return Target(before, before, name, place, SAME)
     problems = write.refusals if write else []
@@ -146,7 +148,8 @@ def _autoscaled(written: list[Target], scalers: Scalers) -> Iterator[Target]:
 
 
 def _scaled(target: Target, scalers: Scalers) -> Target:
-    item, before = target.item, target.before
+    item = target.item
+    before = target.before
     if not isinstance(item, Scalable):
         return target
     scaling = scalers.scaling(item, before or target.replaces)

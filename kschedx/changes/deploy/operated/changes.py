@@ -71,7 +71,9 @@ class _Planner:
     """Works out the pods that custom resources have after the manifests are applied."""
 
     def __init__(self, sync: Sync) -> None:
-        self._manifests, self._sync, self._cluster = sync.manifests, sync, sync.stored
+        self._manifests = sync.manifests
+        self._sync = sync
+        self._cluster = sync.stored
         self._workloads = {Owner.of(item): item for item in named_pods(self._cluster)}
         self._taken = set(self._cluster.all(Pod))
         self._pods: dict[tuple[str, Operated | Owner], list[Pod]] = {}
@@ -83,7 +85,8 @@ class _Planner:
                     self._pods.setdefault((pod.namespace, top), []).append(pod)
 
     def plan(self, whole: Operated, written: Sequence[CustomResource]) -> ResourceChange:
-        namespace, known = written[0].namespace, (self._sync.last, self._cluster)
+        namespace = written[0].namespace
+        known = (self._sync.last, self._cluster)
         old = {
             ObjectName.of(item): item
             for snapshot in known
@@ -93,7 +96,8 @@ class _Planner:
         new = old | {ObjectName.of(item): self._applied(item) for item in written}
 
         def order(item: CustomResource) -> tuple[bool, bool]:
-            before, after = old.get(ObjectName.of(item)), new[ObjectName.of(item)]
+            before = old.get(ObjectName.of(item))
+            after = new[ObjectName.of(item)]
             same = before is not None and (before.spec, before.stop) == (after.spec, after.stop)
             return same, item.kind != whole.kind
 
@@ -208,7 +212,8 @@ class _Planner:
 
     def _applied(self, item: CustomResource) -> CustomResource:
         """Return the resource as the cluster stores it after its manifest is applied."""
-        stored, write = self._cluster.get(type(item), key_of(item)), self._sync.write_of(item)
+        stored = self._cluster.get(type(item), key_of(item))
+        write = self._sync.write_of(item)
         if stored is None or write is None or not isinstance(new := write.new, CustomResource):
             return stored or item
         annotations = {**new.metadata.annotations, **item.metadata.annotations}
@@ -232,7 +237,8 @@ class _Planner:
         gone = {pod.name for pod_set in removed for pod in _members(before, pod_set)} - staying
         change = replace(change, removed=tuple(sorted(gone)))
         for pods in sets:
-            old, members = was.get(pods.prefix), _members(item, pods)
+            old = was.get(pods.prefix)
+            members = _members(item, pods)
             changed = {
                 p.name: p.with_template(changed_template(p.template, old, pods)) for p in members
             }
@@ -349,7 +355,8 @@ class _Planner:
         self, change: ResourceChange, pods: PodSet, number: int, like: PodTemplate | None
     ) -> tuple[ResourceChange, list[NamedPod]]:
         """Return new pods of a set. They copy the template `like`, but not its volume claims."""
-        resource, template = pods.place.resource, pods.template
+        resource = pods.place.resource
+        template = pods.template
         if like is not None:
             volumes = tuple(
                 volume for volume in like.spec.volumes if not volume.persistent_volume_claim
@@ -403,7 +410,8 @@ def _why_unknown(
         if QUEUE_LABEL in item.metadata.labels:
             return "Kueue decides when its pods are created"
     for pods in sets:
-        place, rules = pods.place, pods.place.rules
+        place = pods.place
+        rules = pods.place.rules
         for invalid in invalid_fields(place):
             return f"the value of {invalid} is not valid"
         for name in overriding_fields(place):

@@ -48,9 +48,11 @@ def changed_template(template: PodTemplate, old: PodSet | None, new: PodSet) -> 
     """
     spec = as_document(template.spec)
     if old is not None:  # else a default could not be told from another one of the operator
-        old, new = old.completed, new.completed
+        old = old.completed
+        new = new.completed
     for setting in (*PLACEMENT, *_OTHER_SETTINGS):
-        has, now = value_at(spec, setting), value_at(new.spec, setting)
+        has = value_at(spec, setting)
+        now = value_at(new.spec, setting)
         was = None if old is None else value_at(old.spec, setting)
         if was != now if old is not None else _lacks(setting, has, new):
             was = was or new.place.rules.default_of(setting, has) or was
@@ -86,7 +88,8 @@ def changed_fields(
     before: PodTemplate, after: PodTemplate, pods: PodSet
 ) -> Iterator[ResourceField]:
     """Yield the resource's fields that make two templates differ, and so start a rollout."""
-    old, new = as_document(before.spec), as_document(after.spec)
+    old = as_document(before.spec)
+    new = as_document(after.spec)
     for setting in PLACEMENT:
         if value_at(old, setting) != value_at(new, setting):
             yield from pods.translate(tuple(setting.split(".")))
@@ -141,7 +144,8 @@ def _containers(current: list[Plain], group: str, old: PodSet | None, new: PodSe
                 names[index] = current[main].get("name", "")  # the operator has named it
         return dict(zip(names, stated, strict=True))
 
-    was, now = {} if old is None else by_name(old), by_name(new)
+    was = {} if old is None else by_name(old)
+    now = by_name(new)
     result, order = [], list(now)
     for index, container in enumerate(current):
         name = container.get("name", "")
@@ -204,8 +208,11 @@ def _with_release(container: Plain, old: PodSet | None, new: PodSet) -> Plain:
 
 def with_image_like(template: PodTemplate, running: PodTemplate, pods: PodSet) -> PodTemplate:
     """Give the template of a new set the main image of a running pod, in the resource's version."""
-    spec, rules = as_document(template.spec), pods.place.rules
-    containers, others = spec["containers"], as_document(running.spec)["containers"]
-    index, image = main_index(containers, rules), others[main_index(others, rules)].get("image", "")
+    spec = as_document(template.spec)
+    rules = pods.place.rules
+    containers = spec["containers"]
+    others = as_document(running.spec)["containers"]
+    index = main_index(containers, rules)
+    image = others[main_index(others, rules)].get("image", "")
     containers[index] = _with_release({"image": image} | containers[index], None, pods)
     return replace(template, spec=convert(spec, PodSpec))

@@ -55,7 +55,8 @@ def tied_nodes(
     """
     if not pods.replicas:
         return [], []
-    place, nodes = pods.place, sorted(cluster.all(Node).values(), key=lambda node: node.name)
+    place = pods.place
+    nodes = sorted(cluster.all(Node).values(), key=lambda node: node.name)
     on_disks = place.rules.tied_to == "disks"
     if on_disks:  # Rook skips the nodes that are not fit for an OSD, and leaves their OSDs alone
         places = (ResourcePart(place.resource, place.rules.shared_part), *pods.inherited, place)

@@ -42,7 +42,8 @@ _ASKED_FOR: Final = {Disruption.EVICTED, Disruption.DELETED, Disruption.TAINTED}
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield the risks of each workload, and those of the control plane and of webhooks."""
-    world, drain = change.world, change.drain
+    world = change.world
+    drain = change.drain
     unknown = {e.worst.owner for e in change.rollouts if e.outcome is RolloutOutcome.NOT_CHECKED}
     feared = drain.worst.needing_recovery(drain.run.losing) if drain and world.settled else ()
     effects = (
@@ -71,7 +72,8 @@ def explained(risk: Risk, change: ChangeResult) -> Risk:
         return risk
     if (own := change.summaries.get(risk.effect.owner)) and own.cause:
         return replace(risk, cause=own.reason)
-    world, new_pod = change.run_with(risk).world, "" if risk.cause else "its new pod"
+    world = change.run_with(risk).world
+    new_pod = "" if risk.cause else "its new pod"
     why = why_missing(world, risk.effect.owner, new_pod)
     if risk.cause and why.cause:  # the verdict has room for the preemption only
         return replace(risk, rows=(Row(Label.WHY, why.reason, is_replayed=True),))
@@ -94,7 +96,8 @@ def _of_webhooks(world: World) -> Iterator[Risk]:
 
 def _deleted(change: ChangeResult) -> Iterator[Risk]:
     """Yield the deleted workloads that no effect shows, such as CronJobs."""
-    world, shown = change.world, {each.workload for each in change.effects}
+    world = change.world
+    shown = {each.workload for each in change.effects}
     for write in (each for each in change.writes if each.is_deletion and each.name not in shown):
         if (item := write.old) is None or world.snapshot.get(type(item), key_of(item)):
             continue
@@ -185,24 +188,30 @@ class _Touched(Record, dict=True):
         )
 
     def _loss(self) -> Risk:
-        effect, left = self.effect, self.effect.after.min
+        effect = self.effect
+        left = self.effect.after.min
         is_certain = effect.is_surely_short
         is_preempted = Disruption.PREEMPTED in effect.disruptions
         cause = self._preemptor if is_preempted else ""
         if effect.owner.kind == BARE_POD:
-            what, note = "not come back", "gone" if is_certain else "may be gone"
+            what = "not come back"
+            note = "gone" if is_certain else "may be gone"
             cause = f"{cause or 'it is stopped'}, and it has no controller"
         elif failure_of(self.world, effect.owner):
-            what, note = "fail", "fails" if is_certain else "may fail"
+            what = "fail"
+            note = "fails" if is_certain else "may fail"
         elif not left:
             is_certain = not effect.after.max
-            what, note = "end with no Ready pod", "stays down" if is_certain else "may stay down"
+            what = "end with no Ready pod"
+            note = "stays down" if is_certain else "may stay down"
         else:
             count = format_range(left, effect.after.max if is_certain else left)
             stays = "stays" if is_certain else "may stay"
-            what, note = f"end with {count} of {effect.before} pods Ready", f"{stays} short"
+            what = f"end with {count} of {effect.before} pods Ready"
+            note = f"{stays} short"
             if budgets_left_broken(self.world, effect.owner):
-                what, note = f"{what}, below its budget", f"{stays} below its budget"
+                what = f"{what}, below its budget"
+                note = f"{stays} below its budget"
         note = self._with_quorum(f"preempted, {note}" if is_preempted else note)
         return self._risk(RiskCode.LOSS, what, note, cause, is_certain=is_certain)
 
@@ -247,12 +256,14 @@ class _Touched(Record, dict=True):
 
     @property
     def _loses_majority(self) -> bool:
-        members, effect = len(self._pods), self.effect
+        members = len(self._pods)
+        effect = self.effect
         had_one = 2 * effect.before > members
         return had_one and lacks_majority(self._item, effect.lowest.min, members)
 
     def _no_majority(self) -> Risk:
-        effect, members = self.effect, len(self._pods)
+        effect = self.effect
+        members = len(self._pods)
         time = self._duration(effect.dip_seconds)
         return self._risk(
             RiskCode.NO_MAJORITY,
@@ -267,7 +278,8 @@ class _Touched(Record, dict=True):
         return self.effect.is_subject and 2 * self.effect.wanted < self.effect.before
 
     def _removal(self) -> Iterator[Risk]:
-        effect, item = self.effect, self._item
+        effect = self.effect
+        item = self._item
         if item is None:
             stored = self.world.initial.store.workloads.get(effect.owner)
             was_in_use = self._pods or isinstance(stored, Rollable)
@@ -295,7 +307,8 @@ class _Touched(Record, dict=True):
 
     def _abandoned_nodes(self) -> list[str]:
         """Return the nodes that stay, and from which the change takes a DaemonSet's pod."""
-        world, effect = self.world, self.effect
+        world = self.world
+        effect = self.effect
         if effect.is_short:
             return []
         served = {
@@ -325,7 +338,8 @@ class _Touched(Record, dict=True):
 
     @property
     def _why_stopped(self) -> str:
-        effect, item = self.effect, self._item
+        effect = self.effect
+        item = self._item
         if Disruption.PREEMPTED in effect.disruptions:
             return self._preemptor
         ready = [live for live in self._pods if live.ready]

@@ -85,7 +85,8 @@ class _Budget(Record):
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield the budgets that never allow an eviction, or with which a drain gets stuck."""
-    options, plane = change.options, change.plane
+    options = change.options
+    plane = change.plane
     written = _written_budgets(change) if change.looks_ahead else set()
     has_hooks = any(isinstance(w.new, Workload) and w.old is None for w in change.writes)
     if not (written or change.targets or (change.looks_ahead and has_hooks)):
@@ -119,7 +120,8 @@ def _written_budgets(change: ChangeResult) -> set[str]:
 
 def _never_allowing(budget: _Budget) -> RiskOrigin:
     workloads = join_few_names([str(ObjectName.of(item)) for item in budget.workloads])
-    limit, pods = format_budget_limit(budget.item.spec), format_count(budget.pods, "pod")
+    limit = format_budget_limit(budget.item.spec)
+    pods = format_count(budget.pods, "pod")
     return RiskOrigin(
         budget.subject,
         f"{ObjectName.of(budget.item)} would never allow an eviction",
@@ -158,7 +160,8 @@ def _budgets_over_jobs(change: ChangeResult, in_manifests: Collection[str]) -> I
             if name in new_jobs or key in in_manifests:
                 selected.setdefault(key, []).append(name)
     for key, names in sorted(selected.items()):
-        spec, budget = budgets[key].spec, ObjectName.of(budgets[key])
+        spec = budgets[key].spec
+        budget = ObjectName.of(budgets[key])
         if spec.max_unavailable is not None or isinstance(spec.min_available, str):
             is_in_manifests = key in in_manifests
             why = "allows no eviction while one of those pods exists, finished or not"
@@ -260,7 +263,8 @@ class _Drains:
     """Simulates and caches the drains of single nodes in one state of the cluster."""
 
     def __init__(self, plane: ControlPlane, cluster: Callable[[], Snapshot]) -> None:
-        self._plane, self._cluster = plane, cluster
+        self._plane = plane
+        self._cluster = cluster
         self._runs: dict[str, DrainRun] = {}
         self.summaries: dict[str, Summary] = {}
         """For each node whose drain is sure to get stuck, the explanation of `simulate-drain`."""
@@ -282,7 +286,8 @@ class _Drains:
 
     def blocked(self, budget: PodDisruptionBudget, wanted: int) -> dict[str, list[BlockedPod]]:
         """Return the nodes whose drains a budget blocks, each with the pods that stay."""
-        pods_by_node, blocked = self.pods_over_allowance(budget, wanted), {}
+        pods_by_node = self.pods_over_allowance(budget, wanted)
+        blocked = {}
         fullest_first = sorted(pods_by_node, key=lambda node: (-pods_by_node[node], node))
         for node in fullest_first[:MAX_DRAINED_NODES]:
             stay = [pod for pod in self.run(node).blocked if key_of(budget) in pod.budgets]

@@ -65,7 +65,8 @@ def _has_data(claim: PersistentVolumeClaim, cluster: Snapshot) -> bool:
 
 def _deleted(kind: type[T], before: Snapshot, after: Snapshot) -> Iterator[T]:
     for key in sorted(before.changed_keys(kind, after)):
-        old, new = before.get(kind, key), after.get(kind, key)
+        old = before.get(kind, key)
+        new = after.get(kind, key)
         if old is None or old.metadata.deletion_timestamp:
             continue
         if new is None or new.metadata.deletion_timestamp or new.metadata.uid != old.metadata.uid:
@@ -113,7 +114,8 @@ def _of_forced(claim: PersistentVolumeClaim, before: Snapshot) -> RiskOrigin:
 def _of_set(
     item: Workload, claims: Sequence[PersistentVolumeClaim], policy: str, before: Snapshot
 ) -> RiskOrigin:
-    name, names = ObjectName.of(item), join_names([claim.name for claim in claims])
+    name = ObjectName.of(item)
+    names = join_names([claim.name for claim in claims])
     owned = owned_claims_without_pod(item, before) if policy == "whenDeleted" else []
     without_pod = [ObjectName.of(claim) for claim in claims if claim in owned]
     follows_policy = len(without_pod) < len(claims)

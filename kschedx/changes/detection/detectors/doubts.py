@@ -61,7 +61,8 @@ def _of_commands(change: ChangeResult) -> Iterator[Doubt]:
     for command in change.commands:
         yield from (replace(doubt, line=command.line) for doubt in command.end.request.doubts)
         for write in (each for each in command.end.writes if each.doubts):
-            message, code = f"{write.name}: {write.doubts[0].message}", DoubtCode.MAY_BE_REFUSED
+            message = f"{write.name}: {write.doubts[0].message}"
+            code = DoubtCode.MAY_BE_REFUSED
             yield Doubt(message, line=command.line, code=code, objects=(write.name,))
     yield from _after_new_webhooks(change.commands) if change.commands else ()
 
@@ -102,7 +103,8 @@ def _of_simulation(change: ChangeResult) -> Iterator[Doubt]:
 
 def _of_missing_pods(change: ChangeResult) -> Iterator[Doubt]:
     """Yield the touched workloads of which the simulation has fewer pods than their status."""
-    first, cluster = change.world.initial.store, change.before
+    first = change.world.initial.store
+    cluster = change.before
     written = (
         Owner.of(write.old) for write in change.writes if write.old and not write.is_unchanged
     )
@@ -110,7 +112,8 @@ def _of_missing_pods(change: ChangeResult) -> Iterator[Doubt]:
         item = first.workloads.get(owner)
         if not isinstance(item, Rollable) or not (stated := item.ready_in_status):
             continue
-        seen, named = len(active_pods_of(owner, first)), len(pods_of(cluster, item))
+        seen = len(active_pods_of(owner, first))
+        named = len(pods_of(cluster, item))
         if seen < stated and (seen < named or not (seen and cluster.complete)):
             lacks = (
                 "the ReplicaSets of"
@@ -123,7 +126,8 @@ def _of_missing_pods(change: ChangeResult) -> Iterator[Doubt]:
 
 
 def _of_effects(change: ChangeResult) -> Iterator[Doubt]:
-    world, is_failure = change.world, bool(change.world.failed_nodes)
+    world = change.world
+    is_failure = bool(change.world.failed_nodes)
     for effect in () if world.not_checked else change.effects:
         why = effect.not_checked if effect.is_short else ""
         if effect.is_subject and effect.owner not in change.summaries:

@@ -20,12 +20,14 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield each such workload, also if it gets another name. A deleted claim is a worse risk."""
-    before, after = change.before, change.world.snapshot
+    before = change.before
+    after = change.world.snapshot
     for target in (each for each in change.targets if each.item is not each.before):
         if (new := target.rollable) is None or not new.desired_pods:
             continue
         for old in _earlier_versions(target, change):
-            had, has = _claim_names(old), _claim_names(new)
+            had = _claim_names(old)
+            has = _claim_names(new)
             left = [name for name in had if name not in has and _has_data(name, old, before, after)]
             empty = [
                 name for name in has if name not in had and _is_empty(name, new, before, after)

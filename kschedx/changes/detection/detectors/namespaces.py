@@ -29,11 +29,14 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     for command in change.commands:
         is_helm = (command.end.whole or command.end.command).program == "helm"
         if is_helm and command.prunes:
-            why, how = "the release no longer has it", "dropped"
+            why = "the release no longer has it"
+            how = "dropped"
         elif is_helm:
-            why, how = "it belongs to the release", "uninstalled"
+            why = "it belongs to the release"
+            how = "uninstalled"
         elif command.prunes:
-            why, how = "the manifests lack it, and --prune selects it", "pruned"
+            why = "the manifests lack it, and --prune selects it"
+            how = "pruned"
         else:
             continue
         for risk in _unnamed(command.end.writes, why, how, change.before, may_keep=is_helm):
@@ -76,7 +79,8 @@ def under_namespaces(issues: Sequence[Issue], change: ChangeResult) -> Iterator[
     One that a command names is no risk of its own: whoever accepts its contents has accepted it.
     """
     names = _deleted(change.writes, change.before)
-    gone, clause = {each.name for each in names}, _clause(names, change.before) if names else ""
+    gone = {each.name for each in names}
+    clause = _clause(names, change.before) if names else ""
     for issue in issues:
         is_deletion = bool(gone) and issue.code in (RiskCode.DATA_LOSS, RiskCode.REMOVED)
         is_inside = is_deletion and any(name.namespace in gone for name in issue.objects)

@@ -87,7 +87,8 @@ def _refused_already(change: ChangeResult) -> Iterator[Risk]:
         if topic is RiskTopic.POD_REFUSED
     }
     for target in change.targets:
-        name, is_running = target.shown, target.change == SAME and target.pods_in(change.world)
+        name = target.shown
+        is_running = target.change == SAME and target.pods_in(change.world)
         if target.rollable is None or not is_running or name in refused:
             continue
         refusals = plane.refusals.of(target.item, admission, target.owner)

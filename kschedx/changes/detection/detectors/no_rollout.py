@@ -57,7 +57,8 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
 
 def _of_written_workloads(change: ChangeResult) -> Iterator[Issue]:
     for target in change.targets:
-        item, is_pending = target.rollable, target.shown in change.rollouts_to_come
+        item = target.rollable
+        is_pending = target.shown in change.rollouts_to_come
         start = change.worst.result if is_pending else change.placed
         if (
             item is not None
@@ -86,11 +87,9 @@ def _is_affected(change: ChangeResult, target: Target, item: Rollable) -> bool:
 def _next_rollout(
     change: ChangeResult, target: Target, item: Rollable, start: Result
 ) -> Iterator[Issue]:
-    name, spec, is_pending = (
-        target.shown,
-        target.template.spec,
-        target.shown in change.rollouts_to_come,
-    )
+    name = target.shown
+    spec = target.template.spec
+    is_pending = target.shown in change.rollouts_to_come
     if target.dip is not None and isinstance(item, Scalable):  # the next apply lowers them too
         item = item.with_replicas(target.dip)
     steps = [*([item] if is_pending else []), with_restart_annotation(item)]
@@ -149,13 +148,15 @@ def _was_stuck(change: ChangeResult, target: Target) -> bool:
     """Return whether a rollout would get stuck without the change, and so does not count."""
     if change.options.as_it_stands or (old := as_rollable(target.before)) is None:
         return False
-    plane, first = change.plane, change.world.initial.snapshot
+    plane = change.plane
+    first = change.world.initial.snapshot
     return not Rollout(plane, first, [with_restart_annotation(old)]).simulate().succeeds
 
 
 def _under_changed_quotas(change: ChangeResult) -> Iterator[Target]:
     """Yield the workloads that keep their pods where a quota or a LimitRange changes."""
-    before, world = change.before, change.placed.world
+    before = change.before
+    world = change.placed.world
     if not (change.looks_ahead and world.snapshot.all(ResourceQuota)):
         return
     namespaces = {
@@ -175,7 +176,9 @@ def _under_changed_quotas(change: ChangeResult) -> Iterator[Target]:
 
 def _stopped_by_quota(change: ChangeResult, target: Target) -> Iterator[Risk]:
     """Yield a risk if a quota stops the next rollout, which would complete without the change."""
-    item, old, start = target.rollable, as_rollable(target.before), change.placed
+    item = target.rollable
+    old = as_rollable(target.before)
+    start = change.placed
     if item is None or old is None or not _may_exceed_quota(start.world, target, item):
         return
     restarted = with_restart_annotation(item, "next")  # the change may have restarted it too
@@ -245,7 +248,8 @@ def _summary(rollout: RolloutResult) -> Summary:
 
 def _gets_other_additions(change: ChangeResult, target: Target) -> bool:
     """Return whether the other manifests, such as a Namespace, change what a new pod gets."""
-    server, clusters = change.plane.server, (change.before, change.world.snapshot)
+    server = change.plane.server
+    clusters = (change.before, change.world.snapshot)
     before, after = (next_pod_of(target.item, Admission(each, server)) for each in clusters)
     return bool(additions_of(after)) and before.spec != after.spec
 
@@ -304,7 +308,8 @@ def _why_no_extra_pod(world: World, scheduler: Scheduler, target: Target) -> Sum
 
 def _without_other_workloads(start: Result, owner: Owner) -> Snapshot:
     """Return the cluster with only the pods of this workload and those that run on every node."""
-    world, after = start.world, start.snapshot
+    world = start.world
+    after = start.snapshot
     owners = set(world.store.with_replica_sets(owner))
     workloads: dict[type[Object], dict[str, Object]] = {
         kind: {

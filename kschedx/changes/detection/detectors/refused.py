@@ -35,11 +35,13 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
             risk, outcome=ChangeOutcome.STUCK, line=change.line_of_stuck_drain, part=DRAIN
         )
     for each in (each for each in change.rollouts if each.run.is_refused):
-        owner, clause = each.worst.owner, f"{each.subject} would be refused"
+        owner = each.worst.owner
+        clause = f"{each.subject} would be refused"
         risk = Risk(RiskCode.REFUSED, each.name, clause, change.summaries[owner].reason)
         yield replace(risk, outcome=ChangeOutcome.STUCK, part=owner)
     for command in change.commands:
-        end, line = command.end, command.line
+        end = command.end
+        line = command.line
         for error in end.request.refusals:
             rows = (Row(Label.NOTE, error.hint),) if error.hint else ()
             rows = (*_places(error, end.request.refused), *rows)
@@ -50,7 +52,8 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
             writes = [error.write] if isinstance(error, RefusedWriteError) else end.request.refused
             yield replace(risk, refused=tuple((w.name, w.refusals[0].field) for w in writes))
         if (clause := command.interruption) and not end.request.never_ends:
-            why, is_certain = end.request.interruption, not end.request.may_interrupt
+            why = end.request.interruption
+            is_certain = not end.request.may_interrupt
             yield Risk(RiskCode.REFUSED, None, clause, why, is_certain, line=line)
     for topic, origin in change.refusals:
         code = RiskCode.SIDE_EFFECT if topic is RiskTopic.DROPPED_FIELD else RiskCode.REFUSED
@@ -87,7 +90,8 @@ def _places(error: KschedxError, refused: Sequence[Write]) -> Iterator[Row]:
     from kschedx.model.snapshot.files.field_positions import ManifestText
 
     for write in refused:
-        named, refusal = write.named, write.refusals[0]
+        named = write.named
+        refusal = write.refusals[0]
         if named and named.file and f"{write.name}: {refusal.message}" in error.message:
             text = ManifestText(named.file.name, named.file.text.encode())
             place = write.name.kind.partition(".")[0], named.namespace, named.name, named.file.line

@@ -51,13 +51,13 @@ def _drain(change: ChangeResult) -> Iterator[Risk]:
     drain = change.drain
     if not (drain and (blocked := drain.first_blocked)) or blocked[0].why in NEEDED_OPTION:
         return
-    summary, is_certain = change.drain_summary, drain.outcome is DrainOutcome.STUCK
-    clause, cause = (
-        f"{drain.subject} {certainty_verb(is_certain=is_certain)} get stuck",
-        summary.cause,
-    )
+    summary = change.drain_summary
+    is_certain = drain.outcome is DrainOutcome.STUCK
+    clause = f"{drain.subject} {certainty_verb(is_certain=is_certain)} get stuck"
+    cause = summary.cause
     if summary.is_conditional:
-        clause, cause = f"{clause} {cause}", ""
+        clause = f"{clause} {cause}"
+        cause = ""
     elif summary.place:
         clause += f" at {summary.place}"
     line = change.line_of_stuck_drain
@@ -66,7 +66,8 @@ def _drain(change: ChangeResult) -> Iterator[Risk]:
 
 def _rollouts(change: ChangeResult) -> Iterator[Risk]:
     for each in (each for each in change.rollouts if each.outcome.finding):
-        owner, is_certain = each.worst.owner, each.outcome is RolloutOutcome.DEADLOCK
+        owner = each.worst.owner
+        is_certain = each.outcome is RolloutOutcome.DEADLOCK
         when = " if another pod arrives" if each.stuck.new_pod else each.run.deadlock_point
         clause = f"{each.subject} {certainty_verb(is_certain=is_certain)} deadlock{when}"
         summary = change.summaries[owner]
@@ -89,9 +90,11 @@ def _commands(change: ChangeResult) -> Iterator[Risk]:
         clause = f"{command.end.command.name} would get stuck too"
         yield Risk(RiskCode.STUCK, None, clause, line=command.line)
     for command in change.commands:
-        request, line = command.end.request, command.line
+        request = command.end.request
+        line = command.line
         if wait := command.endless_wait():
-            clause, (name, why) = f"{command.end.command.name} would get stuck", wait
+            clause = f"{command.end.command.name} would get stuck"
+            (name, why) = wait
             yield Risk(RiskCode.STUCK, name, clause, why.reason, rows=why.rows, line=line)
         if request.never_ends and (clause := command.interruption):
             is_certain = not request.may_interrupt

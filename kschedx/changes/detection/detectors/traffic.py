@@ -32,7 +32,9 @@ _NOT_SIMULATED: Final = "and traffic is not simulated"
 
 def detect(change: ChangeResult) -> Iterator[Issue]:
     """Yield the written Services, and those of written workloads, that lead to no pod."""
-    before, now, endpoints = change.before, change.world.snapshot, Endpoints(change)
+    before = change.before
+    now = change.world.snapshot
+    endpoints = Endpoints(change)
     changed = [each for each in change.targets if each.change == CHANGED]
     if not (before.read(Service) or before.assumed_nodes):
         yield from (_services_not_read(e) for e in changed if _may_leave_service(e, endpoints))
@@ -44,7 +46,8 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
         keys.update(before.changed_keys(Service, now), _reselecting(change))
     pods_in = cache(endpoints.in_the_end)
     for key in sorted(keys):
-        old, new = before.get(Service, key), now.get(Service, key)
+        old = before.get(Service, key)
+        new = now.get(Service, key)
         pods = pods_in(key.partition("/")[0])
         if old and _has_endpoints(old) and (served := service_pods(key, before)):
             if new and _has_endpoints(new):
@@ -74,14 +77,16 @@ def _reselecting(change: ChangeResult) -> set[str]:
 def _relabelled(change: ChangeResult) -> Iterator[Pod]:
     """Yield the existing pods whose labels a request changes."""
     for write in change.writes:
-        old, new = write.old, write.new
+        old = write.old
+        new = write.new
         if isinstance(old, Pod) and isinstance(new, Pod) and old.labels != new.labels:
             yield old
 
 
 def _may_leave_service(target: Target, endpoints: Endpoints) -> bool:
     """Return whether the new pods lack a label or a named port that a Service may need."""
-    old, new = template_of(target.before or target.item), target.template
+    old = template_of(target.before or target.item)
+    new = target.template
     labels = old.metadata.labels.items() - new.metadata.labels.items()
     ports = endpoints.named_ports(old.spec).keys() - endpoints.named_ports(new.spec).keys()
     return bool(ports) or any(key not in _VERSION_LABELS for key, _ in labels)
@@ -162,7 +167,8 @@ class _KeptService(Record, dict=True):
 
         If the container that has served the port gives up the name, the move is meant.
         """
-        endpoints, name = self.endpoints, ObjectName.of(self.new)
+        endpoints = self.endpoints
+        name = ObjectName.of(self.new)
         old_pods = {endpoints.workload_of(pod): pod for pod in self.served}
         new_pods = {workload: pod for workload, pod in selected if workload in old_pods}
         old_keys = {port_key(port.target_port, port.protocol) for port in self.old.spec.ports}
@@ -172,7 +178,8 @@ class _KeptService(Record, dict=True):
             after = endpoints.declared_ports(pod.spec).get(key)
             if not (before and after and key in old_keys):
                 continue
-            served, first = before[0], after[0]
+            served = before[0]
+            first = after[0]
             hidden = (each for each in after[1:] if each.container == served.container)
             if (own := next(hidden, None)) is None or own.number == first.number:
                 continue
@@ -192,7 +199,8 @@ class _KeptService(Record, dict=True):
 
     def _has_gap(self) -> bool:
         """Return whether it leaves its pods before it has others."""
-        change, key = self.endpoints.change, key_of(self.new)
+        change = self.endpoints.change
+        key = key_of(self.new)
         pods = pods_in_namespace(change.before, self.new.namespace)
         ready = [pod for pod in pods if pod.ready and selects(self.new, pod)]
         if self._has_same_selector and key not in _reselecting(change):
@@ -223,7 +231,8 @@ class _KeptService(Record, dict=True):
         is_by_hand = any(each.key == pod.key for each in _relabelled(self.endpoints.change))
         is_enough = not (others or is_by_hand or revision in self.new.spec.selector)
         if self._has_same_selector and is_enough and key in pod.labels:
-            path, pointer = ("spec", "selector", key), f"/spec/selector/{escape_key(key)}"
+            path = ("spec", "selector", key)
+            pointer = f"/spec/selector/{escape_key(key)}"
             origin = replace(
                 origin, facts=ServiceLeftBehind(origin.object, path, pod.labels[key], pointer)
             )
@@ -295,7 +304,8 @@ class _KeptService(Record, dict=True):
 def _of_unknown(service: Service, pods: list[Backend], endpoints: Endpoints) -> Iterator[Doubt]:
     """Without a cluster, pods of other manifests may be meant."""
     if workload := endpoints.pinned_by(service, pods):
-        key, name = endpoints.revision_label(workload), ObjectName.of(service)
+        key = endpoints.revision_label(workload)
+        name = ObjectName.of(service)
         if endpoints.leaves_revision(workload, service):
             why = f"it selects by {key}, which changes with this rollout of {workload}"
             origin = RiskOrigin(workload, f"{name} may lead to no pod", why, about=str(name))
@@ -321,7 +331,8 @@ def _port_name_field(container: str, port: ServicePort) -> SuspectField:
 
 def _risk(origin: RiskOrigin, workload: ObjectName, change: ChangeResult) -> Risk:
     """Report it for the workload, if that is the written object."""
-    name, is_written = origin.object, any(write.name == origin.object for write in change.writes)
+    name = origin.object
+    is_written = any(write.name == origin.object for write in change.writes)
     origin = (
         replace(origin, about=_ABOUT)
         if is_written

@@ -53,7 +53,8 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
             yield from _undone_scaling(target.shown, scaling.now, scaling.applied, scaling.limits)
     world = change.world
     for owner in sorted(world.subjects):
-        old, new = world.initial.store.workloads.get(owner), world.store.workloads.get(owner)
+        old = world.initial.store.workloads.get(owner)
+        new = world.store.workloads.get(owner)
         if old and new and (scaler := scaler_of(ObjectIdentity.of(new), world.snapshot)):
             limits = ReplicaRange.of(scaler)
             yield from _undone_scaling(ObjectName(*owner), old.replicas, new.replicas, limits)
@@ -61,7 +62,8 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
 
 def _undone_scaling(name: ObjectName, old: int, new: int, limits: ReplicaRange) -> Iterator[Risk]:
     """Yield a risk unless the autoscaler stays off, or would set that number itself."""
-    low, high = limits.minimum, limits.maximum
+    low = limits.minimum
+    high = limits.maximum
     if (new or limits.starts_from_zero) and new not in (old, max(low, min(old, high))):
         is_certain = not low <= new <= high
         clause = (
@@ -91,7 +93,8 @@ def _dropped_replicas(target: Target, scaling: Scaling) -> Iterator[Risk]:
 
 def _undoing(write: Write, snapshot: Snapshot, *, is_by_hand: bool) -> Iterator[Risk]:
     """Yield a risk for each party that would or may undo a change."""
-    old, new = write.old, write.new
+    old = write.old
+    new = write.new
     operated = operator_of(old) if old else None
     if old is None or isinstance(old, Pod) or not ((is_by_hand or operated) and write.matters):
         return
@@ -126,7 +129,8 @@ def _changes_applied_field(write: Write, old: Object, snapshot: Snapshot) -> boo
     """Return whether the next apply of the object's manifest takes a write back; None if it may."""
     if write.new is None or write.after is None:
         return True
-    owners, schema = field_owners(old, snapshot), schema_in(write.after)
+    owners = field_owners(old, snapshot)
+    schema = schema_in(write.after)
     paths = {change.path for change in write.changes}
     if owners.own and any(covers({"f:spec": owners.own}, path, schema) for path in paths):
         return True

@@ -28,7 +28,8 @@ def already_failing(analysis: NewPodAnalysis) -> Iterator[RiskOrigin]:
     stuck = {rollout.target.shown for rollout in analysis.rollouts if rollout.result.outcome.stops}
     failures: dict[ObjectName, str] = {}
     for target in () if applied.before.assumed_nodes else applied.targets:
-        name, was = target.shown, target.before
+        name = target.shown
+        was = target.before
         if target.rollable is None or target.why_not_simulated:
             continue
         if was is None:
@@ -53,7 +54,8 @@ def already_failing(analysis: NewPodAnalysis) -> Iterator[RiskOrigin]:
 
 def _successor(applied: SimulatedApply, target: Target) -> Iterator[RiskOrigin]:
     """Report a new workload that takes the place of a failing one, by its name or images."""
-    name, before = target.shown, applied.before
+    name = target.shown
+    before = applied.before
     namesakes = (before.get(kind, key_of(target.item)) for kind in ROLLED_OUT)
     pruned = (removed for removed in applied.plan.pruned if isinstance(removed, Rollable))
     alike = (
@@ -79,7 +81,8 @@ def _failure(applied: SimulatedApply, target: Target) -> str:
     refusals = applied.scenario.refused.get(target.shown, ())
     if refusal := next(iter(refusals), applied.scenario.doubts.get(target.shown)):
         return refusal.message
-    keys, wanted = [live.key for live in applied.pods(target)], wanted_pods(applied, target)
+    keys = [live.key for live in applied.pods(target)]
+    wanted = wanted_pods(applied, target)
     return _pod_failure(applied, keys, wanted) or applied.world.actors.doubt(target.owner)
 
 

@@ -36,7 +36,8 @@ def hook_issues(analysis: NewPodAnalysis) -> Iterator[Issue]:
 
 def _if_claim_comes_later(issue: Issue, hook: Hook, plan: ApplyPlan) -> Issue:
     """Blame the order, if the hook lacks a claim that is applied with the other manifests."""
-    manifests, namespace = plan.manifests, hook.item.namespace
+    manifests = plan.manifests
+    namespace = hook.item.namespace
     names = (name for each in templates_of(hook.item) for name in named_claims(each.spec))
     written = (manifests.objects.get(PersistentVolumeClaim, f"{namespace}/{n}") for n in names)
     later = [

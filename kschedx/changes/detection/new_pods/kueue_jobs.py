@@ -67,7 +67,8 @@ class KueueJob(Record):
 
     def fit_in_any_flavor(self) -> NodeFit | None:
         """Place a suspended Job's pods on empty nodes, as if its flavor tolerated every taint."""
-        evidence, nodes = self.evidence, self.evidence.nodes
+        evidence = self.evidence
+        nodes = self.evidence.nodes
         if nodes is None or not self.suspended or evidence.assignment:
             return None
         pods = nodes.pods_of(evidence.workload, evidence.verdict.pod_sets, evidence.snapshot)
@@ -97,7 +98,8 @@ class KueueJobs(Record, dict=True):
     def never_admitted(self) -> Iterator[RiskOrigin]:
         """Yield each workload that waits until somebody changes it or its queue."""
         for job in (job for job in self.jobs if job.diagnosis.lasting):
-            evidence, diagnosis = job.evidence, job.diagnosis
+            evidence = job.evidence
+            diagnosis = job.diagnosis
             each_pod = evidence.queued.integration.admits_each_pod
             what = f"all pods of {job.name}" if each_pod else job.name
             origin = job.origin(f"Kueue would not admit {what}", diagnosis.reason(evidence))
@@ -109,7 +111,8 @@ class KueueJobs(Record, dict=True):
         for job in (job for job in self.jobs if job.is_new and not job.diagnosis.lasting):
             fit = job.evidence.fit or job.fit_in_any_flavor()
             if fit is not None and fit.unplaced is not None and not fit.rescue_clause:
-                count, flavors = fit.wanted - fit.placed, in_flavors(job.evidence)
+                count = fit.wanted - fit.placed
+                flavors = in_flavors(job.evidence)
                 quota = [Row(Label.QUOTA, f"Kueue can admit it{flavors}")] if flavors else []
                 yield RiskOrigin(
                     job.name,
@@ -123,7 +126,8 @@ class KueueJobs(Record, dict=True):
     def not_checked(self) -> Iterator[RiskOrigin]:
         """Yield each workload whose admission or nodes could not be decided."""
         for job in (job for job in self.jobs if job.has_pods and not job.diagnosis.lasting):
-            evidence, headline = job.evidence, f"the admission of {job.name} is not checked"
+            evidence = job.evidence
+            headline = f"the admission of {job.name} is not checked"
             gaps = [part for part in evidence.verdict.not_checked if part.decisive]
             if gaps and all(part.gap in _TIMING or part.subject == "Workload" for part in gaps):
                 continue
@@ -151,7 +155,8 @@ def replay_kueue_jobs(applied: SimulatedApply) -> KueueJobs:
     targets = (job.target for job in submitted if job.target and job.target.change == NEW)
     simulated = [live.key for target in targets for live in applied.pods(target)]
     plane = applied.control_plane
-    cluster, scaling = applied.world.cluster.without_pods(simulated), plane.autoscaling
+    cluster = applied.world.cluster.without_pods(simulated)
+    scaling = plane.autoscaling
     scale_up = (lambda c: scaling.of(c).answer) if scaling else None
     nodes = NodeCheck(cluster, plane.scheduler_for, plane.server, scale_up)
     jobs = []
@@ -173,7 +178,8 @@ def replay_kueue_jobs(applied: SimulatedApply) -> KueueJobs:
 
 def _with_manifests(applied: SimulatedApply) -> Snapshot:
     """Return the cluster with the manifests' objects of Kueue, as its controllers leave them."""
-    snapshot, manifests = applied.with_non_workloads, applied.plan.manifests.objects
+    snapshot = applied.with_non_workloads
+    manifests = applied.plan.manifests.objects
     active = api.KueueStatus((api.KueueCondition("Active", "True"),))
     checks = manifests.all(api.AdmissionCheck).items()
     new = (replace(c, status=active) for k, c in checks if not applied.before.get(type(c), k))
@@ -186,8 +192,11 @@ def _submitted(applied: SimulatedApply, snapshot: Snapshot) -> Iterator[_Submitt
     enabled = (kueue_settings(snapshot) or api.KueueSettings()).integrations.frameworks
     crons = {ObjectName.of(c): c.spec.job_template.metadata for c in manifests.cron_jobs}
     for target in applied.targets:
-        name, item, workload = target.shown, target.item, target.workload
-        integration, is_job = integration_of(name.kind), integration_of(item.kind_name).suspends
+        name = target.shown
+        item = target.item
+        workload = target.workload
+        integration = integration_of(name.kind)
+        is_job = integration_of(item.kind_name).suspends
         is_enabled = not enabled or integration.framework in enabled
         if not (integration.framework and is_enabled) or (target.before and name.kind == "Pod"):
             continue

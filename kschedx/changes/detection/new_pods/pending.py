@@ -53,7 +53,8 @@ class PendingPods(Record):
 
         Empty if it does try.
         """
-        held, situation = self.first.attempt.held, self.first.evidence.situation
+        held = self.first.attempt.held
+        situation = self.first.evidence.situation
         if held is None or situation is Situation.REJECTED_BEFORE_NODES:
             return ""
         if isinstance(held.causes[0], SchedulerNotServed):
@@ -97,7 +98,8 @@ class BlockedVolume(Record):
     wanted: int
 
     def origin(self) -> RiskOrigin:
-        name, claim = self.target.shown, self.volume.claim
+        name = self.target.shown
+        claim = self.volume.claim
         return RiskOrigin(
             name,
             pods_would_not(self.blocked, self.wanted, name, "start"),
@@ -139,7 +141,8 @@ class NewPods(Record, dict=True):
     @property
     def partly_simulated(self) -> Iterator[PartlySimulated]:
         """The workloads that were too large to simulate fully and have no Pending pod."""
-        applied, world = self.applied, self.applied.world
+        applied = self.applied
+        world = self.applied.world
         for target in applied.new_or_scaled:
             pods = applied.pods(target) if world.count_unsimulated_pods(target.owner) else []
             if pods and not self._without_node(target):
@@ -152,7 +155,8 @@ class NewPods(Record, dict=True):
 
         Only the first such volume of each workload is included.
         """
-        applied, world = self.applied, self.applied.world
+        applied = self.applied
+        world = self.applied.world
         for target in applied.new_or_scaled:
             volumes = [
                 attached[0]
@@ -196,9 +200,12 @@ class NewPods(Record, dict=True):
         from kschedx.diagnosis.explain.investigation import investigate
         from kschedx.diagnosis.explain.obstacles import Obstacles, obstacles_of
 
-        target, first = pending.target, pending.first
-        wanted, missing = wanted_pods(self.applied, target), len(pending.pods)
-        workload, not_created = target.workload, _not_created_yet(self.applied, pending, wanted)
+        target = pending.target
+        first = pending.first
+        wanted = wanted_pods(self.applied, target)
+        missing = len(pending.pods)
+        workload = target.workload
+        not_created = _not_created_yet(self.applied, pending, wanted)
         if workload is not None and workload.one_per_node:
             nodes = f"{missing} of {format_count(wanted, 'node')}"
             effect = f"its pod does not fit {nodes}"
@@ -214,7 +221,8 @@ class NewPods(Record, dict=True):
         obstacles = obstacles_of(found.evidence) or Obstacles()
         causes = tuple(cause_rows(obstacles.blockers, found.evidence))
         blockers = tuple((each.subject, each.nodes, each.short_by) for each in obstacles.blockers)
-        fields, count = first.suspects, suspects.replicas(wanted)
+        fields = first.suspects
+        count = suspects.replicas(wanted)
         if missing < wanted:  # some pods get a node, so there may just be too many
             fields = (*count, *fields) if target.change == SCALED else (*fields, *count)
         return RiskOrigin(
@@ -239,7 +247,8 @@ class NewPods(Record, dict=True):
 
     def _manifest_rows(self, pending: PendingPods, missing: int) -> Iterator[Row]:
         """Yield what the diagnosis of one pod does not show. `missing` pods get no node."""
-        target, shortage = pending.target, pending.first.evidence.shortage
+        target = pending.target
+        shortage = pending.first.evidence.shortage
         if shortage is not None and self._takes_room(shortage, target):
             yield Row(Label.NOTE, "other new pods of these manifests take part of the room")
         if target.workload and target.workload.has_ordinals and len(pending.pods) != missing:
@@ -263,9 +272,11 @@ class NewPods(Record, dict=True):
     def _diagnose(self, target: Target, pods: Sequence[LivePod]) -> PendingPods:
         from kschedx.changes.detection.new_pods.diagnosed_pod import DiagnosedPod
 
-        world, first = self.applied.world, pods[0]
+        world = self.applied.world
+        first = pods[0]
         scheduler = self.applied.control_plane.scheduler_for(first.pod)
-        cluster, workload = world.cluster, target.workload
+        cluster = world.cluster
+        workload = target.workload
         # Without the object, a new workload of a custom kind would be taken for an operator.
         if workload is not None and (kind := BY_NAME.get(workload.kind_name)) and kind.custom:
             is_new = self.applied.before.get(type(workload), key_of(workload)) is None
@@ -301,7 +312,8 @@ def counted_pods(
 
 def _unsimulated(applied: SimulatedApply, pending: PendingPods) -> int:
     """Return the number of further pods like the pending ones, which are too many to simulate."""
-    target, names = pending.target, [live.pod.name for live in pending.pods]
+    target = pending.target
+    names = [live.pod.name for live in pending.pods]
     changes = (each for each in applied.plan.resources if each.shown == target.shown)
     operated = sum(change.unsimulated_like(names) for change in changes)
     return operated + applied.world.count_unsimulated_pods(target.owner)

@@ -16,7 +16,8 @@ from kschedx.changes.verdicts.risk import Issue
 
 def result_of_pods(analysis: NewPodAnalysis) -> ChangeResult:
     """Return what keeps new pods from being created, placed or started, and whom they evict."""
-    applied, as_it_stands = analysis.applied, analysis.options.as_it_stands
+    applied = analysis.applied
+    as_it_stands = analysis.options.as_it_stands
     starts = new_start_obstacles(
         applied.targets, applied.start_obstacles, as_it_stands=as_it_stands
     )

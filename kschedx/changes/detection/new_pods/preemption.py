@@ -50,7 +50,8 @@ def _of_new_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:
         victims = (_victim_row(f"{victim} on {node}") for victim, node in sorted(nodes.items()))
         outcome = read_outcome(applied.world, target.owner)
         effects = applied.effects_of(target.owner)
-        harmed, words = harmed_effects(effects), _wording(applied)
+        harmed = harmed_effects(effects)
+        words = _wording(applied)
         headline = f"{name} would evict {join_few_names(sorted(nodes))}"
         if outcome.victims:  # otherwise they are new pods too
             headline = _headline(str(name), outcome, effects, words)
@@ -77,9 +78,11 @@ def preempting_rollouts(analysis: NewPodAnalysis) -> Iterator[Risk]:
     harmful = [each for each in analysis.rollouts if each.is_preempting]
     # Rollouts that are simulated together all see the same harm.
     for problem in [each for each in harmful if each.result.preempts] or harmful[:1]:
-        name, result = problem.target.shown, problem.result
+        name = problem.target.shown
+        result = problem.result
         if not result.outcome.finding:
-            end_state, words = result.worst.end_state, _wording(analysis.applied)
+            end_state = result.worst.end_state
+            words = _wording(analysis.applied)
             origin = RiskOrigin(
                 name,
                 _headline(f"the rollout of {name}", end_state, result.effects, words),

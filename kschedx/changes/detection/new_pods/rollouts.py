@@ -64,7 +64,8 @@ class WrittenRollout(Record):
 
     def issues(self) -> Iterator[Issue]:
         """Yield its risks and doubts, but for those of preemption."""
-        name, result = self.target.shown, self.result
+        name = self.target.shown
+        result = self.result
         if result.outcome.finding:
             yield from self._stuck()
         elif result.waits_outside:
@@ -79,7 +80,8 @@ class WrittenRollout(Record):
             yield from self._of_its_own()
 
     def _stuck(self) -> Iterator[Risk]:
-        target, result = self.target, self.result
+        target = self.target
+        result = self.result
         rows = [*result.rows, *_detail_rows(result.worst)]
         if fields := target.template.metadata.annotations.get(CHANGED_FIELDS):
             rows.append(Row(Label.NOTE, f"it rolls out only because its template changes {fields}"))
@@ -100,12 +102,14 @@ class WrittenRollout(Record):
             origin = replace(origin, suspects=suspects.replicas(run.wanted), amount=excess)
         obstacle = run.world.cannot_start.get(run.stuck_pod.uid) if run.stuck_pod else None
         if obstacle and obstacle.need in (None, NeedKind.OBJECT):
-            own, topic = start_origin(target.shown, obstacle), start_topic(obstacle)
+            own = start_origin(target.shown, obstacle)
+            topic = start_topic(obstacle)
             origin = replace(own, outlook=origin.outlook, effects=origin.effects)
         return (risk.caused_by(topic, origin) for risk in result.result.assessment.risks)
 
     def _of_its_own(self) -> Iterator[Issue]:
-        name, result = self.target.shown, self.result
+        name = self.target.shown
+        result = self.result
         assessment = result.result.assessment
         yield from (e for e in result.result.issues if isinstance(e, Risk) and e.origin)
         # Rollouts that are simulated together all see each other's risks.

@@ -35,7 +35,8 @@ def shared_volumes(applied: SimulatedApply) -> Iterator[Obstacle]:
     """Yield the workloads whose pods start only if they get the same node."""
     claims = applied.plan.manifests.objects.all(PersistentVolumeClaim)
     for target in applied.targets if applied.before.assumed_nodes else ():
-        item, name = target.rollable, target.shown
+        item = target.rollable
+        name = target.shown
         several = len(applied.pods(target)) > 1
         if item is None:
             continue
@@ -49,11 +50,9 @@ def shared_volumes(applied: SimulatedApply) -> Iterator[Obstacle]:
                 headline, row, by = _SHARED if several else _SURGE
             elif other := _other_user(applied, target, used):
                 why = f"{other.shown} uses it too, and on another node one of them waits"
-                headline, row, by = (
-                    "the pod of {} may not start",
-                    Row(Label.WHY, why),
-                    "workloads",
-                )
+                headline = "the pod of {} may not start"
+                row = Row(Label.WHY, why)
+                by = "workloads"
             else:
                 continue
             origin = RiskOrigin(

@@ -30,7 +30,8 @@ def stage_issues(analysis: NewPodAnalysis) -> Iterator[Issue]:
 
 
 def _of_stage(analysis: NewPodAnalysis, planned: PlannedStage) -> Iterator[Issue]:
-    stage, issues = planned.stage, _of_pods(analysis, planned.change)
+    stage = planned.stage
+    issues = _of_pods(analysis, planned.change)
     stopping = [each for each in issues if each.topic in _STOPPING]
     if stopping and planned.best_case is not None:
         best = _of_pods(analysis, planned.best_case)

@@ -47,7 +47,8 @@ _CLASS_FIELDS: Final = {"PriorityClass": "priorityClassName", "RuntimeClass": "r
 
 def doubts_about_pods(analysis: NewPodAnalysis) -> Iterator[Doubt]:
     """Yield the workloads whose new pods are not checked, or only partly."""
-    applied, plan = analysis.applied, analysis.applied.plan
+    applied = analysis.applied
+    plan = analysis.applied.plan
     origins = [not_checked(name, why, OF_INPUT) for name, why in _missing_facts(analysis)]
     for name in plan.without_namespace:
         why = f"the cluster has no namespace {name.namespace}, and its deploy tool creates none"
@@ -108,7 +109,8 @@ def undefined_config_maps(applied: SimulatedApply) -> Iterator[Doubt]:
 
     Secrets are left out, since few repositories hold them.
     """
-    cluster, written = applied.before, {*applied.plan.manifests.documents, *applied.plan.rewritten}
+    cluster = applied.before
+    written = {*applied.plan.manifests.documents, *applied.plan.rewritten}
     if not cluster.assumed_nodes:
         return
     base = applied.plan.base
@@ -150,14 +152,16 @@ def _new_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:
         if reason := pending.unknown_reason:
             yield not_checked(name, reason, "placing")
         elif reason := pending.held_reason:
-            headline, fields = f"{name} is not checked", pending.first.suspects
+            headline = f"{name} is not checked"
+            fields = pending.first.suspects
             yield RiskOrigin(name, headline, reason, suspects=fields, about="held")
     for target, why in new_pods.doubted:
         yield not_checked(target.shown, why, "starting")
     for workload in new_pods.partly_simulated:
         if workload.wanted <= workload.capacity:
             message = f"only {workload.simulated} of its {workload.wanted} pods were simulated"
-            name, fields = workload.target.shown, suspects.replicas(workload.wanted)
+            name = workload.target.shown
+            fields = suspects.replicas(workload.wanted)
             headline = f"{name} is only partly checked"
             yield RiskOrigin(name, headline, message, suspects=fields, about="placing")
     for blocked in new_pods.blocked_volumes:
@@ -221,7 +225,8 @@ def _missing_facts(analysis: NewPodAnalysis) -> Iterator[tuple[ObjectName, str]]
 
 
 def _unread_classes(applied: SimulatedApply, target: Target) -> Iterator[tuple[str, str]]:
-    snapshot, spec = applied.with_non_workloads, target.template.spec
+    snapshot = applied.with_non_workloads
+    spec = target.template.spec
     name = spec.priority_class_name
     unknown = name and name not in SYSTEM_PRIORITIES and not snapshot.get(PriorityClass, name)
     if unknown and not snapshot.read(PriorityClass):

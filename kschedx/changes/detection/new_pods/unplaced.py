@@ -27,7 +27,8 @@ if TYPE_CHECKING:
 
 def unplaced_pods(analysis: NewPodAnalysis) -> Iterator[Obstacle]:
     """Yield the workloads whose new pods get no node, or cannot use their volumes there."""
-    new_pods, kueue = analysis.new_pods, analysis.kueue
+    new_pods = analysis.new_pods
+    kueue = analysis.kueue
     rejected = [
         pending
         for pending in new_pods.pending
@@ -57,7 +58,8 @@ def _too_many_pods(new_pods: NewPods) -> Iterator[RiskOrigin]:
     """Report workloads with more pods than the nodes could hold even if they were empty."""
     for workload in new_pods.partly_simulated:
         if (excess := workload.wanted - workload.capacity) > 0:
-            name, wanted = workload.target.shown, workload.wanted
+            name = workload.target.shown
+            wanted = workload.wanted
             yield RiskOrigin(
                 name,
                 f"at least {excess} of the {wanted} pods of {name} would not get a node",
@@ -72,12 +74,14 @@ def _pods_with_node_name(new_pods: NewPods) -> Iterator[RiskOrigin]:
 
     Either the node does not exist, or its kubelet rejects the pod.
     """
-    applied, nodes = new_pods.applied, new_pods.applied.world.cluster.nodes
+    applied = new_pods.applied
+    nodes = new_pods.applied.world.cluster.nodes
     for target in applied.new_or_scaled:
         for live in applied.pods(target):
             if not live.node or live.ready or live.terminal:
                 continue
-            why, rows = f"node {live.node} does not exist", list[Row]()
+            why = f"node {live.node} does not exist"
+            rows = list[Row]()
             if live.node in nodes:
                 refusal = kubelet.admission_failure(live, nodes[live.node])
                 if refusal is None:

@@ -30,7 +30,8 @@ class JobOutcome(Record):
 
 def schedule_new_jobs(jobs: Sequence[VolcanoJob], applied: SimulatedApply) -> list[JobOutcome]:
     """Simulate one Volcano scheduling cycle for all new jobs, and return each job's outcome."""
-    cluster, server = applied.world.cluster, applied.control_plane.server
+    cluster = applied.world.cluster
+    server = applied.control_plane.server
     objects: list[Object] = []
     for job in jobs:
         group = PodGroup(metadata=job.metadata)

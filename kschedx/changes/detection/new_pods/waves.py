@@ -79,7 +79,8 @@ def _in_later_wave(
 
 def _is_missing(plan: ApplyPlan, kind: str, name: str, user: Object) -> bool:
     """Return whether the cluster is known to lack an object, which the base does not have."""
-    cluster, base = plan.before, plan.base.documents if plan.base else {}
+    cluster = plan.before
+    base = plan.base.documents if plan.base else {}
     if any((key[0], key[2]) == (kind, name) for key in base):
         return False
     if kind in CONFIG_KINDS:  # they are not read, so only a base or a first sync shows it
@@ -92,7 +93,8 @@ def _is_missing(plan: ApplyPlan, kind: str, name: str, user: Object) -> bool:
 
 def _early_claim(plan: ApplyPlan, claim: PersistentVolumeClaim) -> Iterator[Obstacle]:
     """Yield a new claim that waits for its first pod, which a later wave creates."""
-    manifests, name = plan.manifests, ObjectName.of(claim)
+    manifests = plan.manifests
+    name = ObjectName.of(claim)
     cluster = plan.with_policies
     admitted = Admission(cluster, plan.sync.release).claim(claim)
     storage = cluster.get(StorageClass, storage_class_name(admitted))
@@ -121,9 +123,11 @@ def _early_claim(plan: ApplyPlan, claim: PersistentVolumeClaim) -> Iterator[Obst
 
 
 def _too_early(manifests: Manifests, user: ObjectName, later: ObjectName) -> Obstacle:
-    is_claim, needed = later.kind == _CLAIM, f"{later.kind} {later.name}"
+    is_claim = later.kind == _CLAIM
+    needed = f"{later.kind} {later.name}"
     topic = RiskTopic.CANNOT_START if later.kind in CONFIG_KINDS else RiskTopic.POD_REFUSED
-    own, wave = manifests.wave(user.parts)[1], manifests.wave(later.parts)[1]
+    own = manifests.wave(user.parts)[1]
+    wave = manifests.wave(later.parts)[1]
     origin = RiskOrigin(
         user,
         f"{user} would stop the sync in wave {own}",

@@ -52,7 +52,8 @@ def unserved(plan: ApplyPlan) -> Iterator[tuple[ObjectName, InvalidField]]:
 def conflict_of(target: Target) -> RiskOrigin:
     """Return why a server-side apply of a workload fails."""
     fields = [f"spec.{field}" for field in target.overwrites]
-    names, scaling = join_names(fields), target.scaling
+    names = join_names(fields)
+    scaling = target.scaling
     label = f"somebody else has set {names} since, such as an autoscaler or kubectl"
     if scaling and target.overwrites == ("replicas",):
         label = f"{scaling.limits.scaler} has set {names} since"

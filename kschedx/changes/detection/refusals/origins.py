@@ -66,12 +66,14 @@ def _may_be_served(name: ObjectName, plan: ApplyPlan) -> bool:
 
 
 def _origin(name: ObjectName, invalid: InvalidField, verb: str = "would") -> RiskOrigin:
-    headline, fields = f"the API server {verb} refuse {name}", suspects.of_invalid(invalid)
+    headline = f"the API server {verb} refuse {name}"
+    fields = suspects.of_invalid(invalid)
     return RiskOrigin(name, headline, invalid.message, suspects=fields, about=invalid.field)
 
 
 def _not_served(name: ObjectName, refused: InvalidField, plan: ApplyPlan) -> RiskOrigin:
     assert refused.remedy is not None
-    manifest, ((field, _),) = plan.manifests.documents[name.parts], refused.remedy.values
+    manifest = plan.manifests.documents[name.parts]
+    ((field, _),) = refused.remedy.values
     origin = replace(_origin(name, refused), suspects=suspects.at(field), cause=(refused.why,))
     return replace(origin, facts=UnservedKind(refused, manifest))

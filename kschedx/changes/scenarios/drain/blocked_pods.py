@@ -69,7 +69,8 @@ def _refused(simulated: SimulatedMaintenance) -> dict[BlockReason, list[LivePod]
 def needed_options(simulated: SimulatedMaintenance) -> Iterator[str]:
     """Yield each option without which kubectl refuses the drain, with the pods that it is for."""
     for why, pods in _refused(simulated).items():
-        option, names = NEEDED_OPTION[why], name_pods(pods, simulated.world)
+        option = NEEDED_OPTION[why]
+        names = name_pods(pods, simulated.world)
         owners = (f"{live.key} belongs to {by}" for live in pods if (by := operator_of(live.pod)))
         if why is BlockReason.DAEMON_SET:
             yield f"{option}, for {names}"
@@ -84,15 +85,18 @@ def needed_options(simulated: SimulatedMaintenance) -> Iterator[str]:
 
 
 def _terminating(simulated: SimulatedMaintenance, live: LivePod, *, certain: bool) -> DrainSummary:
-    world, plan = simulated.world, simulated.maintenance
+    world = simulated.world
+    plan = simulated.maintenance
     live = world.store.pods.get(live.key) or live
-    name, why = f"pod {live.key}", Row(Label.WHY, f"it {why_not_removed(world, live)}")
+    name = f"pod {live.key}"
+    why = Row(Label.WHY, f"it {why_not_removed(world, live)}")
     if live.stuck or live.node in world.initial.dead_nodes:
         return DrainSummary(f"{name} is never removed", (why,))
     if live.pod.holding_finalizers:
         doubt = Row(Label.UNSURE, "the controller that should remove it is not simulated")
         return DrainSummary(f"if {name} keeps its finalizer", (why, doubt), is_conditional=True)
-    options, stop = plan.options, plan.timing.stop_seconds
+    options = plan.options
+    stop = plan.timing.stop_seconds
     grace = options.grace_period_seconds or grace_period(live.pod)
     limit = Row(Label.FOUND, f"{name} has a grace period of {format_duration(grace)}")
     if (grace if stop is None else stop) < options.timeout_seconds:

@@ -20,7 +20,8 @@ from kschedx.replay.simulate.live_pod import LivePod
 
 def budget_summary(simulated: SimulatedMaintenance, first: UnevictedPod) -> DrainSummary:
     """Explain why the budgets of the pod `first` keep it on its node."""
-    key, workload = first.budgets[0], simulated.world.store.workload_of(first.pod)
+    key = first.budgets[0]
+    workload = simulated.world.store.workload_of(first.pod)
     if first.why is BlockReason.SEVERAL_BUDGETS:
         summary = _several_budgets(simulated, first)
     elif obstacle := simulated.operators.obstacle(key, first.pod):
@@ -55,7 +56,8 @@ def _several_budgets(simulated: SimulatedMaintenance, first: UnevictedPod) -> Dr
 
 
 def _of_operator(simulated: SimulatedMaintenance, key: str, obstacle: OperatorHold) -> DrainSummary:
-    why, live = Row(Label.WHY, obstacle.reason), obstacle.waits_for
+    why = Row(Label.WHY, obstacle.reason)
+    live = obstacle.waits_for
     summary = DrainSummary(f"PodDisruptionBudget {key} {obstacle.cause}", (why,))
     if live is None:
         return summary
@@ -65,9 +67,12 @@ def _of_operator(simulated: SimulatedMaintenance, key: str, obstacle: OperatorHo
 
 
 def _of_numbers(simulated: SimulatedMaintenance, first: UnevictedPod) -> DrainSummary:
-    key, world = first.budgets[0], simulated.world
-    budget, name = _budget(simulated, key), f"PodDisruptionBudget {key}"
-    status, rule = budget.status, format_budget_limit(budget.spec)
+    key = first.budgets[0]
+    world = simulated.world
+    budget = _budget(simulated, key)
+    name = f"PodDisruptionBudget {key}"
+    status = budget.status
+    rule = format_budget_limit(budget.spec)
     covered = covered_pods(world, key)
     if why := _why_not_counted(simulated, first, covered):
         return DrainSummary(f"{name} cannot count its pods", (Row(Label.WHY, why),))
@@ -98,7 +103,8 @@ def _of_numbers(simulated: SimulatedMaintenance, first: UnevictedPod) -> DrainSu
 
 def _not_ready(simulated: SimulatedMaintenance, pods: Sequence[LivePod]) -> Row:
     """Return the row that names a pod which has a node but is not Ready, and its fault."""
-    live, more = min(pods, key=simulated.is_new), len(pods) - 1
+    live = min(pods, key=simulated.is_new)
+    more = len(pods) - 1
     text = f"{pod_name(simulated.world, live)} {state_on_node(live, simulated.world)}"
     others = f", and {more} more {inflect(more, 'is', 'are')} not Ready" if more else ""
     return Row(Label.FOUND, f"{text}{others}")
@@ -108,9 +114,11 @@ def _why_not_counted(
     simulated: SimulatedMaintenance, first: UnevictedPod, covered: list[LivePod]
 ) -> str:
     """Return why the disruption controller cannot count the pod's budget; empty if it can."""
-    key, world = first.budgets[0], simulated.world
+    key = first.budgets[0]
+    world = simulated.world
     budget = _budget(simulated, key)
-    status, rule = budget.status, format_budget_limit(budget.spec)
+    status = budget.status
+    rule = format_budget_limit(budget.spec)
     if unscaled := uncountable_pods(world, key):
         selects = "also selects" if len(unscaled) < len(covered) else "selects"
         pods = name_pods(unscaled, world)

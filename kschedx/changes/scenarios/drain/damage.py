@@ -28,7 +28,8 @@ def end_state_beyond_blockers(run: DrainRun, blockers: Blockers | None) -> Drain
     """
     if blockers is None or blockers.unblocked is None or not run.stopped_at:
         return run.end_state
-    initial, later = blockers.stuck.world.initial, describe(blockers.unblocked).end_state
+    initial = blockers.stuck.world.initial
+    later = describe(blockers.unblocked).end_state
     keys = set(filter(initial.covered_keys, blockers.pods))
     pods = (live for key in keys for live in initial.covered_pods(key))
     covered = {initial.store.workload_of(live) for live in pods}
@@ -55,7 +56,8 @@ def long_grace_period(
     simulated: SimulatedMaintenance, run: DrainRun, least_seconds: int = _LONG_GRACE_SECONDS
 ) -> Iterator[Row]:
     """Yield a row if the duration is mostly a grace period, which a pod may not use up."""
-    plan, world = simulated.maintenance, simulated.world
+    plan = simulated.maintenance
+    world = simulated.world
     if plan.timing.stop_seconds is None and not plan.options.grace_period_seconds:
         pods = (event.pod for event in world.events if event.code == "deleted")
         live = max(pods, key=lambda each: grace_period(each.pod), default=None)

@@ -82,7 +82,9 @@ class _Description:
             )
             for each in simulated.drained
         )
-        blocked, outcome, world = simulated.all_blocked, self._outcome(), self.world
+        blocked = simulated.all_blocked
+        outcome = self._outcome()
+        world = self.world
         nobody = Owner("Node", "", "")
         return DrainRun(
             outcome=outcome,
@@ -110,10 +112,13 @@ class _Description:
 
     def _end_state(self, *, completes: bool) -> DrainEndState:
         """Return how the drain ends. The data of pods that it has created does not count."""
-        simulated, plan, initial = self.simulated, self.simulated.maintenance, self.world.initial
+        simulated = self.simulated
+        plan = self.simulated.maintenance
+        initial = self.world.initial
         deleted = (event.pod for event in simulated.own_events if event.code == "deleted")
         old = (live for live in deleted if live.node and initial.has(live) and not live.terminal)
-        outcomes, pods = tuple(self._outcomes()), self.world.store.pods
+        outcomes = tuple(self._outcomes())
+        pods = self.world.store.pods
         waiting = ((each.workload, pods[key]) for each in outcomes for key in each.pending)
         return DrainEndState(
             completes,
@@ -314,7 +319,8 @@ class _Description:
 
         Similar events that happen at the same moment are merged into one.
         """
-        steps, events = list(self.simulated.steps), self.world.events
+        steps = list(self.simulated.steps)
+        events = self.world.events
         seen: set[tuple[str, str]] = set()
         keys = list(self._merge_keys())
         for moment, group in groupby(range(len(events)), key=keys.__getitem__):

@@ -251,7 +251,8 @@ class _NodeDrain:
 
     def _evict(self, leaving: _PodEviction) -> None:
         """Request the pod's eviction, and plan a retry if the refusal is temporary."""
-        world, now = self._world, self._world.now
+        world = self._world
+        now = self._world.now
         if leaving.failed is not None:
             return
         if self._deadline is not None and now > self._deadline:
@@ -273,7 +274,8 @@ class _NodeDrain:
         retry = partial(self._evict, leaving)
         match eviction.answer:
             case EvictionResponse.EVICTED:
-                leaving.evicted_at, leaving.refused = now, None
+                leaving.evicted_at = now
+                leaving.refused = None
             case EvictionResponse.SEVERAL_BUDGETS:
                 leaving.refused, leaving.failed = eviction, BlockReason.SEVERAL_BUDGETS
             case EvictionResponse.CONFLICT:
@@ -281,7 +283,8 @@ class _NodeDrain:
             case _:
                 if leaving.refused is None:
                     world.record("eviction-refused", live, budgets=eviction.budgets)
-                leaving.refused, leaving.refused_at = eviction, now
+                leaving.refused = eviction
+                leaving.refused_at = now
                 late = NOT_COUNTED_SECONDS if eviction.answer is EvictionResponse.NOT_COUNTED else 0
                 world.event_queue.add(now + late + RETRY_SECONDS, CLIENT, retry)
 
@@ -339,7 +342,8 @@ class _NodeDrain:
         If the drain has a timeout, the simulation's clock advances to the moment at which it
         expires.
         """
-        self.for_ever, self._gave_up = self._deadline is None, True
+        self.for_ever = self._deadline is None
+        self._gave_up = True
         if self._deadline is not None:
             self._world.now = max(self._world.now, self._deadline)
         for leaving in self._leaving.values():
@@ -371,7 +375,8 @@ class _NodeDrain:
 
     def _returned(self) -> tuple[UnevictedPod, ...]:
         """Return the pods that have landed on the node meanwhile, if they make the drain fail."""
-        world, options = self._world, self._options
+        world = self._world
+        options = self._options
         return tuple(
             UnevictedPod(live, BlockReason.COMES_BACK)
             for live in (world.store.pods.on_nodes([self.node]) if options.until_empty else ())

@@ -19,7 +19,8 @@ def lost_claims(simulated: SimulatedMaintenance) -> tuple[str, ...]:
     plan = simulated.maintenance
     if plan.replacement is None or plan.replacement.comes_back is NodeReturn.UNCORDONED:
         return ()
-    snapshot, nodes = plan.snapshot, simulated.world.initial.cluster.nodes
+    snapshot = plan.snapshot
+    nodes = simulated.world.initial.cluster.nodes
     claims = {
         claim
         for name in plan.nodes
@@ -36,12 +37,14 @@ def tied_node(live: LivePod, simulated: SimulatedMaintenance) -> tuple[str, tupl
     A pod is tied by a local volume, or by the node's name in its nodeSelector. If it is not, the
     name is empty.
     """
-    plan, nodes = simulated.maintenance, simulated.world.initial.cluster.nodes
+    plan = simulated.maintenance
+    nodes = simulated.world.initial.cluster.nodes
     volumes = [
         pair for pair in bound_volumes(live.pod, plan.snapshot) if volume_node_affinity(pair[1])
     ]
     for name in plan.nodes:
-        node, host = nodes[name].node, live.pod.spec.node_selector.get(HOSTNAME)
+        node = nodes[name].node
+        host = live.pod.spec.node_selector.get(HOSTNAME)
         claims = tuple(claim for claim, each in volumes if _is_on_node(each, node, plan.snapshot))
         if claims or (host and host == node.labels.get(HOSTNAME)):
             return name, claims
@@ -50,7 +53,8 @@ def tied_node(live: LivePod, simulated: SimulatedMaintenance) -> tuple[str, tupl
 
 def zonal_pods(simulated: SimulatedMaintenance) -> list[LivePod]:
     """Return the pods of the drained nodes whose volumes only some of those nodes' zones reach."""
-    plan, initial = simulated.maintenance, simulated.world.initial
+    plan = simulated.maintenance
+    initial = simulated.world.initial
     nodes = [initial.cluster.nodes[name] for name in plan.nodes]
     zones = {node.labels.get(ZONE): node.labels for node in nodes}.values()
     return [

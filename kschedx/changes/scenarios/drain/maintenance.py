@@ -267,7 +267,8 @@ class SimulatedMaintenance(Record, dict=True):
     @cached_property
     def effects(self) -> tuple[Effect, ...]:
         """The effects on workloads. A storage cluster's budgets allow a part of it to be down."""
-        plan, effects = self.maintenance, self.result.effects
+        plan = self.maintenance
+        effects = self.result.effects
         deleted = (event for event in self.world.events if event.code == "deleted")
         spared = {event.workload for event in deleted if self.operators.sparing(event.pod)}
         if plan.options.disable_eviction or not spared:
@@ -340,7 +341,8 @@ class SimulatedMaintenance(Record, dict=True):
     @property
     def may_have_no_blocker(self) -> bool:
         """Whether only pods stop the drain that may have got their node because it looks empty."""
-        first, pods = self.world.initial, [each.pod for each in self.blocked]
+        first = self.world.initial
+        pods = [each.pod for each in self.blocked]
         were_pending = all(first.has(live) and not first.has_on_node(live) for live in pods)
         return were_pending and bool(unseen_pods(first.snapshot))
 
@@ -376,14 +378,16 @@ class _Drainer:
     def __init__(self, maintenance: Maintenance, simulation: Simulation) -> None:
         self._plan = maintenance
 
-        self.simulation, self.world = simulation, simulation.world
+        self.simulation = simulation
+        self.world = simulation.world
         self._api = EvictionApi(self.world)
         self.drained: list[DrainedNode] = []
         self.steps: list[NodeStep] = []
         self.unfinished = frozenset[Owner]()
         self._new_node_count = 0
         self._models = iter(maintenance.replacement.models if maintenance.replacement else ())
-        names, index = set(maintenance.nodes), self.world.budgets
+        names = set(maintenance.nodes)
+        index = self.world.budgets
         self._pods = self.world.store.pods.on_nodes(names)
         self.simulation.disruption.recount(
             sorted({key for live in self._pods for key in index.of(live.pod)})
@@ -484,7 +488,8 @@ class _Drainer:
     @cached_property
     def _template_nodes(self) -> tuple[str, ...]:
         """Return the old nodes' names, in the order in which new nodes are copied from them."""
-        names, old = self._plan.nodes, self._plan.snapshot.all(Node)
+        names = self._plan.nodes
+        old = self._plan.snapshot.all(Node)
         if self._plan.replacement is None or not self._plan.replacement.by_zone:
             return names
         first = {old[name].labels.get(ZONE): name for name in reversed(names)}.values()

@@ -189,7 +189,9 @@ class DrainRun(Record):
 
 
 def _readiness(outcome: Outcome) -> WorkloadReadiness:
-    name, stop, reason = outcome.workload, outcome.stop, ""
+    name = outcome.workload
+    stop = outcome.stop
+    reason = ""
     is_refused = stop is not None and stop.code is StopCode.REFUSED
     if stop is not None and outcome.pending:
         reason = stop.reason

@@ -35,7 +35,8 @@ def _returning_pods(simulated: SimulatedMaintenance) -> list[LivePod]:
     if any(each.why is BlockReason.COMES_BACK for each in simulated.blocked):
         return []
     cordoned: set[str] = set()
-    steps, pods = list(simulated.steps), []
+    steps = list(simulated.steps)
+    pods = []
     for number, event in enumerate(simulated.world.events):
         while steps and steps[0].events <= number:
             step = steps.pop(0)
@@ -51,7 +52,8 @@ def _returning_pods(simulated: SimulatedMaintenance) -> list[LivePod]:
 
 def operator_rows(simulated: SimulatedMaintenance) -> Iterator[Row]:
     """Yield what operators do or may do, and what is assumed of those that are not known."""
-    world, operators = simulated.world, simulated.operators
+    world = simulated.world
+    operators = simulated.operators
     if doubt := describe_who_may_unblock(simulated):
         yield Row(Label.UNSURE, doubt)
     acts = dict.fromkeys(e.facts["sentence"] for e in world.events if e.code == "operator")
@@ -81,7 +83,8 @@ def describe_who_may_unblock(simulated: SimulatedMaintenance) -> str:
 
 def doubts_of_any_drain(simulated: SimulatedMaintenance, run: DrainRun) -> Iterator[Row]:
     """Yield how a real kubectl or service may fail although the simulated one does not."""
-    world, plan = simulated.world, simulated.maintenance
+    world = simulated.world
+    plan = simulated.maintenance
     if world.server.minor < 34 and any(each.kind == KRUISE_DAEMON_SET for each in run.unknown):
         old = "a kubectl older than 1.34 may need --force for the pods of OpenKruise's DaemonSet"
         yield Row(Label.UNSURE, old)
@@ -123,8 +126,10 @@ def _bypassed_budgets(simulated: SimulatedMaintenance) -> Iterator[str]:
 
 def _pods_needing_their_zone(simulated: SimulatedMaintenance) -> list[LivePod]:
     """Return the evicted pods with zonal volumes, if a surge node may come in any zone."""
-    plan, nodes = simulated.maintenance, simulated.world.initial.cluster.nodes
-    how, by_hand = plan.replacement, not plan.options.timeout_seconds
+    plan = simulated.maintenance
+    nodes = simulated.world.initial.cluster.nodes
+    how = plan.replacement
+    by_hand = not plan.options.timeout_seconds
     if how is None or not how.surge or not (how.any_zone or by_hand):
         return []
     zones = {nodes[name].labels.get(ZONE) for name in plan.nodes}

@@ -46,7 +46,8 @@ class DrainSummarizer(Record, dict=True):
     """What stops the drain; None if nothing does."""
 
     def summary(self) -> DrainSummary:
-        simulated, run = self.simulated, self.run
+        simulated = self.simulated
+        run = self.run
         if self.outcome is DrainOutcome.NOT_CHECKED:
             summary = self.not_checked()
         elif self.blockers and self.outcome.finding:
@@ -74,7 +75,8 @@ class DrainSummarizer(Record, dict=True):
     # Outcomes
 
     def not_checked(self) -> DrainSummary:
-        simulated, world = self.simulated, self.simulated.world
+        simulated = self.simulated
+        world = self.simulated.world
         if not world.settled:
             return DrainSummary.of(ENDLESS)
         unseen = unseen_pods(world.snapshot)
@@ -125,7 +127,8 @@ class DrainSummarizer(Record, dict=True):
             yield f"{names} only {inflect(len(budgets), 'delays', 'delay')} it."
 
     def _stuck(self, blockers: Blockers) -> DrainSummary:
-        stuck, further = blockers.stuck, blockers.with_options
+        stuck = blockers.stuck
+        further = blockers.with_options
         if blockers.has_budget_behind_options:  # anybody can add an option, so the budget decides
             summary = blocked_summary(further, certain=True)
             options = (f"the command also needs {text}" for text in needed_options(stuck))
@@ -142,7 +145,8 @@ class DrainSummarizer(Record, dict=True):
     @property
     def _all_come_back(self) -> bool:
         """Whether the drain evicts pods, and each is known to be replaced on some node."""
-        run, outcomes = self.run, self.end_state.workloads
+        run = self.run
+        outcomes = self.end_state.workloads
         if (
             any(e.is_short for e in self.effects)
             or run.preempted
@@ -152,9 +156,11 @@ class DrainSummarizer(Record, dict=True):
         return not any(e.pending or e.not_checked or e.workload.kind == BARE_POD for e in outcomes)
 
     def _ending(self) -> str:
-        simulated, plan = self.simulated, self.simulated.maintenance
+        simulated = self.simulated
+        plan = self.simulated.maintenance
         node = next(each for each in simulated.drained if not each.drained)
-        at, seconds = f" at {node.node}" if plan.nodes[1:] else "", plan.options.timeout_seconds
+        at = f" at {node.node}" if plan.nodes[1:] else ""
+        seconds = plan.options.timeout_seconds
         if node.ending == "refused":
             return f"As it is, the command evicts nothing from {node.node}, and leaves it cordoned."
         if node.ending == "waits":
@@ -187,7 +193,9 @@ class DrainSummarizer(Record, dict=True):
             yield Row(Label.THEN, f"{noun} {join_all(names)} also {verb} the {self._noun}")
 
     def _by_force(self) -> DrainSummary:
-        simulated, plan, blockers = self.simulated, self.simulated.maintenance, self.blockers
+        simulated = self.simulated
+        plan = self.simulated.maintenance
+        blockers = self.blockers
         left = [each.node for each in self.run.nodes if not each.drained]
         is_unsure = all(
             (node.out_of_time and plan.timing.stop_seconds is None)
@@ -247,7 +255,8 @@ class DrainSummarizer(Record, dict=True):
             yield Row(Label.HARM, f"{names} has less redundancy meanwhile, as its budgets allow")
 
     def _further_rows(self) -> Iterator[Row]:
-        simulated, world = self.simulated, self.simulated.world
+        simulated = self.simulated
+        world = self.simulated.world
         if added := {event.node for event in world.events if event.code == "node-added"}:
             yield Row(Label.AUTOSCALER, f"adds {format_count(len(added), 'node')} for the new pods")
 

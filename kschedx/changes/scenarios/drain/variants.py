@@ -175,7 +175,8 @@ def _after_taints(run: SimulatedMaintenance) -> Iterator[tuple[Maintenance, str]
 
 def _without_assumed_obstacle(stuck: SimulatedMaintenance) -> Maintenance | None:
     """Return the plan with one pessimistic assumption dropped; None if none blocks the drain."""
-    plan, operators = stuck.maintenance, stuck.operators
+    plan = stuck.maintenance
+    operators = stuck.operators
     if quick := with_quick_stops(stuck):
         return quick
     if any(each.why is BlockReason.COMES_BACK for each in stuck.blocked):
@@ -194,7 +195,8 @@ def _without_assumed_obstacle(stuck: SimulatedMaintenance) -> Maintenance | None
 
 def _waits_for_recovery(stuck: SimulatedMaintenance) -> bool:
     """Whether a blocking budget covers a pod that is only assumed to stay not Ready."""
-    unready, world = stuck.world.initial.unready, stuck.world
+    unready = stuck.world.initial.unready
+    world = stuck.world
     pods = (
         live for each in stuck.blocked for key in each.budgets for live in covered_pods(world, key)
     )
@@ -268,7 +270,8 @@ def find_blockers(first: SimulatedMaintenance) -> Blockers:
 
 def _never_evicted(stuck: SimulatedMaintenance) -> Iterator[tuple[str, UnevictedPod]]:
     """Yield the budgets that never allow an eviction, each with a pod that the drain must evict."""
-    world, plan = stuck.world, stuck.maintenance
+    world = stuck.world
+    plan = stuck.maintenance
     nodes = set(plan.nodes)
     for key in filter(
         world.initial.covered_keys, sorted(world.initial.snapshot.all(PodDisruptionBudget))

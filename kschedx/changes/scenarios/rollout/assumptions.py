@@ -46,7 +46,8 @@ def deciding_assumptions(simulated: SimulatedRollout, outcome: RolloutOutcome) -
 
 def plain_assumptions(simulated: SimulatedRollout) -> Iterator[str]:
     """Yield what is assumed of the controller and of the change."""
-    rollout, stored = simulated.rollout, simulated.world.initial.store.workloads
+    rollout = simulated.rollout
+    stored = simulated.world.initial.store.workloads
     yield from simulated.controller.stated_assumptions()
     changes = [f"{item.namespace}/{item.name}" for item in rollout.first_changes]
     if len(set(changes)) < len(changes):
@@ -98,7 +99,8 @@ def _stops_in_any_order(simulated: SimulatedRollout) -> bool:
 
 def _fits_instead(stuck: LivePod, old: LivePod, simulated: SimulatedRollout) -> bool:
     """Return whether the Pending pod of a DaemonSet would get the node of an old pod."""
-    world, pod = simulated.world, stuck.view.pod
+    world = simulated.world
+    pod = stuck.view.pod
     spec = replace(pod.spec, affinity=pin_to_node(old.node, pod.spec.affinity))
     cluster = cluster_now(world)
     if not simulated.item.needs_spare_capacity:
@@ -163,9 +165,7 @@ def _assumptions_about(name: str, simulated: SimulatedRollout) -> Iterator[str]:
         if view.pod.spec.scheduler_name == name
     ]
     if waiting:
-        waits, takes = (
-            inflect(len(waiting), "waits", "wait"),
-            inflect(len(waiting), "takes", "take"),
-        )
+        waits = inflect(len(waiting), "waits", "wait")
+        takes = inflect(len(waiting), "takes", "take")
         names = join_names(waiting)
         yield f"{names} {waits} for {schedulers[name].name} and {takes} none of the freed room"

@@ -74,7 +74,8 @@ class CapacityProof:
     ) -> None:
         """Prepare the proofs. `extra` holds new pods that may be created during a rollout."""
         self._scheduler = control_plane.scheduler
-        self._refusals, self._actors = control_plane.refusals, control_plane.actors
+        self._refusals = control_plane.refusals
+        self._actors = control_plane.actors
         self._admission = Admission(snapshot, control_plane.server)
         self._state = control_plane.initial_state(snapshot)
         self._cluster = cluster = self._state.cluster
@@ -149,7 +150,8 @@ class CapacityProof:
 
     def needs_simulation(self, item: Rollable) -> bool:
         """Return whether the input lacks a fact, or a stopping pod may outlast the deadline."""
-        pod, deadline = next_pod_of(item, self._admission), item.progress_deadline
+        pod = next_pod_of(item, self._admission)
+        deadline = item.progress_deadline
         is_slow = deadline is not None and grace_period(pod) >= deadline
         return is_slow or missing_fact(pod, item, self._state.snapshot) is not None
 

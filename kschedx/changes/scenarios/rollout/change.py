@@ -152,7 +152,8 @@ def differences(old: Rollable, new: Rollable) -> tuple[str, ...]:
 
 def _changed_template(old: Rollable, new: Rollable) -> tuple[PodTemplate, PodTemplate] | None:
     """Return the first pod template that differs, as it was and as it is; None if none does."""
-    before, after = old.templates, new.templates
+    before = old.templates
+    after = new.templates
     pairs = zip(before if len(before) == len(after) else before[:1], after, strict=False)
     return next(((was, now) for was, now in pairs if was != now), None)
 
@@ -182,7 +183,8 @@ def _container_differences(old: Container, new: Container, *, alone: bool) -> It
 
 
 def _template_differences(old: PodTemplate, new: PodTemplate) -> Iterator[str]:
-    was, now = old.metadata.annotations, new.metadata.annotations
+    was = old.metadata.annotations
+    now = new.metadata.annotations
     plain = replace(new.spec, containers=old.spec.containers)
     if now.get(RESTART_ANNOTATION) and not was.get(RESTART_ANNOTATION):
         yield RESTARTED

@@ -62,7 +62,8 @@ class PodNames(Record):
 
     def other(self, key: str) -> str:
         """Name a pod of another workload."""
-        world, namespace = self.rollout.world, self.rollout.owner.namespace
+        world = self.rollout.world
+        namespace = self.rollout.owner.namespace
         if self.new_pod is not None and key == self.new_pod.pod:
             return f"a new pod of {name_owner(self.new_pod.owner, namespace)}"
         live = world.store.pods.get(key)
@@ -91,7 +92,8 @@ class DeadlockCause(Record, dict=True):
         return summary if is_said else summary.with_rows(*self._strategy_rows())
 
     def _cause(self) -> Summary:
-        rollout, live = self.rollout, self.rollout.stuck_pod
+        rollout = self.rollout
+        live = self.rollout.stuck_pod
         if refusal := next(rollout.refusals, None):
             rows = tuple(refusal_rows(refusal))
             is_set = isinstance(refusal, QuotaRefusal) and refusal.resource == REPLICA_SETS
@@ -120,7 +122,8 @@ class DeadlockCause(Record, dict=True):
 
     def _no_recovery(self) -> Summary:
         """Explain a rollout that completes only if its pods that are not Ready recover."""
-        pods, world = self.rollout.doubted_pods, self.rollout.world
+        pods = self.rollout.doubted_pods
+        world = self.rollout.world
         young = world.initial.unready.young
         first = min(pods, key=lambda live: live.key in young)
         who = inflect(len(pods), f"pod {first.pod.name} is", f"{len(pods)} of its pods are")
@@ -179,7 +182,8 @@ class DeadlockCause(Record, dict=True):
     def _taken(self, live: LivePod) -> Summary:
         """Explain a pod that stays Pending because others take the room of an old pod."""
         first, *more = self._holders
-        other, waited = self._names.other(first.pod), first.waiting_seconds or 0
+        other = self._names.other(first.pod)
+        waited = first.waiting_seconds or 0
         needs = Row(Label.NEEDS, format_requests(live.view.requests))
         symptom = f"{self._names.name_own_pod(live)} stays Pending"
         if self.new_pod is not None:
@@ -233,9 +237,12 @@ class DeadlockCause(Record, dict=True):
 
     def _strategy_rows(self) -> Iterator[Row]:
         """Yield the setting that keeps the old pods."""
-        rollout, item, stuck = self.rollout, self.rollout.item, self.rollout.stuck_pod
+        rollout = self.rollout
+        item = self.rollout.item
+        stuck = self.rollout.stuck_pod
         old = sum(live.active and live != stuck for live in rollout.old)
-        step, limits = self.run.strategy_step, item.replica_limits
+        step = self.run.strategy_step
+        limits = item.replica_limits
         # A pod that has a node and cannot start would be stuck with any strategy.
         is_kept_off = stuck is not None and (not stuck.node or any(rollout.blocking_volumes(stuck)))
         needs_room = (stuck in rollout.new and is_kept_off) or any(
@@ -245,7 +252,8 @@ class DeadlockCause(Record, dict=True):
         if not old:
             return
         if item.one_per_node and item.has_simple_rollout:
-            limit, down = item.max_unavailable_of(self.run.wanted), len(rollout.not_ready)
+            limit = item.max_unavailable_of(self.run.wanted)
+            down = len(rollout.not_ready)
             if down >= limit:
                 pods = f"{format_count(down, 'pod')} {inflect(down, 'is', 'are')} down"
                 text = f"maxUnavailable {limit} lets no more old pods stop while {pods}"
@@ -285,7 +293,8 @@ class DeadlockCause(Record, dict=True):
 
     def _describe(self, event: SimulationEvent, stuck: LivePod) -> str:
         """Describe an event, such as "db-0 is deleted on n1"; empty if the timeline omits it."""
-        live, is_own = event.pod, event.workload == self.rollout.owner
+        live = event.pod
+        is_own = event.workload == self.rollout.owner
         match event.code:
             case "deleted" if is_own and event.node:
                 return f"{self._names.old(live)} is deleted on {event.node}"

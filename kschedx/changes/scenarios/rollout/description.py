@@ -126,7 +126,8 @@ class _Description:
         self.competitors = tuple(self._competitors())
 
     def run(self) -> RolloutRun:
-        rollout, end_state = self.rollout, workload_outcome(self.rollout, self.world.initial)
+        rollout = self.rollout
+        end_state = workload_outcome(self.rollout, self.world.initial)
         outcome = _verdict_on(rollout, end_state)
         stuck = outcome.stops and not rollout.complete
         completes = outcome is RolloutOutcome.COMPLETES
@@ -290,7 +291,8 @@ class _Description:
             )
         if not stuck:
             return
-        first, item = self._name(stuck[0].key), self.rollout.item
+        first = self._name(stuck[0].key)
+        item = self.rollout.item
         old = (self._name(live.key) for live in self.rollout.old if live != stuck[0])
         rest = tuple(sorted(old, reverse=True))
         if rest:
@@ -319,7 +321,8 @@ class _Description:
         pending = set()
         # Earlier evictions explain what stops later, and who takes the room.
         for event in (*self.earlier_evictions, *self.since_change):
-            key, code = event.pod.key, event.code
+            key = event.pod.key
+            code = event.code
             others = code in _REPORTED_FOR_ALL_PODS or bool(event.facts.get("why"))
             if code not in _IN_TIMELINE or not (others or self._is_own(event)):
                 continue
@@ -337,7 +340,9 @@ class _Description:
 
         `woken` is the number of pending pods that the scheduler retries because of the event.
         """
-        name, node, facts = self._name(event.pod.key), event.node, event.facts
+        name = self._name(event.pod.key)
+        node = event.node
+        facts = event.facts
         match event.code:
             case "deleted":
                 return f"{name} deleted" + (f" on {node}" if node else ""), str(facts["why"])
@@ -366,7 +371,8 @@ class _Description:
 
     def _describe_bound_pod(self, bound: SimulationEvent) -> str:
         """Describe the requests, priority and waiting time of a pod that was just bound."""
-        pod, waited = bound.pod, self._pending_seconds(bound)
+        pod = bound.pod
+        waited = self._pending_seconds(bound)
         waiting = f", waiting for {format_roughly(waited)}" if waited else ""
         if waiting and pod.created < 0 and not self.world.initial.calendar.known:
             waiting += " or more"

@@ -77,7 +77,8 @@ class StuckRollout(Record, dict=True):
 
     def with_policy(self, policy: SchedulingPolicy) -> StuckRollout:
         """Simulate it with another scheduler, in its own order and the least favourable."""
-        rollout, choices = replace(self.worst.rollout, policy=policy), self.worst.choices
+        rollout = replace(self.worst.rollout, policy=policy)
+        choices = self.worst.choices
         again = rollout.simulate(choices.repeat())
         if again.succeeds and not choices.least_favourable:
             again = rollout.simulate()
@@ -94,7 +95,8 @@ class StuckRollout(Record, dict=True):
         if (seconds := self.worst.controller.aborts_after) is not None:
             return self._simulate_abort(seconds)
         rollout = self.worst.rollout
-        last, target = rollout.steps[-1], ""
+        last = rollout.steps[-1]
+        target = ""
         before = self.worst.world.initial.store.pods_of_workload(self.worst.owner)
         if old.members and not all(live.node for live in before):
             return None  # its operator may be in a rollout, and the spec before that is unknown

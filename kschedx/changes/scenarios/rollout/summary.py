@@ -99,10 +99,8 @@ class RolloutSummarizer(Record, dict=True):
 
     def _serving(self) -> Iterator[str]:
         """Yield a sentence on the pods of a stuck rollout, unless it has lost some."""
-        end_state, old = (
-            self.run.end_state,
-            sum(live.active and live.ready for live in self.rollout.old),
-        )
+        end_state = self.run.end_state
+        old = sum(live.active and live.ready for live in self.rollout.old)
         if not old or self._ends_lower:
             return
         if old == end_state.ready_after:
@@ -111,7 +109,8 @@ class RolloutSummarizer(Record, dict=True):
             yield f"{end_state.ready_after} pods keep serving, {old} of them with the old revision."
 
     def _rollback(self) -> Iterator[str]:
-        undo, live = self.run.undo, self.rollout.stuck_pod
+        undo = self.run.undo
+        live = self.rollout.stuck_pod
         if undo is None:
             return
         rollback = f"A rollback{undo.target and f' to {undo.target}'}"
@@ -154,7 +153,8 @@ class RolloutSummarizer(Record, dict=True):
             yield from [dip.row] if dip and not self.replicas_drop else []
 
     def _other_harm(self) -> Iterator[Row]:
-        rollout, stuck = self.rollout, self.rollout.stuck_pod
+        rollout = self.rollout
+        stuck = self.rollout.stuck_pod
         yield from preemption_rows(self.run.end_state, self._words)
         yield from self._displaced()
         is_pending = self.outcome.stops and stuck is not None and not stuck.node
@@ -164,7 +164,8 @@ class RolloutSummarizer(Record, dict=True):
 
     def _method_rows(self) -> Iterator[Row]:
         """Yield what the rollout needs, how it replaces pods, and what delays it."""
-        step, counts = self.run.strategy_step, event_counts(self.rollout)
+        step = self.run.strategy_step
+        counts = event_counts(self.rollout)
         if added := growth(self.run.end_state):
             text = f"{added}, and until then a pod is Pending"
             yield Row(Label.AUTOSCALER, text, is_replayed=True)

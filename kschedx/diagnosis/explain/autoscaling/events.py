@@ -87,7 +87,8 @@ def with_events(
     forecast: ScaleUp | None, target_pools: TargetPools, waited: int | None
 ) -> ScaleUpReport | None:
     """Return the predicted scale-up, corrected by the autoscaler's newest event and the clock."""
-    pod, cluster = target_pools.pod, target_pools.cluster
+    pod = target_pools.pod
+    cluster = target_pools.cluster
     events = [
         event
         for event in events_of(cluster.snapshot, pod, *_ADDING, *_FAILED, *_DECLINED)
@@ -156,7 +157,8 @@ def _corrected(
         latest = next((reported for reported in events if reported.reason in _FAILED), latest)
     latest = next(later_group_failures(latest, cluster.snapshot), latest)
     latest = _refused_launch(latest, forecast, cluster) or latest
-    author, event = _author(latest), _read(latest, forecast, cluster)
+    author = _author(latest)
+    event = _read(latest, forecast, cluster)
     if event.adds and not (forecast and forecast.node and forecast.node.starting):
         event = _if_repeated(
             event, [each for each in events if each.reason == event.reason], cluster
@@ -262,7 +264,8 @@ def _may_mean_other_pools(
 
 def _has_grown_for_workload(target_pools: TargetPools) -> bool:
     """Return whether Cluster Autoscaler has added a node for a pod of the pod's controller."""
-    pod, snapshot = target_pools.pod, target_pools.cluster.snapshot
+    pod = target_pools.pod
+    snapshot = target_pools.cluster.snapshot
     controller = pod.metadata.controller
     replicas = [pod]
     if controller is not None:
@@ -273,7 +276,8 @@ def _has_grown_for_workload(target_pools: TargetPools) -> bool:
 
 def _with_clock(forecast: ScaleUp, cluster: ClusterView, waited: int) -> ScaleUpReport:
     """Add a doubt to the forecast if the new node should have been created or joined long ago."""
-    node, snapshot = forecast.node, cluster.snapshot
+    node = forecast.node
+    snapshot = cluster.snapshot
     if node is None or not forecast.adds:
         return ScaleUpReport(forecast)
     if node.starting and not node.source:  # Cluster Autoscaler itself gives up on a late node
@@ -325,7 +329,8 @@ def _read(event: Reported, forecast: ScaleUp | None, cluster: ClusterView) -> Sc
     # Each node group has its own reason. One that is held back matters more than unsuitable ones.
     parts = [part for meaning, part in MISMATCHES.items() if event.phrase(meaning)]
     mismatch = "" if obstacle else join_names(parts)
-    message, report = summary, event if event.quote else None
+    message = summary
+    report = event if event.quote else None
     if obstacle is Obstacle.QUOTA:
         message += ": a quota of the cloud is exceeded"
     elif phrases:
@@ -333,7 +338,8 @@ def _read(event: Reported, forecast: ScaleUp | None, cluster: ClusterView) -> Sc
         message += f': its event says "{quote}"'
     elif mismatch and _author(event) != KARPENTER:
         message += f": no node group suits the pod's {mismatch}"
-        summary, report = f"has no pool that suits the pod's {mismatch}", None
+        summary = f"has no pool that suits the pod's {mismatch}"
+        report = None
     elif event.is_verbatim and (quote := event.quote.replace('"', "'").partition(";")[0]):
         message += f': "{quote}"'
     elif event.phrases:
@@ -397,7 +403,8 @@ def _of_node_pools(event: Reported, forecast: ScaleUp) -> Reported:
 
 
 def _is_own(part: str, forecast: ScaleUp) -> bool:
-    pools, meanings = forecast.own_pools, _meanings(part)
+    pools = forecast.own_pools
+    meanings = _meanings(part)
     if named := _NODE_POOL.search(part):
         return any(pool.name == named[1] for pool in pools)
     if Meaning.TAINT_MISMATCH in meanings:  # a saved snapshot does not keep the taint

@@ -15,7 +15,8 @@ def in_words(reason: Reason | None) -> str:
     """Return the reason as a clause, such as "it is being deleted"; empty for None."""
     if reason is None:
         return ""
-    words, values = _WORDS[reason.why], {name: _value(each) for name, each in reason.values.items()}
+    words = _WORDS[reason.why]
+    values = {name: _value(each) for name, each in reason.values.items()}
     return words.format(**values) if isinstance(words, str) else words(**values)
 
 

@@ -24,7 +24,8 @@ def refusal_clause(evidence: Evidence) -> str:
 
 def limit_clause(evidence: Evidence) -> str:
     """Return the maximum or limit that keeps the pod's full pool from growing; otherwise ""."""
-    scale_up, shortage = evidence.scale_up, evidence.shortage
+    scale_up = evidence.scale_up
+    shortage = evidence.shortage
     if scale_up is None or shortage is None or scale_up.obstacle is not Obstacle.LIMIT:
         return ""
     if scale_up.event and shortage.too_small:
@@ -37,7 +38,8 @@ def is_outside_node_pools(evidence: Evidence) -> bool:
 
     No NodePool is to blame then, although each has a reason to refuse the pod.
     """
-    scale_up, nodes = evidence.scale_up, evidence.cluster.nodes
+    scale_up = evidence.scale_up
+    nodes = evidence.cluster.nodes
     if scale_up is None or scale_up.autoscaler != KARPENTER or scale_up.adds is not False:
         return False
     forecast = scale_up.forecast
@@ -49,7 +51,8 @@ def is_outside_node_pools(evidence: Evidence) -> bool:
 
 def held_back_clause(scale_up: ScaleUpReport, evidence: Evidence) -> str:
     """Return the autoscaler's obstacle in a few words, such as "Karpenter is at its cpu limit"."""
-    autoscaler, nearest = scale_up.autoscaler, None if scale_up.event else scale_up.forecast.nearest
+    autoscaler = scale_up.autoscaler
+    nearest = None if scale_up.event else scale_up.forecast.nearest
     match scale_up.obstacle, nearest and nearest.reason:
         case Obstacle.LIMIT, Reason(
             why=Why.LIMIT | Why.LIMIT_FOR_POD, values={"resource": resource}

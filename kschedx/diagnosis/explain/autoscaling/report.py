@@ -163,7 +163,8 @@ class ScaleUpReport(Record):
     @property
     def unsuitable_pool(self) -> GroupAnswer | None:
         """The pod's NodePool, if it adds no node because its nodes do not suit the pod."""
-        forecast, nearest = self.forecast, self.forecast.nearest
+        forecast = self.forecast
+        nearest = self.forecast.nearest
         if nearest is None or self.adds is not False or self.obstacle or forecast.reason:
             return None
         if all(pool.name != nearest.name or pool.untolerated for pool in forecast.own_pools):
@@ -183,7 +184,8 @@ class ScaleUpReport(Record):
     @property
     def new_node(self) -> str:
         """The new node as text, such as "NodePool default, m5.xlarge or 11 other types"."""
-        node, named = self.forecast.node, self.node
+        node = self.forecast.node
+        named = self.node
         if node is None or named is None:
             return ""
         text = f"{named.starting} of {named.group}" if named.starting else named.group

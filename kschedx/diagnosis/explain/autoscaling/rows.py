@@ -50,7 +50,8 @@ def autoscaler_rows(evidence: Evidence) -> Iterator[Row]:
 
 def scale_up_rows(scale_up: ScaleUpReport) -> Iterator[Row]:
     """Yield an Autoscaler row, or an Unsure row, and the words of the autoscaler's failure."""
-    forecast, failure = scale_up.forecast, scale_up.failure
+    forecast = scale_up.forecast
+    failure = scale_up.failure
     nearest = forecast.nearest
     if scale_up.event is not None:
         yield _event_row(scale_up.event, is_quoted=failure is not None)
@@ -114,7 +115,8 @@ def _new_node(node: ExpectedNode, scale_up: ScaleUpReport) -> str:
 def _at_maximum(scale_up: ScaleUpReport) -> str:
     """Return the pools that would take the pod, but are at their maximum."""
     sizes = maximum_sizes(scale_up)
-    fewest, most = min(sizes.values()), max(sizes.values())
+    fewest = min(sizes.values())
+    most = max(sizes.values())
     nodes = format_range(fewest, most, format_count(most, "node"))
     if len(sizes) == 1:
         return f"{_pool(min(sizes), scale_up)} is at its maximum of {nodes}"
@@ -161,7 +163,8 @@ def _refusal(answer: GroupAnswer, scale_up: ScaleUpReport) -> str:
         ) if any(own.name == answer.name and own.suits for own in scale_up.forecast.own_pools):
             return f"{pool} allows only {values}"
         case Reason(Why.NO_SUBNET, {"allowed": tuple(allowed), "subnets": tuple(subnets)}):
-            zones, present = join_names([*map(str, allowed)]), join_names([*map(str, subnets)])
+            zones = join_names([*map(str, allowed)])
+            present = join_names([*map(str, subnets)])
             return f"{pool} allows {zones}, and its subnets are in {present}"
     return f"adds no node to {pool}: {_in_few_words(answer.reason)}"
 

@@ -56,7 +56,8 @@ class ForeignRule(Record):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         """Yield the difference, and its source if an object shows that."""
-        template, rule = f"the template of {evidence.own_workload}", self.rule.words
+        template = f"the template of {evidence.own_workload}"
+        rule = self.rule.words
         differences = evidence.template_differences
         place = differences.not_in_resource.get(self.rule) or template
         if source := differences.generated.get(self.rule):
@@ -173,7 +174,8 @@ def _lost_priority(evidence: Evidence) -> bool:
     """Return whether the template's PriorityClass would let the pod evict more pods."""
     written = controller_chain(evidence.pod, evidence.snapshot)[0].template.spec.priority_class_name
     item = evidence.snapshot.get(PriorityClass, written)
-    wanted, priority = item.value if item else 0, evidence.attempt.pod.priority
+    wanted = item.value if item else 0
+    priority = evidence.attempt.pod.priority
     nodes = (evidence.cluster.nodes[name] for name in evidence.funnel.remaining_nodes)
     return priority < wanted and any(
         priority <= pod.priority < wanted for node in nodes for pod in node.pods

@@ -76,7 +76,8 @@ class RolloutStuck(Diagnosis):
             return None
         if evidence.gets_new_node:
             return None
-        node, pods = deadlock.nodes[0], tuple(pod.key for pod in deadlock.pods)
+        node = deadlock.nodes[0]
+        pods = tuple(pod.key for pod in deadlock.pods)
         causes = evidence.causes.by_node.get(node)
         if not causes:
             return None
@@ -126,7 +127,9 @@ class RolloutStuck(Diagnosis):
         return any(p.requests.get(resource) and not is_sibling(p.pod, evidence) for p in pods)
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        cause, shortage, funnel = self._cause(evidence), evidence.shortage, evidence.funnel
+        cause = self._cause(evidence)
+        shortage = evidence.shortage
+        funnel = evidence.funnel
         if shortage is not None and self.node in shortage.nodes:
             yield from room_rows(evidence)
             yield from node_rows(evidence, covered=shortage.nodes)
@@ -195,7 +198,8 @@ def _lack_of_room(evidence: Evidence) -> str:
 def _too_few_domains(evidence: Evidence) -> int:
     """Return the number of nodes or zones, if anti-affinity needs more of them; otherwise 0."""
     causes = on_all_available(neighbours.PodToBeApartFrom, evidence)
-    keys, view = {cause.topology_key for cause in causes.values()}, evidence.attempt.pod
+    keys = {cause.topology_key for cause in causes.values()}
+    view = evidence.attempt.pod
     holders = pods_named((cause.pod for cause in causes.values()), evidence)
     owner = evidence.template_owner
     if len(keys) != 1 or owner is None or not all(is_sibling(pod, evidence) for pod in holders):
@@ -224,12 +228,15 @@ def leaving_pods(evidence: Evidence) -> tuple[tuple[str, ...], tuple[Pod, ...]]:
     if evidence.situation is not Situation.WAITING_FOR_TERMINATING:
         return (), ()
     nodes: tuple[str, ...]
-    nomination, after = evidence.nomination, evidence.what_if.after_terminating
+    nomination = evidence.nomination
+    after = evidence.what_if.after_terminating
     if nomination is not None and nomination.victims and not nomination.then:
-        nodes, leaving = (nomination.node,), nomination.victims
+        nodes = (nomination.node,)
+        leaving = nomination.victims
     else:
         assert after is not None
-        nodes, leaving = after.nodes, after.pods
+        nodes = after.nodes
+        leaving = after.pods
     pods = evidence.snapshot.all(Pod)
     return nodes, tuple(pods[each.pod.key] for each in leaving)
 
@@ -376,15 +383,14 @@ class NominationOutdated(Diagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         assert evidence.nomination is not None
-        victims, cause = evidence.nomination.victims, evidence.nomination.then[0]
+        victims = evidence.nomination.victims
+        cause = evidence.nomination.then[0]
         pods = name_pods((victim.pod.key for victim in victims), evidence)
         without = f", even without {pods}" if victims else ""
         groups = groups_of([self.node], evidence)
         if cause.code == InsufficientResource.code:
-            resource, free = (
-                cause.facts["resource"],
-                cause.facts["allocatable"] - cause.facts["used"],
-            )
+            resource = cause.facts["resource"]
+            free = cause.facts["allocatable"] - cause.facts["used"]
             amount = evidence.unit(resource).amount(max(0, free))
             yield needs_row(resource, evidence)
             yield Row(Label.FREE, f"{amount} on {self.node}{without}", is_replayed=True)

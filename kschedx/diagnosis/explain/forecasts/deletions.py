@@ -346,7 +346,8 @@ def with_empty_claims(keys: Sequence[str], cluster: ClusterView) -> ClusterView:
 
 def is_affinity_partner(pod: PodView, other: PodView, cluster: ClusterView) -> bool:
     """Return whether `other` matches all terms of the pod's required pod affinity, if any."""
-    terms, namespace = pod.affinity.required, other.namespace
+    terms = pod.affinity.required
+    namespace = other.namespace
     labels = cluster.namespace_labels(namespace) if terms else {}
     return bool(terms) and all(term.matches(namespace, other.labels, labels) for term in terms)
 

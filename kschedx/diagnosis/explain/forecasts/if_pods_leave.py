@@ -328,11 +328,13 @@ def outdated(attempt: Attempt, waiting: WaitingSimulations) -> Outdated | None:
 
     Return None if the StatefulSet would replace it anyway, or if the new pod gets no node either.
     """
-    pod, item = attempt.pod.pod, rollable_owner(attempt.pod.pod, waiting.cluster.snapshot)
+    pod = attempt.pod.pod
+    item = rollable_owner(attempt.pod.pod, waiting.cluster.snapshot)
     is_stuck = not (attempt.winners or attempt.held is not None or pod.terminating)
     if item is None or not (is_stuck and item.numbers_pods_in_sequence):
         return None
-    revision, current = pod.labels.get(REVISION_LABEL, ""), item.newest_revision
+    revision = pod.labels.get(REVISION_LABEL, "")
+    current = item.newest_revision
     if not revision or not current or revision == current:
         return None
     index = (ordinal_of(pod) or 0) - item.first_ordinal
@@ -343,7 +345,8 @@ def outdated(attempt: Attempt, waiting: WaitingSimulations) -> Outdated | None:
         and other.labels.get(REVISION_LABEL) == revision
         and (ordinal_of(other) or 0) - item.first_ordinal >= min(index, item.partition)
     )
-    pods, experiment = tuple(sorted({pod.key, *others})), waiting.experiment(pod)
+    pods = tuple(sorted({pod.key, *others}))
+    experiment = waiting.experiment(pod)
     partition = item.partition if index < item.partition else 0
     if partition and isinstance(experiment.item, Rollable):
         experiment = replace(experiment, item=experiment.item.with_partition(index))
@@ -353,7 +356,8 @@ def outdated(attempt: Attempt, waiting: WaitingSimulations) -> Outdated | None:
     after = replace(experiment, snapshot=without.snapshot).outcome(Wanted.ANY)
     if not after.nodes or (after.stop and after.stop.pod == pod.key):
         return None
-    name, completes = ObjectName.of(item), after.stop is None
+    name = ObjectName.of(item)
+    completes = after.stop is None
     return Outdated(name, revision, current, after.nodes[:1], completes, partition, index, pods)
 
 
@@ -439,7 +443,8 @@ def _after_terminating(
 
 def _deadlock(pod: PodView, cluster: ClusterView, place: TrySchedule) -> Deadlock | None:
     snapshot = cluster.snapshot
-    deployment, replica_set = rollable_owner(pod.pod, snapshot), owner_of(pod.pod.metadata)
+    deployment = rollable_owner(pod.pod, snapshot)
+    replica_set = owner_of(pod.pod.metadata)
     if deployment is None:
         return None
     surges_on_node = deployment.one_per_node and deployment.needs_spare_capacity

@@ -87,7 +87,9 @@ def outlook_of(waiting: Outcome, *, has_joined: bool = False) -> Outlook | None:
 
 def default_outlook(evidence: Evidence) -> Outlook | None:
     """Return the outlook of a pod that no node takes; None if it is not known."""
-    outcome, scale_up, preemption = evidence.waiting_outcome, evidence.scale_up, evidence.preemption
+    outcome = evidence.waiting_outcome
+    scale_up = evidence.scale_up
+    preemption = evidence.preemption
     verdict = preemption.verdict if preemption is not None else None
     has_joined = scale_up is not None and scale_up.has_joined
     if outcome is not None and (simulated := outlook_of(outcome, has_joined=has_joined)):
@@ -113,7 +115,8 @@ def default_outlook(evidence: Evidence) -> Outlook | None:
 
 def old_pods_outlook(evidence: Evidence) -> Iterator[str]:
     """Yield a sentence on the Ready pods of older revisions, if a new pod is Pending."""
-    pod, snapshot = evidence.pod, evidence.snapshot
+    pod = evidence.pod
+    snapshot = evidence.snapshot
     if evidence.subject is not None or not (evidence.exists and pod.pending) or pod.terminating:
         return
     if (owner := rollable_owner(pod, snapshot)) is None:
@@ -127,7 +130,8 @@ def old_pods_outlook(evidence: Evidence) -> Iterator[str]:
 
 def _recovering_nodes(evidence: Evidence) -> list[str]:
     """Return the nodes that would take the pod once they are healthy. A cordon stays."""
-    by_node, what_if = evidence.causes.by_node, evidence.what_if
+    by_node = evidence.causes.by_node
+    what_if = evidence.what_if
     nodes = {*what_if.recoverable, *what_if.preempts_on}
     return sorted(name for name in nodes if not any(map(is_cordon, by_node.get(name, ()))))
 

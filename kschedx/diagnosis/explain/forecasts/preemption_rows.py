@@ -101,7 +101,8 @@ def name_pods(keys: Iterable[str], evidence: Evidence) -> str:
 
 def _no_preemption_rows(evidence: Evidence) -> Iterator[Row]:
     """Yield why the scheduler evicts none of the pods that are in the way."""
-    preemption, by_hand = evidence.preemption, evidence.what_if.by_hand
+    preemption = evidence.preemption
+    by_hand = evidence.what_if.by_hand
     if preemption is not None and preemption.verdict is PreemptionVerdict.NOT_CHECKED:
         yield Row(Label.UNSURE, preemption.why_not)
     elif by_hand is not None:
@@ -222,7 +223,8 @@ def _blocks_itself(evidence: Evidence) -> bool:
 
 def why_not_tried(evidence: Evidence) -> str:
     """Return why the scheduler does not look for victims at all, or "" if it does."""
-    preemption, spec = evidence.preemption, evidence.pod.spec
+    preemption = evidence.preemption
+    spec = evidence.pod.spec
     if preemption is None:
         return ""
     if preemption.verdict is PreemptionVerdict.DISABLED:

@@ -34,7 +34,8 @@ def has_claim_to_priority(
 
 def outranks_running_pods(evidence: Evidence) -> bool:
     """Return whether any pod on a node has, or may have, a lower priority than this pod."""
-    snapshot, priority = evidence.snapshot, evidence.pod.priority
+    snapshot = evidence.snapshot
+    priority = evidence.pod.priority
     if snapshot.lacks_pods or PRIORITY in snapshot.unknown_fields_in(Pod):
         return priority > 0
     return evidence.cluster.cached_for_pods(_has_pod_below, priority)

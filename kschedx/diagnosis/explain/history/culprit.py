@@ -210,7 +210,9 @@ def _grown_daemons(suspects: Sequence[Suspect], cluster: ClusterView) -> Iterato
 
 
 def _suspects(trial: PastTrial, workloads: WorkloadChanges) -> Iterator[Suspect]:
-    evidence, workload, period = trial.evidence, trial.workload, workloads.period
+    evidence = trial.evidence
+    workload = trial.workload
+    period = workloads.period
     limits = LimitChanges(workload, evidence.cluster, period)
     own = workloads.own_template(workload, evidence)
     yield from filter(None, [own])

@@ -59,7 +59,8 @@ def _preemption(evidence: Evidence) -> Suspect | None:
 
 
 def _taken_place(evidence: Evidence) -> Suspect | None:
-    pod, cluster = evidence.pod, evidence.cluster
+    pod = evidence.pod
+    cluster = evidence.cluster
     if evidence.shortage is None or evidence.replay_in is None or evidence.gets_new_node:
         return None
     if (window := _time_of_replacement(evidence)) is None:
@@ -113,8 +114,11 @@ def _time_of_replacement(evidence: Evidence) -> tuple[str, str] | None:
 
     The result is None unless the pod has the predecessor's claim, or a rollout has stopped that.
     """
-    pod, snapshot, calendar = evidence.pod, evidence.snapshot, evidence.cluster.calendar
-    item, created = rollable_owner(pod, snapshot), calendar.seconds(pod.metadata.creation_timestamp)
+    pod = evidence.pod
+    snapshot = evidence.snapshot
+    calendar = evidence.cluster.calendar
+    item = rollable_owner(pod, snapshot)
+    created = calendar.seconds(pod.metadata.creation_timestamp)
     kind = workload_kind(pod.metadata.controller)
     if created is None or (item is not None and item.needs_spare_capacity):
         return None

@@ -28,7 +28,8 @@ class LimitChanges(Record):
     period: Period
 
     def suspects(self) -> Iterator[Suspect]:
-        snapshot, namespace = self.cluster.snapshot, self.workload.namespace
+        snapshot = self.cluster.snapshot
+        namespace = self.workload.namespace
         quotas = snapshot.in_namespace(ResourceQuota, namespace).values()
         ranges = snapshot.in_namespace(LimitRange, namespace).values()
         for item in sorted((*quotas, *ranges), key=ObjectName.of):
@@ -55,7 +56,9 @@ class LimitChanges(Record):
 
     def _lower_quota(self, quota: ResourceQuota) -> Iterator[Suspect]:
         """Yield the change, unless it has let the workload have a pod: it may have been a raise."""
-        hard, used, snapshot = quota.spec.hard, quota.status.used, self.cluster.snapshot
+        hard = quota.spec.hard
+        used = quota.status.used
+        snapshot = self.cluster.snapshot
         last = last_change_of(quota, snapshot)
         if last.write is None or not self.period.includes(last.write.time):
             return
@@ -70,7 +73,8 @@ class LimitChanges(Record):
         ]
         if higher:
             # Other writes may lie between the manifest and this one.
-            name, amounts = min(higher), hard | higher
+            name = min(higher)
+            amounts = hard | higher
             applied, now = in_one_unit(counted_resource(name), higher[name], hard[name])
             what = f"had its {name} set to {now}, below the {applied} of its last applied manifest"
         elif overdrawn:

@@ -79,7 +79,8 @@ class NodeChanges(Record, dict=True):
         yield from labels
 
     def _suspect(self, changes: Sequence[_NodeChange]) -> Suspect:
-        first, cluster = changes[0], self.evidence.cluster
+        first = changes[0]
+        cluster = self.evidence.cluster
         names = tuple(sorted(each.earlier.name for each in changes))
         who = self.evidence.nodes_in_words(names) if names[2:] else noun_and_names("node", names)
         item = ObjectName(Node.kind_name, "", names[0])
@@ -105,10 +106,8 @@ class NodeChanges(Record, dict=True):
             has_worked = seconds_between(node.metadata.creation_timestamp, time) > _JOINING_SECONDS
             if trouble and time and has_worked and self.period.includes(time):
                 taints = tuple(each for each in node.spec.taints if each.key not in TROUBLES)
-                spec, status = (
-                    replace(node.spec, taints=taints),
-                    replace(node.status, conditions=()),
-                )
+                spec = replace(node.spec, taints=taints)
+                status = replace(node.status, conditions=())
                 words = (f"became {trouble.words}",) * 2
                 earlier = replace(node, spec=spec, status=status)
                 yield _NodeChange(ChangeCode.FAILED, words, earlier, ManagerWrite("", time))
@@ -147,7 +146,8 @@ class NodeChanges(Record, dict=True):
         return list(dict.fromkeys(_selected_labels(self.evidence.pod, self.evidence.snapshot)))
 
     def _labels(self, view: NodeView) -> Iterator[_NodeChange]:
-        node, wanted = view.node, self._wanted_labels
+        node = view.node
+        wanted = self._wanted_labels
         for key, value in wanted:
             if (key, view.labels.get(key)) in wanted:
                 continue

@@ -47,7 +47,8 @@ class Period(Record):
     @classmethod
     def of(cls, workload: Workload, cluster: ClusterView) -> Self | None:
         """Return the period; None if nothing shows that the workload has ever run."""
-        snapshot, calendar = cluster.snapshot, cluster.calendar
+        snapshot = cluster.snapshot
+        calendar = cluster.calendar
         pods = active_pods(pods_of(snapshot, workload))
         if revisions := revisions_of(workload, snapshot):
             revision = _last_working(workload, revisions, pods, snapshot)
@@ -57,7 +58,8 @@ class Period(Record):
             since = revision.metadata.creation_timestamp
         else:
             started = (pod.metadata.creation_timestamp or "" for pod in pods if pod.ready)
-            revision, since = None, min(started, default=None)
+            revision = None
+            since = min(started, default=None)
         if not since or (age := age_of(since, calendar)) is None:
             return None
         length = min(age - min(age // _SETUP_SHARE, _SETUP_SECONDS), MAX_AGE_SECONDS)

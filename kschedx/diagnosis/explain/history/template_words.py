@@ -77,9 +77,13 @@ def _in_words(change: TemplateFieldChange, old: PodTemplate, new: PodTemplate) -
         is_rule = kind not in _SINGLE_VALUES and re.search(paths_of_rules(kind), change.path)
         if is_rule and (words := _changed_rules(kind, old, new)):
             return words
-    path, whose, before, after = change.path, "", change.before, change.after
+    path = change.path
+    whose = ""
+    before = change.before
+    after = change.after
     if item := _OF_ITEM.fullmatch(path):
-        path, whose = item[3], f" of {item[1].replace('initC', 'init c')} {item[2]}"
+        path = item[3]
+        whose = f" of {item[1].replace('initC', 'init c')} {item[2]}"
     if amount := _AMOUNT.fullmatch(path):
         path = f"the {amount[2]} {amount[1]}"
         before, after = (

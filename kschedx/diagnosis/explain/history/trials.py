@@ -48,7 +48,8 @@ class PastTrial(Record, dict=True):
 
     def without(self, suspects: Sequence[Suspect]) -> ClusterView:
         """Return the cluster as it would be without these changes."""
-        cluster, gone = self.evidence.cluster, dict[type[Object], set[str]]()
+        cluster = self.evidence.cluster
+        gone = dict[type[Object], set[str]]()
         for item in (item for suspect in suspects for item in suspect.added):
             gone.setdefault(type(item), set()).add(key_of(item))
         earlier: dict[tuple[type[Object], str], Object] = {}
@@ -102,7 +103,9 @@ class FitTrial(PastTrial):
 
     def _pod(self, suspects: Sequence[Suspect], cluster: ClusterView) -> Pod:
         """Return the pod with the fields that its earlier template and limits would give it."""
-        pod, now, template = self.evidence.pod, self.evidence.snapshot, self.template(suspects)
+        pod = self.evidence.pod
+        now = self.evidence.snapshot
+        template = self.template(suspects)
         has_same_limits = cluster.snapshot.all(LimitRange) is now.all(LimitRange)
         if has_same_limits and template is self.workload.template:
             return pod
@@ -122,7 +125,8 @@ class FitTrial(PastTrial):
     def may_suffice(self, suspect: Suspect) -> bool:
         if not (self._lacks_only_room and suspect.pods) or suspect.is_of_nodes:
             return True
-        nodes, keys = self.evidence.cluster.nodes, {pod.key for pod in suspect.pods}
+        nodes = self.evidence.cluster.nodes
+        keys = {pod.key for pod in suspect.pods}
         hosts = (
             nodes[name] for name in {pod.spec.node_name for pod in suspect.pods} & self._usable
         )
@@ -148,8 +152,10 @@ class AdmissionTrial(PastTrial):
 
     def refusals(self, suspects: Sequence[Suspect]) -> Iterator[CreationRefusal]:
         """Yield what would refuse the pod without these changes."""
-        cluster, namespace = self.without(suspects), self.workload.namespace
-        snapshot, admission = cluster.snapshot, Admission(cluster.snapshot, Release())
+        cluster = self.without(suspects)
+        namespace = self.workload.namespace
+        snapshot = cluster.snapshot
+        admission = Admission(cluster.snapshot, Release())
         pod = next_pod_of(self.workload, admission, self.template(suspects))
         source = next((each.revision for each in suspects if each.is_own and each.revision), None)
         yield from creation_refusals(pod, admission, source or self.workload)

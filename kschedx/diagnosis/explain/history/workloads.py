@@ -62,7 +62,8 @@ class WorkloadChanges(Record):
 
     def behind(self, pods: Iterable[Pod], but: Workload) -> Iterator[Suspect]:
         """Yield the changes that have added or changed any of these pods, apart from one's own."""
-        snapshot, start = self.cluster.snapshot, self.period.start
+        snapshot = self.cluster.snapshot
+        start = self.period.start
         young = (pod for pod in pods if (pod.metadata.creation_timestamp or "") > start)
         examples = {(p.namespace, p.metadata.owner_references or p.name): p for p in young}
         tops = (_top_of(pod, snapshot) for pod in examples.values())
@@ -183,7 +184,8 @@ class WorkloadChanges(Record):
         """Add the workload's new pods as they were. Some could not have been on their nodes."""
         rules = RequiredNodeAffinity.of(Pod(spec=old.spec))
         lost = set(new.spec.tolerations).difference(old.spec.tolerations)
-        added, earlier = list[Pod](), list[Pod]()
+        added = list[Pod]()
+        earlier = list[Pod]()
         for pod in (pod for pod in self._pods(item) if _created(pod) >= since):
             node = self.cluster.nodes.get(pod.spec.node_name)
             tolerations = [each for each in pod.spec.tolerations if each not in lost]

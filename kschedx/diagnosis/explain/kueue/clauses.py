@@ -73,7 +73,8 @@ def in_flavors(evidence: AdmissionEvidence) -> str:
     labels = [
         f"{key}={value}" for flavor in flavors for key, value in flavor.spec.node_labels.items()
     ]
-    noun, add = inflect(len(flavors), "flavor", "flavors"), inflect(len(flavors), "adds", "add")
+    noun = inflect(len(flavors), "flavor", "flavors")
+    add = inflect(len(flavors), "adds", "add")
     adds = f", which {add} the nodeSelector {join_few_names(labels)}" if labels else ""
     return (
         f" in {noun} {join_few_names([flavor.name for flavor in flavors])}{adds}" if flavors else ""

@@ -165,7 +165,8 @@ class AdmissibleNow(AdmissionDiagnosis):
         return f"it would get quota now{but}"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
-        verdict, wanted = evidence.verdict, evidence.queued.pod_count
+        verdict = evidence.verdict
+        wanted = evidence.queued.pod_count
         count = sum(quota.count for quota in verdict.pod_sets)
         part = f"{count} of its {wanted} pods" if count < wanted else "it"
         room = f"{evidence.queue_name} has room for {part}{clauses.in_flavors(evidence)}"
@@ -198,14 +199,13 @@ class VictimsNotLeaving(AdmissionDiagnosis):
         return cls(tuple(workload.key for workload in victims)) if recorded else None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
-        are, hold = (
-            inflect(len(self.victims), "is", "are"),
-            inflect(len(self.victims), "holds", "hold"),
-        )
+        are = inflect(len(self.victims), "is", "are")
+        hold = inflect(len(self.victims), "holds", "hold")
         return f"{evidence.names(self.victims)} {are} evicted, but still {hold} the quota"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
-        victim, name = evidence.about(self.victims[0]), evidence.name(self.victims[0])
+        victim = evidence.about(self.victims[0])
+        name = evidence.name(self.victims[0])
         yield Row(Label.USED_BY, f"{name}, which Kueue evicted{victim.ago('Evicted')}")
         for pod in victim.queued.pods[:1]:
             held = f", with the finalizer {join_few_names(pod.metadata.finalizers)}"
@@ -256,7 +256,8 @@ class BehindTheHead(AdmissionDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        verdict, now = evidence.verdict, evidence.current_attempt
+        verdict = evidence.verdict
+        now = evidence.current_attempt
         fits = now is not None and now.obstacle in (None, QueueObstacle.PREEMPTING)
         behind = verdict.behind and (fits or verdict.obstacle is not QueueObstacle.TWIN)
         return cls(verdict.behind) if behind else None
@@ -269,7 +270,8 @@ class BehindTheHead(AdmissionDiagnosis):
         return f"it waits behind {evidence.kueue.index.by_key[self.head].owner}"
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
-        head, name = evidence.about(self.head), evidence.name(self.head)
+        head = evidence.about(self.head)
+        name = evidence.name(self.head)
         if head.queue is not evidence.queue:
             text = f"{name}, the head of {head.queue_name}, has first claim on the cohort's quota"
             yield Row(Label.QUOTA, text)
@@ -346,7 +348,8 @@ class PreemptionNotAllowed(QuotaUsed):
         ]
         if not short:
             return None
-        policy, setting = evidence.queue.spec.preemption, ""
+        policy = evidence.queue.spec.preemption
+        setting = ""
         lower = [(shortage, *evidence.held_by_lower(shortage)) for shortage in short]
         if not all(here + borrowed >= shortfall.missing for shortfall, here, borrowed in lower):
             return None

@@ -93,7 +93,8 @@ def no_node_reason(evidence: Evidence) -> str:
     shortage = evidence.shortage
     if shortage is None or shortage.too_small or shortage.others or not shortage.short_everywhere:
         return diagnose(evidence).reason(evidence)
-    unit, need = evidence.unit(shortage.resource), shortage.need(shortage.resource)
+    unit = evidence.unit(shortage.resource)
+    need = shortage.need(shortage.resource)
     which = "" if len(shortage.nodes) == len(evidence.cluster.nodes) else " that it may use"
     return f"no node{which} has {unit.number(need, needed=True)} free {unit.noun_for(need)}"
 
@@ -115,7 +116,8 @@ class NodeCheck(Record):
         admission = Admission(snapshot, self.server)
         for quota in (quota for quota in quotas if quota.name in templates):
             template = templates[quota.name]
-            selector, tolerations = template.spec.node_selector, template.spec.tolerations
+            selector = template.spec.node_selector
+            tolerations = template.spec.tolerations
             for name in dict.fromkeys(quota.flavors.values()):
                 spec = (snapshot.get(ResourceFlavor, name) or ResourceFlavor()).spec
                 selector = spec.node_labels | selector
@@ -213,7 +215,8 @@ class KueueView:
     @cached_property
     def trees(self) -> dict[str, dict[Slot, dict[str, QuotaAccount]]]:
         """For each ClusterQueue, the accounts of all queues that share quota with it, by name."""
-        found, by_root = {}, dict[str, dict[Slot, dict[str, QuotaAccount]]]()
+        found = {}
+        by_root = dict[str, dict[Slot, dict[str, QuotaAccount]]]()
         for name, queue in self.replay.cluster_queues.items():
             tree = found[name] = by_root.setdefault(queue.cohorts[-1], {}) if queue.cohorts else {}
             for quota in queue.quotas:
@@ -310,7 +313,8 @@ class AdmissionEvidence(Record, dict=True):
     @property
     def ahead(self) -> Sequence[str]:
         """The keys of the Workloads ahead of it in its line."""
-        queues, place = self.kueue.replay.cluster_queues, self.verdict.place
+        queues = self.kueue.replay.cluster_queues
+        place = self.verdict.place
         return queues[self.queue.name].waiting[: place - 1] if place else ()
 
     @cached_property
@@ -439,7 +443,8 @@ class AdmissionEvidence(Record, dict=True):
 
     def held_by_lower(self, shortage: QuotaInUse) -> tuple[int, int]:
         """Return how much workloads of lower priority hold in its queue, and borrow in others."""
-        priority, verdicts = self.workload.spec.priority, self.kueue.replay.workloads
+        priority = self.workload.spec.priority
+        verdicts = self.kueue.replay.workloads
 
         def lower(account: QuotaAccount) -> int:
             held = account.holders.items()
@@ -524,7 +529,9 @@ class AdmissionEvidence(Record, dict=True):
     @cached_property
     def fit_now(self) -> NodeFit | None:
         """The fit of its pods once its victims have left, behind those admitted before it."""
-        nodes, now, replay = self.nodes, self.verdict, self.kueue.replay
+        nodes = self.nodes
+        now = self.verdict
+        replay = self.kueue.replay
         if nodes is None or not self.assignment:
             return None
         place = now.workload.spec.priority, now.workload.metadata.creation_timestamp or ""
@@ -545,7 +552,8 @@ class AdmissionEvidence(Record, dict=True):
 
         If it has to wait for quota, the pods of all Workloads that hold any may have left by then.
         """
-        now, waits = self.fit_now, self.alone or (self.waits and not self.verdict.victims)
+        now = self.fit_now
+        waits = self.alone or (self.waits and not self.verdict.victims)
         if not (self.nodes and now and now.unplaced and waits):
             return now
         holders = (key for key, other in self.kueue.replay.workloads.items() if other.had_quota)

@@ -75,13 +75,16 @@ class Prerequisite(enum.Enum):
 
 def why_no_workload(evidence: AdmissionEvidence) -> tuple[str, str, Prerequisite | None]:
     """Return the two published facts of `NoWorkload`, and what Kueue lacks, if that is known."""
-    queued, snapshot = evidence.queued, evidence.snapshot
-    labels, name = queued.metadata.labels, evidence.namespace
+    queued = evidence.queued
+    snapshot = evidence.snapshot
+    labels = queued.metadata.labels
+    name = evidence.namespace
     if not is_managed(evidence):
         remedy = f"Make managedJobsNamespaceSelector in Kueue's settings match {name}"
         return f"Kueue does not manage namespace {name}", remedy, Prerequisite.NAMESPACE
     if missing := _missing_pods(queued):
-        count, pods = len(queued.pods), inflect(missing, "missing pod", f"{missing} missing pods")
+        count = len(queued.pods)
+        pods = inflect(missing, "missing pod", f"{missing} missing pods")
         cause = f"only {count} of the {count + missing} pods of group {labels[GROUP_LABEL]}"
         return (
             f"{cause} {inflect(count, 'exists', 'exist')}",
@@ -169,7 +172,8 @@ class QueueInactive(AdmissionDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        queue, local = evidence.queue_name, f"LocalQueue {evidence.workload.spec.queue_name}"
+        queue = evidence.queue_name
+        local = f"LocalQueue {evidence.workload.spec.queue_name}"
         match evidence.verdict.obstacle:
             case QueueObstacle.LOCAL_QUEUE_STOPPED:
                 return cls(f"{local} is stopped", "its stopPolicy lets it admit nothing")
@@ -353,7 +357,8 @@ class WorkloadHeld(AdmissionDiagnosis):
         yield from check_rows(evidence)
 
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
-        calendar, at = evidence.kueue.calendar, evidence.workload.status.requeue_state.requeue_at
+        calendar = evidence.kueue.calendar
+        at = evidence.workload.status.requeue_state.requeue_at
         match evidence.verdict.obstacle:
             case QueueObstacle.DEACTIVATED:
                 return STAYS

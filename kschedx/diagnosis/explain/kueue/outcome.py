@@ -12,7 +12,8 @@ from kschedx.replay.simulate.outcome import AdmissionStage, Outcome, QueueEndSta
 
 def newly_evicted(before: AdmissionEvidence, after: AdmissionEvidence) -> tuple[str, ...]:
     """Return the keys of the Workloads that Kueue evicts only after a change."""
-    anyway, verdicts = before.kueue.replay.workloads, after.kueue.replay.workloads.items()
+    anyway = before.kueue.replay.workloads
+    verdicts = after.kueue.replay.workloads.items()
     return tuple(key for key, verdict in verdicts if verdict.eviction and not anyway[key].eviction)
 
 
@@ -45,7 +46,8 @@ def admission_outcome(
 
 def _admitted(outcome: Outcome, end_state: QueueEndState, after: AdmissionEvidence) -> Outcome:
     stage = AdmissionStage.QUOTA_RESERVED if after.verdict.checks else AdmissionStage.ADMITTED
-    count, stop = sum(quota.count for quota in after.assignment), None
+    count = sum(quota.count for quota in after.assignment)
+    stop = None
     if after.siblings[1:]:
         admitted = [workload for workload in after.siblings if not after.about(workload.key).waits]
         count = max(1, len(admitted))
@@ -53,7 +55,8 @@ def _admitted(outcome: Outcome, end_state: QueueEndState, after: AdmissionEviden
         if admitted[1:]:  # the pods of the last are placed after all the others
             last = max(admitted, key=lambda workload: workload.metadata.creation_timestamp or "")
             after = replace(after, queued=replace(after.queued, workload=last))
-    fit, placed = after.fit, 0
+    fit = after.fit
+    placed = 0
     if fit is not None:
         placed = count - (fit.wanted - fit.placed)
         stop = Stop(StopCode.NO_NODE, reason=fit.reason) if fit.unplaced else stop

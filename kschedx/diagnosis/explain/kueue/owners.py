@@ -159,7 +159,8 @@ class QueuedIndex:
         return find_object(ObjectIdentity(*owner), self.snapshot)
 
     def _link(self, workload: KueueWorkload) -> Queued:
-        namespace, references = workload.namespace, workload.metadata.owner_references
+        namespace = workload.namespace
+        references = workload.metadata.owner_references
         itself = Owner("Workload", namespace, workload.name)
         group = self._pods.get(itself, [])
         reference = workload.metadata.controller or next(

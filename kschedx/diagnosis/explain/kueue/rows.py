@@ -42,7 +42,8 @@ def quota_rows(evidence: AdmissionEvidence) -> Iterator[Row]:
 
 
 def _free_quota(evidence: AdmissionEvidence, shortfall: QuotaInUse) -> str:
-    account, unit = evidence.account(shortfall), evidence.unit(shortfall)
+    account = evidence.account(shortfall)
+    unit = evidence.unit(shortfall)
     use = f"the queue has {unit.number(account.nominal)} and uses {unit.number(account.used)}"
     if account.lent:
         lenders = sum(bool(each.lent) for each in evidence.accounts(shortfall).values())
@@ -52,8 +53,10 @@ def _free_quota(evidence: AdmissionEvidence, shortfall: QuotaInUse) -> str:
 
 
 def _maximum_quota(evidence: AdmissionEvidence, shortfall: AboveMaximum) -> str:
-    nominal, unit = evidence.account(shortfall).nominal, evidence.unit(shortfall)
-    most, cohort = f"at most {unit.amount(shortfall.maximum)}", evidence.queue.spec.cohort_name
+    nominal = evidence.account(shortfall).nominal
+    unit = evidence.unit(shortfall)
+    most = f"at most {unit.amount(shortfall.maximum)}"
+    cohort = evidence.queue.spec.cohort_name
     if not cohort:
         return f"{most}, and no cohort to borrow from"
     borrowed = unit.number(shortfall.maximum - nominal)
@@ -62,11 +65,14 @@ def _maximum_quota(evidence: AdmissionEvidence, shortfall: AboveMaximum) -> str:
 
 def _borrowing_limit(evidence: AdmissionEvidence) -> str:
     """Return what keeps the queue from borrowing more; empty if the other rows show that."""
-    shortfall, cohort = evidence.shortfalls[0], evidence.queue.spec.cohort_name
-    account, is_in_use = evidence.account(shortfall), isinstance(shortfall, QuotaInUse)
+    shortfall = evidence.shortfalls[0]
+    cohort = evidence.queue.spec.cohort_name
+    account = evidence.account(shortfall)
+    is_in_use = isinstance(shortfall, QuotaInUse)
     if not cohort:
         return ""
-    limit, used = account.borrowing_limit, account.used if is_in_use else 0
+    limit = account.borrowing_limit
+    used = account.used if is_in_use else 0
     if limit is not None and used + shortfall.earlier + shortfall.request > account.nominal + limit:
         return f"its borrowingLimit is {evidence.unit(shortfall).amount(limit)}"
     if keepers := evidence.keepers(shortfall):
@@ -76,7 +82,8 @@ def _borrowing_limit(evidence: AdmissionEvidence) -> str:
 
 def _holder_rows(evidence: AdmissionEvidence, shortfall: QuotaInUse) -> Iterator[Row]:
     """Yield the workloads of the queue that hold what is short, and the queues that borrow it."""
-    unit, held = evidence.unit(shortfall), Counter[tuple[str, str]]()
+    unit = evidence.unit(shortfall)
+    held = Counter[tuple[str, str]]()
     for key, amount in evidence.account(shortfall).holders.items():
         other = evidence.kueue.replay.workloads[key]
         priority = other.workload.spec.priority
@@ -142,7 +149,8 @@ def check_rows(evidence: AdmissionEvidence) -> Iterator[Row]:
 
 def node_rows(evidence: AdmissionEvidence) -> Iterator[Row]:
     """Yield whether its pods would get nodes. Nothing, if it has no flavors."""
-    fit, now = evidence.fit, evidence.fit_now
+    fit = evidence.fit
+    now = evidence.fit_now
     if evidence.nodes is None or not evidence.assignment:
         return
     if fit is None or now is None:
@@ -180,7 +188,8 @@ def unsure_rows(evidence: AdmissionEvidence, besides: UncheckedPart | None) -> I
 
 def status_rows(evidence: AdmissionEvidence) -> Iterator[Row]:
     """Yield Kueue's own reason, if the replay may be wrong."""
-    parts, workload = evidence.verdict.not_checked, evidence.workload
+    parts = evidence.verdict.not_checked
+    workload = evidence.workload
     if not any(part.decisive or part.gap is KueueGap.OLD_VERSION for part in parts):
         return
     if recorded := workload.status.condition("QuotaReserved", "False"):

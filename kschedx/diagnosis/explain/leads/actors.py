@@ -119,9 +119,11 @@ def find_actor(need: Need, asker: Pod, cluster: ClusterView) -> Actor:
         absent = would_be_found and all_read and not (known.may_be_hidden or snapshot.redacted)
         return replace(unknown, state=ActorState.ABSENT) if absent else unknown
     # Network plugins are chained, so a broken one counts even if the error names another.
-    is_chained, order = need.kind is NeedKind.NETWORK, list(reversed(Certainty))
+    is_chained = need.kind is NeedKind.NETWORK
+    order = list(reversed(Certainty))
     ranks = [link[2:] if is_chained else (order.index(link[0]), *link[1:]) for link, _ in ranked]
-    best, found = max(ranks), []
+    best = max(ranks)
+    found = []
     for rank, ((certainty, *_), program) in zip(ranks, ranked, strict=True):
         if rank == best or is_chained:
             actor = replace(unknown, certainty=certainty, program=program)
@@ -142,7 +144,8 @@ def _is_overdue_startup_taint(need: Need) -> bool:
 
 
 def _with_state(actor: Actor, asker: Pod, cluster: ClusterView) -> Actor:
-    need, program = actor.need, actor.program
+    need = actor.need
+    program = actor.program
     assert program is not None
     actor = replace(actor, is_asker=any(pod.key == asker.key for pod in program.pods))
     holder = actor.lease.spec.holder_identity if actor.lease is not None else ""
@@ -198,7 +201,8 @@ def _is_victim(pod: Pod, need: Need) -> bool:
 
 def _lease_of(need: Need, known: KnownActor, cluster: ClusterView) -> Lease | None:
     """Return the actor's Lease. Provisioners and schedulers name theirs after what they provide."""
-    snapshot, prefix = cluster.snapshot, _ATTACHER if need.kind is NeedKind.ATTACHMENT else ""
+    snapshot = cluster.snapshot
+    prefix = _ATTACHER if need.kind is NeedKind.ATTACHMENT else ""
     name = known.lease or ("" if need.duty.per_node else prefix + "-".join(words_in(need.name)))
     leases = (each for each in snapshot.all(Lease).values() if each.namespace != NODE_LEASES)
     named = (lease for lease in leases if lease.name == name)
@@ -212,7 +216,8 @@ def _lease_of(need: Need, known: KnownActor, cluster: ClusterView) -> Lease | No
 
 def _by_name(actor: Actor, asker: Pod, snapshot: Snapshot) -> Iterator[tuple[_Rank, Program]]:
     """Rank programs by the traces of their work, by a known name, and by the words of the need."""
-    need, known = actor.need, actor.known
+    need = actor.need
+    known = actor.known
     programs = lasting_programs(snapshot)
     programs = [
         candidate
@@ -224,7 +229,8 @@ def _by_name(actor: Actor, asker: Pod, snapshot: Snapshot) -> Iterator[tuple[_Ra
     traces = _traces(actor, snapshot)
     per_node = need.duty.per_node and known.per_node
     scores = {} if known.lease else word_scores(need.name, programs, asker)
-    roles, pattern = need.duty.words.split(), re.compile(known.pods) if known.pods else None
+    roles = need.duty.words.split()
+    pattern = re.compile(known.pods) if known.pods else None
     may_be_equipped = need.kind in (NeedKind.NETWORK, NeedKind.TAINT)
     for index, program in enumerate(programs):
         score = scores.get(index, 0)
@@ -323,9 +329,11 @@ def _by_release(actor: Actor, asker: Pod, snapshot: Snapshot) -> Iterator[tuple[
     Other broken pods of that release are more often victims than the cause.
     """
     roles = set(actor.need.duty.words.split()) - set(words_in(asker.name))
-    kind, missing = actor.need.object_kind, actor.need.object_name
+    kind = actor.need.object_kind
+    missing = actor.need.object_name
     for program, related in neighbours_of(asker, snapshot) if kind != "key" else ():
-        pod, name = program.example, set(words_in(program.name))
+        pod = program.example
+        name = set(words_in(program.name))
         # Any program may be called a controller, so its name must also resemble the object's.
         creates = (name & roles) - {"controller"} or (name & roles and name & {*words_in(missing)})
         waits = (each.state.waiting for each in pod.status.container_statuses)

@@ -52,7 +52,9 @@ class Followed(Record):
 
 def lead_about(actor: Actor, evidence: Evidence, follow: Follow) -> Lead | None:
     """Return what is the matter with an actor; None if nothing is, or if its time is not up."""
-    program, pod, lease = actor.program, actor.pod, actor.lease
+    program = actor.program
+    pod = actor.pod
+    lease = actor.lease
     if program is not None and pod is not None and actor.is_broken:
         return _broken_pod(actor, program, pod, evidence, follow)
     if program is not None and actor.lacks_pod:
@@ -66,16 +68,15 @@ def lead_about(actor: Actor, evidence: Evidence, follow: Follow) -> Lead | None:
 
 def lead_about_idle(actor: Actor, evidence: Evidence) -> Lead:
     """Return the lead for an actor that should have acted, although it does not look broken."""
-    pod, lease = actor.pod, actor.lease
+    pod = actor.pod
+    lease = actor.lease
     rows: list[Row] = []
     if pod is not None:
         ready = f"pod {evidence.name(pod.key)}{actor.on_node} is Ready"
         rows.append(Row(Label.FOUND, ready, source=Origin.of(pod, "status")))
     if lease is not None and (holder := lease.spec.holder_identity.partition("_")[0]):
-        holds, source = (
-            f"{holder} holds Lease {lease.name}, and renews it",
-            Origin.of(lease, "spec"),
-        )
+        holds = f"{holder} holds Lease {lease.name}, and renews it"
+        source = Origin.of(lease, "spec")
         rows.append(Row(Label.FOUND, holds, source=source, is_detail=pod is not None))
     if rows:
         return _lead("actor-idle", actor, evidence, "runs but is overdue", *rows)
@@ -87,7 +88,8 @@ def lead_about_idle(actor: Actor, evidence: Evidence) -> Lead:
 
 def lead_about_itself(actor: Actor, evidence: Evidence) -> Lead | None:
     """Return a lead if a workload waits for storage or a webhook that only it could provide."""
-    need, program = actor.need, actor.program
+    need = actor.need
+    program = actor.program
     if program is None or actor.state is ActorState.READY or need.kind not in _CAN_DEADLOCK:
         return None
     name = program.title()
@@ -110,7 +112,8 @@ def lead_about_itself(actor: Actor, evidence: Evidence) -> Lead | None:
 
 def missing_machine(evidence: Evidence) -> Iterator[Lead]:
     """Yield a lead if the pod has no node, or lacks one that is reported to run without a Node."""
-    cluster, lead = evidence.cluster, partial(Lead, certainty=Certainty.SEEN, in_headline=True)
+    cluster = evidence.cluster
+    lead = partial(Lead, certainty=Certainty.SEEN, in_headline=True)
     is_overdue = evidence.scale_up is not None and evidence.scale_up.overdue
     is_lost = not cluster.nodes and "no nodes available" in quoted_reason(evidence.pod)
     is_lost |= evidence.situation is Situation.NO_NODES
@@ -133,7 +136,8 @@ def missing_machine(evidence: Evidence) -> Iterator[Lead]:
 
 def _lead(code: str, actor: Actor, evidence: Evidence, state: str, *rows: Row) -> Lead:
     """Return a lead about an actor that is not known to have a broken pod."""
-    need, name = actor.need, actor.name
+    need = actor.need
+    name = actor.name
     if need.overdue:
         late = f"{name} has had {format_age(need.waited or 0)} to {need.task}"
         # The headline says for how long a scheduler has been silent.
@@ -155,7 +159,8 @@ def _lead(code: str, actor: Actor, evidence: Evidence, state: str, *rows: Row) -
 
 def _broken(actor: Actor, program: Program, evidence: Evidence, state: str, report: Row) -> Lead:
     """Return the lead about a broken program, which is surely the actor only if that is seen."""
-    need, name = actor.need, actor_title(actor, program)
+    need = actor.need
+    name = actor_title(actor, program)
     lead = Lead(
         "actor-broken",
         program.title(),
@@ -235,8 +240,10 @@ def _with_deeper(lead: Lead, deeper: Followed, *, in_headline: bool) -> Lead:
 
 def _without_pod(actor: Actor, program: Program, evidence: Evidence, follow: Follow) -> Lead:
     """Return why an actor has no pod at all, or none for the nodes that need it."""
-    workload, name = program.workload, actor_title(actor, program)
-    node, state = evidence.cluster.nodes.get(actor.node), f"has no pod{actor.on_node}"
+    workload = program.workload
+    name = actor_title(actor, program)
+    node = evidence.cluster.nodes.get(actor.node)
+    state = f"has no pod{actor.on_node}"
     lead = partial(_broken, actor, program, evidence)
     if workload and workload.one_per_node and node and (excluded := why_excluded(workload, node)):
         why = excluded[0]

@@ -80,7 +80,8 @@ _PLACES: Final = {
 
 def similar_object(need: Need, evidence: Evidence) -> Lead | None:
     """Return a lead if an object exists whose name is almost that of a missing one."""
-    kind, name = need.object_kind, need.object_name
+    kind = need.object_kind
+    name = need.object_name
     users = _existing(kind, evidence)
     is_class = kind in (PriorityClass.kind_name, RuntimeClass.kind_name)
     meant = "".join(near_names(name, users)[:1]) if is_class else likely_intended_name(name, users)
@@ -104,7 +105,8 @@ def _existing(kind: str, evidence: Evidence) -> dict[str, str]:
 
     Secrets are never listed. That one exists is known from the Ready pods that need it.
     """
-    snapshot, found = evidence.snapshot, dict[str, str]()
+    snapshot = evidence.snapshot
+    found = dict[str, str]()
     for listed in (PriorityClass, RuntimeClass):
         if kind == listed.kind_name:
             return dict.fromkeys(snapshot.all(listed), "")
@@ -114,7 +116,8 @@ def _existing(kind: str, evidence: Evidence) -> dict[str, str]:
     for program in programs_of(snapshot):
         workload = program.workload if program.namespace == evidence.pod.namespace else None
         if workload is not None and any(pod.ready for pod in program.pods):
-            facts, title = template_facts(workload, snapshot), program.title(program.namespace)
+            facts = template_facts(workload, snapshot)
+            title = program.title(program.namespace)
             found |= {
                 used[len(kind) + 1 :]: title for used in facts.uses if used.startswith(f"{kind}/")
             }
@@ -129,7 +132,8 @@ def compared(evidence: Evidence, diagnosis: Diagnosis) -> Iterator[Lead]:
     if evidence.subject is not None:
         yield from filter(None, [_last_change(evidence.subject.item, evidence, facts)])
         return
-    pod, progress = evidence.pod, evidence.progress
+    pod = evidence.pod
+    progress = evidence.progress
     is_stuck = (
         not progress.is_starting_normally
         if progress is not None
@@ -146,7 +150,9 @@ def compared(evidence: Evidence, diagnosis: Diagnosis) -> Iterator[Lead]:
 
 def _node_at_fault(progress: StartProgress, evidence: Evidence) -> Lead | None:
     """Return a lead if other workloads fail alike on the pod's node, and run elsewhere."""
-    pod, snapshot, symptom = evidence.pod, evidence.snapshot, progress.symptom
+    pod = evidence.pod
+    snapshot = evidence.snapshot
+    symptom = progress.symptom
     node = evidence.cluster.nodes.get(pod.spec.node_name)
     if (
         symptom is None
@@ -161,7 +167,8 @@ def _node_at_fault(progress: StartProgress, evidence: Evidence) -> Lead | None:
         Meaning.FORBIDDEN,
     ):
         return None
-    alike, created = [], pod.metadata.creation_timestamp or ""
+    alike = []
+    created = pod.metadata.creation_timestamp or ""
     for other in (view.pod for view in node.pods):
         is_newer = (other.metadata.creation_timestamp or "") > created
         if other.ready and is_newer and not other.spec.host_network:
@@ -204,9 +211,11 @@ def _describe(changes: Sequence[TemplateFieldChange]) -> str:
 
 def _outdated(owner: Templated | None, evidence: Evidence) -> Lead | None:
     """Return a lead if the pod lacks a change of its template, and nothing will replace it."""
-    pod, snapshot = evidence.pod, evidence.snapshot
+    pod = evidence.pod
+    snapshot = evidence.snapshot
     owners = iter(owners_of(pod, snapshot))
-    job, top = next(owners, None), next(owners, None)
+    job = next(owners, None)
+    top = next(owners, None)
     if (
         isinstance(job, Workload)
         and job.runs_to_completion
@@ -232,7 +241,8 @@ def _outdated(owner: Templated | None, evidence: Evidence) -> Lead | None:
         changes = [
             c for revision in old for c in changes_since(revision, owner, snapshot) if not is_held
         ]
-        name, outdated = object_name(owner, pod.namespace), pod
+        name = object_name(owner, pod.namespace)
+        outdated = pod
     else:
         return None
     changes = [change for change in changes if can_cause(change, evidence)]
@@ -305,7 +315,8 @@ def _last_change(owner: Object | None, evidence: Evidence, facts: str) -> Lead |
     snapshot = evidence.snapshot
     if not isinstance(owner, Workload) or (previous := previous_revision(owner, snapshot)) is None:
         return None
-    newest, pods = revisions_of(owner, snapshot)[0], pods_of(snapshot, owner)
+    newest = revisions_of(owner, snapshot)[0]
+    pods = pods_of(snapshot, owner)
     new = [pod for pod in pods if is_of_revision(pod, newest)]
     is_new = evidence.subject is not None or is_of_revision(evidence.pod, newest)
     old = sum(pod.ready and is_of_revision(pod, previous) for pod in pods)
@@ -362,7 +373,8 @@ def _change_row(
 
 def _rollout_waits(owner: Templated | None, evidence: Evidence) -> Iterator[Lead]:
     """Yield a lead if an operator has replaced this pod, and keeps Ready ones with an old spec."""
-    pod, snapshot = evidence.pod, evidence.snapshot
+    pod = evidence.pod
+    snapshot = evidence.snapshot
     top = operator_of_pod(pod, snapshot)
     top = top and whole_resource(top, pod)
     row = top and REPLACEMENTS.get((top.group, top.kind))
@@ -384,7 +396,8 @@ def _rollout_waits(owner: Templated | None, evidence: Evidence) -> Iterator[Lead
         for stateful_set in snapshot.all(StatefulSet).values():
             if stateful_set.namespace == pod.namespace and operator_of(stateful_set) == top:
                 wanted[Owner.of(stateful_set)] = stateful_set.status.update_revision
-    created, by_owner = pod.metadata.creation_timestamp or "", pods_by_owner(snapshot)
+    created = pod.metadata.creation_timestamp or ""
+    by_owner = pods_by_owner(snapshot)
     old = sum(
         replica.ready and version(replica) != new
         for controller, new in wanted.items()
@@ -393,7 +406,8 @@ def _rollout_waits(owner: Templated | None, evidence: Evidence) -> Iterator[Lead
         if owner or (replica.metadata.creation_timestamp or "") < created
     )
     if old:
-        pods, key = format_count(old, "old pod"), f"{pod.namespace}/{top.name}"
+        pods = format_count(old, "old pod")
+        key = f"{pod.namespace}/{top.name}"
         message = f"the rollout of {top} waits for this pod, and keeps {pods}"
         rows = (Row(Label.FOUND, message),)
         yield Lead(
@@ -433,7 +447,8 @@ def _as_pattern(step: str) -> str:
 def _only_difference(change: TemplateFieldChange) -> tuple[str, str]:
     """Return the new and the old value. Of a list, these are the one item that has changed."""
     new, old = (re.findall(r"'([^']*)'", text) for text in (change.after, change.before))
-    added, gone = set(new).difference(old), set(old).difference(new)
+    added = set(new).difference(old)
+    gone = set(old).difference(new)
     if change.after.startswith("["):
         return (added.pop(), gone.pop()) if len(added) == len(gone) == 1 else ("", "")
     return change.after, change.before

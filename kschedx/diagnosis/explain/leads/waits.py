@@ -37,7 +37,8 @@ _KUBERNETES: Final = lazy_compile(r"(^|\.)(kubernetes|k8s)\.io/")
 
 def general_needs(evidence: Evidence) -> Iterator[Need]:
     """Yield the needs that follow from the replay: a decision, preemption, node or agent."""
-    pod, situation = evidence.pod, evidence.situation
+    pod = evidence.pod
+    situation = evidence.situation
     if pod.spec.node_name or not pod.pending or pod.terminating or evidence.subject is not None:
         return
     scheduler = pod.spec.scheduler_name or DEFAULT_NAME
@@ -71,7 +72,8 @@ def _since_victims(evidence: Evidence) -> int | None:
 
 
 def _new_node(evidence: Evidence) -> Iterator[Need]:
-    scale_up, waited = evidence.scale_up, evidence.waited_seconds
+    scale_up = evidence.scale_up
+    waited = evidence.waited_seconds
     if scale_up is not None:
         if scale_up.overdue or scale_up.adds:
             yield Need(NeedKind.NODE, scale_up.autoscaler, waited=waited if scale_up.overdue else 0)

@@ -146,7 +146,8 @@ def also_blocked(
     `hypothetical` holds the filter rules that would then apply. They are run on every node. If
     `with_nodes` is set, the result for each node is included.
     """
-    rules, resolved = hypothetical.rules, hypothetical.resolved
+    rules = hypothetical.rules
+    resolved = hypothetical.resolved
     assumed = dict(state for ignored in resolved for state in _assumed_states(ignored))
     is_device = {
         claim: _is_about_device_claim(rejection)

@@ -48,7 +48,8 @@ class ReportedCause(Record):
     @classmethod
     def of(cls, plugin: str, cause: Cause) -> ReportedCause:
         clauses = cause.clauses()
-        message, facts = "; ".join(clauses), cause.facts()
+        message = "; ".join(clauses)
+        facts = cause.facts()
         return cls(plugin, cause.code, cause.subject(), message, cause.outcome, facts, clauses)
 
 
@@ -336,7 +337,8 @@ def node_results(
     """Return the scheduling result for each node."""
     rows = []
     for trace in traces:
-        causes, score = causes_of(trace.verdicts), scores.get(trace.node)
+        causes = causes_of(trace.verdicts)
+        score = scores.get(trace.node)
         total = score.total if score else None
         there = node_usage(pod, cluster.nodes[trace.node], cluster)
         rows.append(NodeResult(trace.node, not causes, causes, total, there))

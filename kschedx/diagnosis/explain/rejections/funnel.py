@@ -242,7 +242,8 @@ def funnel_of(
     """
     if attempt.held is not None or attempt.prefilter is not None or attempt.error:
         return Funnel()
-    cluster, unavailable = target_pools.cluster, set[str]()
+    cluster = target_pools.cluster
+    unavailable = set[str]()
     parts: dict[tuple[FunnelStage, str, str], list[tuple[AlikeNodes, Mapping[str, Cause]]]] = {}
     for nodes, stage, main in _main_causes(attempt, cluster, recoverable, resource):
         causes = nodes.cause_at(nodes.example.causes.index(main))

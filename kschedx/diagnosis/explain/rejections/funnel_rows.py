@@ -63,7 +63,8 @@ class ClosestNode(Record):
     @classmethod
     def of(cls, node: str, resource: str, evidence: Evidence) -> Self:
         """Add up the requests for the resource on the node, by workload."""
-        cluster, pod = evidence.cluster, evidence.attempt.pod
+        cluster = evidence.cluster
+        pod = evidence.attempt.pod
         amounts: Counter[str] = Counter()
         for other in cluster.nodes[node].pods:
             state = " (terminating)" if other.terminating else ""
@@ -90,7 +91,8 @@ def describe_shortfalls(blockers: Iterable[Blocker], evidence: Evidence) -> Iter
     for blocker in blockers:
         if blocker.cause.code != InsufficientResource.code or not blocker.short_by:
             continue
-        facts, node = blocker.cause.facts, blocker.nearest
+        facts = blocker.cause.facts
+        node = blocker.nearest
         resource = facts["resource"]
         request = resource_request(evidence.attempt.pod, resource)
         missing = show_shortfall(resource, blocker.short_by, facts["allocatable"])
@@ -104,7 +106,8 @@ def describe_shortfalls(blockers: Iterable[Blocker], evidence: Evidence) -> Iter
 
 def _describe_holders(node: str, resource: str, evidence: Evidence) -> str:
     """List who uses a resource on the node, such as "2500m DaemonSet log-agent + 500m web-7"."""
-    cluster, pod = evidence.cluster, evidence.attempt.pod
+    cluster = evidence.cluster
+    pod = evidence.attempt.pod
     workloads: dict[str, list[PodView]] = {}
     for other in cluster.nodes[node].pods:
         if other.requests.get(resource, 0):
@@ -178,11 +181,13 @@ def funnel_rows(evidence: Evidence) -> tuple[FunnelRow, ...]:
 def _foreign_row(foreign: Set[str], evidence: Evidence) -> FunnelRow:
     access = evidence.target_pools.access
     nodes = tuple(name for name in evidence.cluster.nodes if name in foreign)
-    code, words = placement.NodeAffinityMismatch.code, _have("labels or taints that rule it out")
+    code = placement.NodeAffinityMismatch.code
+    words = _have("labels or taints that rule it out")
     if foreign.isdisjoint(access.selected):
         words = _LACK_LABELS
     elif foreign.isdisjoint(access.tolerated):
-        code, words = placement.UntoleratedTaint.code, _have("taints that it does not tolerate")
+        code = placement.UntoleratedTaint.code
+        words = _have("taints that it does not tolerate")
     return FunnelRow(code, words.about(nodes), permanent=True, nodes=nodes, is_foreign=True)
 
 
@@ -287,7 +292,8 @@ def describe_obstacle(groups: Sequence[RejectionGroup], evidence: Evidence) -> s
         return _SEVERAL_CAUSES.get(groups[0].stage, "")
     if len(groups) != 1 or groups[0].stage is FunnelStage.UNKNOWN:
         return ""
-    group, cause = groups[0], groups[0].cause
+    group = groups[0]
+    cause = groups[0].cause
     has = inflect(len(group.nodes), "has", "have")
     if (
         isinstance(cause, neighbours.PodToBeApartFrom)
@@ -334,7 +340,8 @@ def shortfall(group: RejectionGroup, evidence: Evidence) -> str:
     if not group.lacks_amount:
         return ""
     causes = [each for each in group.causes.values() if isinstance(each, InsufficientResource)]
-    unit, requested = evidence.unit(causes[0].resource), causes[0].requested
+    unit = evidence.unit(causes[0].resource)
+    requested = causes[0].requested
     most = max(each.allocatable for each in causes)
     when = ""
     if requested <= most:

@@ -129,7 +129,8 @@ def _rules(
     causes: dict[str, tuple[Cause, ...]] = {}
     for verdict in verdicts:
         causes[verdict.plugin] = (*causes.get(verdict.plugin, ()), *verdict.causes)
-    needed, rules = set(asked), []
+    needed = set(asked)
+    rules = []
     for plugin in dict.fromkeys([*configured, *causes]):
         verdict = PluginResult(plugin, causes.get(plugin, ()))
         result = _RESULTS.get(verdict.outcome, RuleResult.REJECTS)

@@ -38,7 +38,8 @@ def node_rows(evidence: Evidence, covered: Collection[str] = ()) -> Iterator[Row
     `covered` are the nodes that the verdict or other rows explain. By default, that is all of
     `evidence.left` if they have one kind of cause, and otherwise none.
     """
-    funnel, left = evidence.funnel, evidence.left
+    funnel = evidence.funnel
+    left = evidence.left
     if not left or left[0].stage.permanent:
         return
     if not covered and _have_one_cause(left):
@@ -124,10 +125,8 @@ def _closed_with_room(covered: Collection[str], evidence: Evidence) -> Iterator[
     groups = without_nodes(only_nodes(funnel.excluded, with_room), funnel.foreign.union(covered))
     if groups:
         group = min(groups, key=lambda each: (each.is_control_plane, -len(each.nodes)))
-        nodes, have = (
-            named_or_counted(group.nodes, evidence),
-            inflect(len(group.nodes), "has", "have"),
-        )
+        nodes = named_or_counted(group.nodes, evidence)
+        have = inflect(len(group.nodes), "has", "have")
         yield _row(f"{nodes} {have} room, but {describe_rejection(group, evidence)}")
 
 

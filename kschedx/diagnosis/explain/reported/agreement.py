@@ -107,11 +107,13 @@ def parse_fit_error(message: str) -> FitErrorText | None:
     match = _ENVELOPE.match(message)
     if match is None:
         return None
-    node_count, body = int(match.group(1)), match.group(2).strip()
+    node_count = int(match.group(1))
+    body = match.group(2).strip()
     tail = ""
     if split := _TAIL.search(body):
         body, tail = body[: split.start()], body[split.start() + 1 :].strip()
-    body, tail = body.rstrip(". "), tail.rstrip(". ")
+    body = body.rstrip(". ")
+    tail = tail.rstrip(". ")
     reasons: dict[str, int] = {}
     last = ""
     for part in body.split(", ") if body else ():
@@ -129,14 +131,16 @@ def parse_fit_error(message: str) -> FitErrorText | None:
 
 def _first_difference(recorded: str, replayed: str) -> str:
     """Describe the first difference between two messages; empty if they mean the same."""
-    old, new = parse_fit_error(recorded), parse_fit_error(replayed)
+    old = parse_fit_error(recorded)
+    new = parse_fit_error(replayed)
     if old is None or new is None:
         return f'recorded "{recorded}", replayed "{replayed}"'
     if old.node_count != new.node_count:
         return f"recorded for {old.node_count} nodes, replayed for {new.node_count}"
     if old.prefilter != new.prefilter:
         return f'recorded "{old.prefilter or "per node"}", replayed "{new.prefilter or "per node"}"'
-    before, now = old.reasons or {}, new.reasons or {}
+    before = old.reasons or {}
+    now = new.reasons or {}
     for text in sorted({*before, *now}):
         if before.get(text, 0) != now.get(text, 0):
             return (

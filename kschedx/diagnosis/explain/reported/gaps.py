@@ -73,7 +73,8 @@ def _input_lacks(lacks: tuple[str, ...], recorded: str) -> str:
 
 def lacking(pod: Pod, snapshot: Snapshot) -> tuple[str, ...]:
     """Return, in words, the most decisive fields that are unknown for this pod's replay."""
-    of_pod, of_nodes = snapshot.unknown_fields_of(pod), snapshot.unknown_fields_in(Node)
+    of_pod = snapshot.unknown_fields_of(pod)
+    of_nodes = snapshot.unknown_fields_in(Node)
     words = [text for path, text in _WORDS[Pod].items() if path in of_pod]
     if unknown.CONTAINERS in of_pod and unknown.VOLUMES in of_pod:
         words = ["the pod's spec"]
@@ -103,7 +104,8 @@ def gap_in(attempt: Attempt, snapshot: Snapshot) -> Gap | None:
         pod
     ):
         return Gap.of(lacks)
-    parsed, count = parse_fit_error(recorded), len(snapshot.all(Node))
+    parsed = parse_fit_error(recorded)
+    count = len(snapshot.all(Node))
     if attempt.held or (parsed is None and _has_chosen_node(event_subjects([pod], snapshot))):
         return None
     if not recorded:

@@ -114,7 +114,8 @@ def _waits(pod: Pod) -> Iterator[str]:
     if sandbox is not None and sandbox.status == "False":
         yield "the pod's sandbox, network or volumes are not ready"
     for container in (*status.init_container_statuses, *status.container_statuses):
-        waiting, count = container.state.waiting, container.restart_count
+        waiting = container.state.waiting
+        count = container.restart_count
         if waiting is not None and waiting.reason != "PodInitializing":
             restarts = f", restarted {count} times" if count else ""
             message = f": {waiting.message}" if waiting.message else ""

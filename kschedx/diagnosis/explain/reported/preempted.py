@@ -47,7 +47,8 @@ class Preemptions(Record):
     @property
     def preemptors(self) -> list[Pod]:
         """The pods for which they were preempted, as far as those still exist."""
-        names, pods = self._names, self.evidence.snapshot.all(Pod).values()
+        names = self._names
+        pods = self.evidence.snapshot.all(Pod).values()
         return [pod for pod in pods if pod.metadata.uid in names or pod.key in names]
 
     @property
@@ -104,5 +105,6 @@ def _heirs(evidence: Evidence) -> Iterable[Pod]:
     events = snapshot.in_namespace(Event, pod.namespace).values()
     if not any(event.reason == PREEMPTED for event in events):
         return ()
-    workload, pods = top_workload(pod, snapshot), snapshot.in_namespace(Pod, pod.namespace)
+    workload = top_workload(pod, snapshot)
+    pods = snapshot.in_namespace(Pod, pod.namespace)
     return (each for each in pods.values() if top_workload(each, snapshot) == workload)

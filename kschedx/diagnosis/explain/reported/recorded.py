@@ -155,7 +155,8 @@ def recorded_message(pod: Pod) -> RecordedMessage | None:
     condition = pod.condition("PodScheduled")
     if condition is None or condition.status != "False" or not condition.message:
         return None
-    text, recorded_at = condition.message, condition.last_transition_time or ""
+    text = condition.message
+    recorded_at = condition.last_transition_time or ""
     parsed = parse_fit_error(text)
     if parsed is None:
         return RecordedMessage(text, recorded_at, 0, (_reason(text.rstrip("."), 0),), "")

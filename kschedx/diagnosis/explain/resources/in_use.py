@@ -110,10 +110,12 @@ def _idle_rows(
 
 def _clause(request: OversizedRequest, resource: str, evidence: Evidence, *, is_first: bool) -> str:
     """Return words such as "Deployment wiki uses 20m of its 2500m cpu", or fewer if not first."""
-    unit, name = evidence.unit(resource), evidence.workload_of(request.pod)
+    unit = evidence.unit(resource)
+    name = evidence.workload_of(request.pod)
     if len(request.pod.spec.containers) > 1:
         name += f" (container {request.container})"
-    used, requested = unit.part(request.use.highest), unit.part(request.requested)
+    used = unit.part(request.use.highest)
+    requested = unit.part(request.requested)
     if request.use.running > 1:
         used = f"up to {used}"
     if not is_first:

@@ -81,7 +81,8 @@ class ResourceRequest(Record):
         if len(self.parts) <= _MAX_PARTS_SHOWN:
             return " + ".join(map(self._show, self.parts))
         largest = sorted(self.parts, key=lambda part: -part.amount)
-        shown, others = largest[: _MAX_PARTS_SHOWN - 1], largest[_MAX_PARTS_SHOWN - 1 :]
+        shown = largest[: _MAX_PARTS_SHOWN - 1]
+        others = largest[_MAX_PARTS_SHOWN - 1 :]
         rest = show(self.resource, sum(part.amount for part in others))
         return " + ".join([*map(self._show, shown), f"{rest} in {len(others)} more"])
 
@@ -110,7 +111,8 @@ def resource_request(pod: PodView, resource: str) -> ResourceRequest:
     spec = pod.pod.spec
     parts = [_part(PartKind.CONTAINER, c, resource) for c in spec.containers]
     parts += [_part(PartKind.SIDECAR, c, resource) for c in spec.init_containers if c.restartable]
-    containers, init_container = sum(part.amount for part in parts), ""
+    containers = sum(part.amount for part in parts)
+    init_container = ""
     for during_init in _during_init(spec.init_containers, resource):
         needed = sum(part.amount for part in during_init)
         if needed > containers:
@@ -166,7 +168,8 @@ class Fragmentation(Record):
         total = self.free_in_total
         if self.resource == CPU and total >= _ROUND_TO_CORES_FROM_MILLI:
             total -= total % 1000
-        need, largest = show(self.resource, self.need), show(self.resource, self.most_on_one_node)
+        need = show(self.resource, self.need)
+        largest = show(self.resource, self.most_on_one_node)
         return (
             f"needs {need} {self.resource}; the {self.node_count} nodes that only lack room have "
             f"{show(self.resource, total)} free in total, but at most {largest} on one node "
@@ -242,9 +245,11 @@ def request_origin(pod: Pod, resource: str, snapshot: Snapshot) -> RequestOrigin
 def request_origins(pod: Pod, resource: str, snapshot: Snapshot) -> list[RequestOrigin]:
     """Return what raised the request of each container that requests more than in the template."""
     written, exact = _template_containers(pod, snapshot)
-    origins, updates = [], VpaUpdates.of(pod)
+    origins = []
+    updates = VpaUpdates.of(pod)
     for container in _containers(pod.spec):
-        after, stated = _request(container, resource), written.get(container.name)
+        after = _request(container, resource)
+        stated = written.get(container.name)
         before = None if stated is None else _written_request(stated, resource)
         if after <= (before or 0):
             continue
@@ -281,7 +286,8 @@ def earlier_request(view: PodView, resource: str, cluster: ClusterView) -> int |
 
     Return None if there is no such revision, or if the pod lacks the amounts that have changed.
     """
-    pod, snapshot = view.pod, cluster.snapshot
+    pod = view.pod
+    snapshot = cluster.snapshot
     workload = rollable_owner(pod, snapshot)
     revisions = revisions_of(workload, snapshot) if workload is not None else []
     if workload is None or not revisions:
@@ -290,7 +296,8 @@ def earlier_request(view: PodView, resource: str, cluster: ClusterView) -> int |
     def amounts(spec: PodSpec) -> dict[str, int]:
         return {each.name: _written_request(each, resource) for each in containers_of(spec)}
 
-    now, actual = amounts(workload.template.spec), amounts(pod.spec)
+    now = amounts(workload.template.spec)
+    actual = amounts(pod.spec)
     # A template that is not applied yet has no revision of its own.
     is_applied = amounts(revisions[0].template.spec) == now
     previous = previous_revision(workload, snapshot) if is_applied else revisions[0]

@@ -57,7 +57,8 @@ class NodeRoom(Record):
 
 def node_usage(pod: PodView, node: NodeView, cluster: ClusterView) -> tuple[NodeRoom, ...]:
     """Return the node's usage of each resource that the pod requests, and of its pod slots."""
-    residents, siblings = [], []
+    residents = []
+    siblings = []
     for other in node.pods:
         if is_one_per_node(other.pod):
             residents.append(other)
@@ -68,7 +69,8 @@ def node_usage(pod: PodView, node: NodeView, cluster: ClusterView) -> tuple[Node
     def total(pods: list[PodView], resource: str) -> int:
         return sum(each.requests.get(resource, 0) for each in pods)
 
-    used, has = node.requested, node.allocatable
+    used = node.requested
+    has = node.allocatable
     return (
         *(
             NodeRoom(

@@ -69,7 +69,8 @@ def use_rows(evidence: Evidence, used_by: Iterable[Row] = ()) -> Iterable[Row]:
 
 def needs_rows(resources: Sequence[str], evidence: Evidence) -> Iterator[Row]:
     """Yield the pod's requests, and what set them. Those without parts or a history share a row."""
-    pod, snapshot = evidence.pod, evidence.snapshot
+    pod = evidence.pod
+    snapshot = evidence.snapshot
     resources = [name for name in resources if name != PODS]
     if any(_parts(name, evidence) or _history(name, evidence) for name in resources):
         yield from (needs_row(name, evidence) for name in resources)
@@ -100,7 +101,8 @@ def requested(resource: str, evidence: Evidence) -> str:
 
 def origin_row(origin: RequestOrigin, unit: Unit) -> Row:
     """Return the Needs row on what has changed the request of a container in the template."""
-    after, container = unit.amount(origin.after, needed=True), f"container {origin.container}"
+    after = unit.amount(origin.after, needed=True)
+    container = f"container {origin.container}"
     if origin.source is Source.LIMIT_RANGE:
         text = f"{container} sets no request, so it gets {after} from {origin.actor}"
     elif origin.before:
@@ -121,7 +123,8 @@ def _per_pod(evidence: Evidence) -> str:
 def _history(resource: str, evidence: Evidence) -> str:
     """Return words such as ", up from 40Gi in the previous revision", if the request has grown."""
     before = earlier_request(evidence.attempt.pod, resource, evidence.cluster)
-    now, unit = evidence.attempt.pod.spec_requests.get(resource, 0), evidence.unit(resource)
+    now = evidence.attempt.pod.spec_requests.get(resource, 0)
+    unit = evidence.unit(resource)
     if not before or before >= now:
         return ""
     earlier = unit.number(before, needed=now - before >= unit.size)  # a small rise must still show
@@ -130,7 +133,8 @@ def _history(resource: str, evidence: Evidence) -> str:
 
 def _parts(resource: str, evidence: Evidence) -> str:
     """Return words such as " (750m for the app, 100m for sidecar proxy)"; empty for one part."""
-    request, unit = resource_request(evidence.attempt.pod, resource), evidence.unit(resource)
+    request = resource_request(evidence.attempt.pod, resource)
+    unit = evidence.unit(resource)
     origins = request_origins(evidence.pod, resource, evidence.snapshot)
     injected = [origin.name for origin in origins if origin.source is Source.INJECTED_CONTAINER]
     if request.plain and not injected:
@@ -170,7 +174,8 @@ def _with_rest(amounts: Sequence[tuple[str, int]], noun: str) -> list[tuple[str,
 
 def _closest_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
     """Yield all that is short on the closest node, and whether the nodes have enough in total."""
-    lacks, amounts = shortage.lacks(shortage.closest), []
+    lacks = shortage.lacks(shortage.closest)
+    amounts = []
     for name, cause in lacks.items():
         if name == PODS:
             amounts.append(f"no pod slot (maximum {cause.allocatable})")
@@ -193,7 +198,8 @@ def _basis(resources: Iterable[str]) -> str:
 
 def free_rows(shortage: Shortage, evidence: Evidence, where: str = "") -> Iterator[Row]:
     """Yield the most room on one node, or the size of the largest one if none is large enough."""
-    in_use, too_large = [], []
+    in_use = []
+    too_large = []
     for resource in shortage.short_everywhere or shortage.resources:
         nodes = list(shortage.short[resource])
         place = _place(nodes, evidence, where if shortage.short_everywhere else "")
@@ -276,8 +282,10 @@ def _size_rows(shortage: Shortage, resources: Sequence[str], evidence: Evidence)
 
 def _daemons_row(pods: Sequence[PodView], resource: str, taken: int, evidence: Evidence) -> Row:
     """Return what a node's own pods take of it, and name the one that takes most of that."""
-    unit, largest = evidence.unit(resource), max(pods, key=lambda pod: pod.requests[resource])
-    name, most = evidence.workload_of(largest.pod), largest.requests[resource]
+    unit = evidence.unit(resource)
+    largest = max(pods, key=lambda pod: pod.requests[resource])
+    name = evidence.workload_of(largest.pod)
+    most = largest.requests[resource]
     who = inflect(len(pods), name, "DaemonSets and static pods")
     text = f"{who} ({unit.amount(taken, needed=True)} on that node)"
     if pods[1:] and 2 * most > taken:
@@ -290,7 +298,8 @@ def used_by_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
 
     Only devices are summed over nodes. Other sums could not be squared with the Free row.
     """
-    resource, unit = shortage.resource, evidence.unit(shortage.resource)
+    resource = shortage.resource
+    unit = evidence.unit(shortage.resource)
     nodes = list(shortage.short[resource]) if is_extended(resource) else [shortage.closest]
     if not (held := _holders(nodes, resource, evidence)):
         return

@@ -79,7 +79,8 @@ class AdvancedStatefulSet(StatefulSet, frozen=True, kw_only=True):
 
     @property
     def strategy_summary(self) -> str:
-        policy, summary = self.pod_update_policy, super().strategy_summary
+        policy = self.pod_update_policy
+        summary = super().strategy_summary
         return f"{summary}, {policy}" if policy in IN_PLACE else summary
 
     @property
@@ -95,7 +96,8 @@ class AdvancedStatefulSet(StatefulSet, frozen=True, kw_only=True):
 
     def validate(self) -> Iterator[InvalidField]:
         yield from super().validate()
-        rolling, field = self.rolling_update, "spec.updateStrategy.rollingUpdate"
+        rolling = self.rolling_update
+        field = "spec.updateStrategy.rollingUpdate"
         if self.creates_pods_in_order and rolling.max_unavailable not in (None, 1):
             yield InvalidField(f"{field}.maxUnavailable", "needs podManagementPolicy Parallel")
         if self.creates_pods_in_order and rolling.unordered_update is not None:

@@ -323,7 +323,8 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
     @property
     def _current_step(self) -> str:
         """The canary's step, such as "step 1 of 3 (setWeight 10)"; empty if it is at none."""
-        steps, index = self.canary.steps, self.status.current_step_index or 0
+        steps = self.canary.steps
+        index = self.status.current_step_index or 0
         return (
             f"step {index + 1} of {len(steps)} ({steps[index]})" if 0 <= index < len(steps) else ""
         )
@@ -358,7 +359,8 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
 
     def _problems(self) -> Iterator[str]:
         """Yield the settings for which the controller reports InvalidSpec and does nothing."""
-        canary, strategy = self.canary, self.spec.strategy
+        canary = self.canary
+        strategy = self.spec.strategy
         if (strategy.canary is None) == (strategy.blue_green is None):
             yield "a strategy that is not either canary or blueGreen"
         if not self.template.spec.containers:
@@ -417,7 +419,8 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
         """Yield changes that stop stable pods as traffic leaves them, in ever smaller steps."""
         canary = self.canary
         patch: list[Operation] = []
-        action, drawbacks = "", ["each new step moves traffic without a pause"]
+        action = ""
+        drawbacks = ["each new step moves traffic without a pause"]
         if not canary.dynamic_stable_scale:
             patch.append({"op": "add", "path": f"{_CANARY}/dynamicStableScale", "value": True})
             action = "set dynamicStableScale"
@@ -439,7 +442,9 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
 
     def _steps_between(self, increase: int) -> Iterator[Operation]:
         """Yield operations that add steps wherever the weight rises by more than `increase`."""
-        steps, index, before = self.canary.steps, 0, 0
+        steps = self.canary.steps
+        index = 0
+        before = 0
         if not steps:
             yield {"op": "add", "path": f"{_CANARY}/steps", "value": []}
         for step in (*steps, CanaryStep(self.canary.max_weight)):

@@ -102,7 +102,8 @@ class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
     @property
     def limits(self) -> RolloutLimits:
         """An update's limits. maxSurge is rounded up, as is maxUnavailable without a surge."""
-        strategy, replicas = self.spec.update_strategy, self.replicas
+        strategy = self.spec.update_strategy
+        replicas = self.replicas
         surge = 0
         if self.replaces_pods and not self.paused:
             surge = scaled_value(strategy.max_surge, replicas, default=0, round_up=True)
@@ -114,7 +115,8 @@ class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
     @property
     def partition(self) -> int:
         """The number of pods that keep the old revision. Below 100%, one of several is updated."""
-        stated, replicas = self.spec.update_strategy.partition, self.replicas
+        stated = self.spec.update_strategy.partition
+        replicas = self.replicas
         kept = scaled_value(stated, replicas, default=0, round_up=True)
         if isinstance(stated, str) and stated != "100%" and kept == replicas > 1:
             kept -= 1
@@ -163,7 +165,8 @@ class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     def validate(self) -> Iterator[InvalidField]:
         yield from super().validate()
-        strategy, field = self.spec.update_strategy, "spec.updateStrategy"
+        strategy = self.spec.update_strategy
+        field = "spec.updateStrategy"
         surges = int_or_percent(strategy.max_surge) > 0
         if strategy.type not in ("", RECREATE, *IN_PLACE, ON_DELETE):
             yield InvalidField(

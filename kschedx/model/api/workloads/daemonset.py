@@ -134,7 +134,8 @@ class DaemonSet(Rollable, frozen=True, kw_only=True):
 
     def validate(self) -> Iterator[InvalidField]:
         yield from super().validate()
-        strategy, field = self.spec.update_strategy, "spec.updateStrategy"
+        strategy = self.spec.update_strategy
+        field = "spec.updateStrategy"
         rolling = strategy.rolling_update
         yield from validate_type(field, strategy.type, ON_DELETE, has_rolling=False)
         if rolling is not None and strategy.type == ROLLING_UPDATE:

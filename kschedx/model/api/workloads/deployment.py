@@ -137,7 +137,8 @@ class Deployment(Scalable, Rollable, frozen=True, kw_only=True):
 
     def validate(self) -> Iterator[InvalidField]:
         yield from super().validate()
-        spec, field = self.spec, "spec.strategy"
+        spec = self.spec
+        field = "spec.strategy"
         rolling = spec.strategy.rolling_update
         yield from validate_type(
             field, spec.strategy.type, RECREATE, has_rolling=rolling is not None

@@ -197,7 +197,8 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
     @property
     def limits(self) -> RolloutLimits:
         """The limits of an update, in groups. maxSurge is rounded up, and maxUnavailable down."""
-        rolling, groups = self.spec.rollout_strategy.rolling_update_configuration, self.replicas
+        rolling = self.spec.rollout_strategy.rolling_update_configuration
+        groups = self.replicas
         surge = scaled_value(rolling.max_surge, groups, default=0, round_up=True)
         unavailable = scaled_value(rolling.max_unavailable, groups, default=1, round_up=False)
         return RolloutLimits(min(surge, groups), unavailable)
@@ -231,7 +232,8 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def strategy_summary(self) -> str:
-        groups, limits = f"{format_count(self.replicas, 'group')} of {self.group_size}", self.limits
+        groups = f"{format_count(self.replicas, 'group')} of {self.group_size}"
+        limits = self.limits
         return f"{groups}, surge {limits.max_surge}, unavailable {limits.max_unavailable}"
 
     @property

@@ -20,7 +20,8 @@ def with_copied_resources(old: PodSpec, new: PodSpec) -> PodSpec:
     """Give a container's new resources to the init containers that have its old ones."""
     resources = {container.name: container.resources for container in new.containers}
     for container in (previous for previous in old.containers if previous.name in resources):
-        now, names = resources[container.name], copies_of_resources(new, container)
+        now = resources[container.name]
+        names = copies_of_resources(new, container)
         followed = (
             replace(c, resources=now) if c.name in names else c for c in new.init_containers
         )
@@ -45,7 +46,8 @@ class NamedPod(Struct, frozen=True):
 
     def with_template(self, template: PodTemplate) -> Self:
         """Return a copy with another template, and with the fields that follow from it."""
-        old, new = self.template.spec, template.spec
+        old = self.template.spec
+        new = template.spec
         if new.priority_class_name != old.priority_class_name and new.priority == old.priority:
             new = replace(new, priority=None, preemption_policy=None)  # the old class's values
         new = with_copied_resources(old, new) if self.init_containers_follow else new

@@ -160,7 +160,8 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     def validate(self) -> Iterator[InvalidField]:
         yield from super().validate()
-        strategy, field = self.spec.update_strategy, "spec.updateStrategy"
+        strategy = self.spec.update_strategy
+        field = "spec.updateStrategy"
         has_rolling = strategy.rolling_update is not None
         stated = strategy.type or ROLLING_UPDATE  # OpenKruise's kind gets no defaults here
         yield from validate_type(field, stated, *self.other_strategies, has_rolling=has_rolling)

@@ -98,7 +98,8 @@ class ScalingHistory(Record, dict=True):
             return None
         if not self.snapshot.has_all_fields(self.workload):
             return decode_annotation(self.workload, GROWTH, ReplicaGrowth)
-        recorded, created = self._recorded_replicas, self._creation_times
+        recorded = self._recorded_replicas
+        created = self._creation_times
         if not all(created):
             return None
         burst = None if recorded is None else _burst_after(recorded, created)
@@ -135,7 +136,9 @@ class ScalingHistory(Record, dict=True):
     @property
     def _scaled_at(self) -> str | None:
         """The time of the last write of the replicas, unless that belongs to a rollout."""
-        snapshot, workload, revisions = self.snapshot, self.workload, self._revisions
+        snapshot = self.snapshot
+        workload = self.workload
+        revisions = self._revisions
         scaler = scaler_of(ObjectIdentity.of(workload), snapshot)
         by_scaler = value_at(scaler and snapshot.original(scaler), "status.lastScaleTime")
         sets: list[Object] = [each for each in revisions[:2] if each.owns_pods]
@@ -153,7 +156,8 @@ class ScalingHistory(Record, dict=True):
 
 def _burst_after(count: int, created: Sequence[str]) -> str | None:
     """Return when the pods after the first `count` were created, if that was together and later."""
-    older, newer = created[:count], created[count:]
+    older = created[:count]
+    newer = created[count:]
     if len(newer) <= 1 or not older:  # a single young pod is most likely a replacement
         return None
     spread = seconds_between(newer[0], newer[-1])

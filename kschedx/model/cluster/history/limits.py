@@ -41,7 +41,8 @@ def last_change_of(item: Object, snapshot: Snapshot) -> LastChange:
     original = snapshot.original_as_read(item)
     if original is None:
         return decode_annotation(item, LAST_CHANGE, LastChange) or LastChange()
-    start, created = _FIELDS[type(item)], item.metadata.creation_timestamp or ""
+    start = _FIELDS[type(item)]
+    created = item.metadata.creation_timestamp or ""
     writes = (w for w in writes_in(original) if any(path.startswith(start) for path in w.fields))
     last = max(
         (each for each in writes if each.time > created), key=attrgetter("time"), default=None

@@ -128,7 +128,8 @@ def assumptions_on(pods: Iterable[Pod], *, assumed: bool) -> Iterator[str]:
 
 
 def _clause(additions: Sequence[Addition], pod: Pod) -> str:
-    source, name = additions[0].source, additions[0].name
+    source = additions[0].source
+    name = additions[0].name
     if source is AdditionSource.UNKNOWN:
         return name
     containers = {container.name: container for container in containers_of(pod.spec)}

@@ -86,7 +86,8 @@ def with_lowest_requests(example: Example, pod: Pod) -> Example:
 
 
 def _is_lowered(change: ChangedAmount) -> bool:
-    written, actual = change.written, change.actual
+    written = change.written
+    actual = change.actual
     return change.side == REQUESTS and to_nano(actual or 0) < to_nano(written or 0)
 
 

@@ -157,7 +157,8 @@ def _templates(pod: Pod, snapshot: Snapshot) -> Iterator[PodTemplate]:
 
 def _has_template_of(item: Workload, pod: Pod) -> bool:
     """Return whether the workload's template is known to be that of its pod."""
-    generation, seen = item.metadata.generation, item.observed_generation
+    generation = item.metadata.generation
+    seen = item.observed_generation
     if item.runs_to_completion or generation == 1:
         return True
     if not isinstance(item, Rollable):
@@ -186,7 +187,8 @@ def mutation_of(pod: Pod, template: PodTemplate, admission: Admission) -> Mutati
 
 def _without_defaults(found: Mutation, plain: Pod, admission: Admission) -> Mutation:
     """Remove what the API server's own plugins add. `plain` has nothing but that."""
-    spec, snapshot = plain.spec, admission.snapshot
+    spec = plain.spec
+    snapshot = admission.snapshot
 
     def is_default(toleration: Toleration) -> bool:
         return toleration in spec.tolerations or toleration.key in _DEFAULT_TOLERATIONS
@@ -220,7 +222,8 @@ def _without_defaults(found: Mutation, plain: Pod, admission: Admission) -> Muta
 
 def _without_limit_range(container: Container, pod: Pod, admission: Admission) -> Container:
     """Remove the amounts that equal the namespace's defaults, which the next pod gets anew."""
-    defaults, stated = admission.default_resources(pod.namespace), container.resources
+    defaults = admission.default_resources(pod.namespace)
+    stated = container.resources
     for name, limit in stated.limits.items():
         if is_same_amount(limit, defaults.limits.get(name)):
             container = with_amount(container, LIMITS, name, None)
@@ -253,7 +256,8 @@ def _lasting_amounts(
 
 def _is_former_default(change: ChangedAmount, pod: Pod, admission: Admission) -> bool:
     """Return whether an amount that the template lacks may be the default of an earlier time."""
-    created, ranges = pod.metadata.creation_timestamp or "", admission.limit_ranges
+    created = pod.metadata.creation_timestamp or ""
+    ranges = admission.limit_ranges
     its_ranges = [
         item.metadata
         for item in ranges.get(pod.namespace, ())

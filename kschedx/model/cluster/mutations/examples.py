@@ -136,7 +136,8 @@ class Examples:
 
     def _mutators_of(self, example: Example) -> Mutators:
         """Return the mutators that have seen an example's pod, which a newer one has not."""
-        pod, labels = example.pod, example.template.metadata.labels
+        pod = example.pod
+        labels = example.template.metadata.labels
         return frozenset(
             (webhook.name, created)
             for webhook, created in _selecting(pod.namespace, labels, self.snapshot)
@@ -162,9 +163,11 @@ class Examples:
 
     def changed_switches(self, example: Example, pod: Pod) -> list[str]:
         """Return the switches of unlisted injectors in which a pod differs from an example."""
-        before, after = example.template.metadata, pod.metadata
+        before = example.template.metadata
+        after = pod.metadata
         if self.snapshot.lacks_switches:
-            before, after = replace(before, annotations={}), replace(after, annotations={})
+            before = replace(before, annotations={})
+            after = replace(after, annotations={})
         return sorted({key for key, _ in _switches(_marks(before)) ^ _switches(_marks(after))})
 
     def _find_neighbour(self, namespace: str, marks: Marks, since: str) -> Example | None:

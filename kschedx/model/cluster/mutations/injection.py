@@ -55,7 +55,8 @@ def _settings(
 ) -> _Settings:
     """Return the settings of a pod or template in the namespace with this name."""
     item = snapshot.get(Namespace, name)
-    metadata, namespace = pod.metadata, item.metadata if item else ObjectMeta()
+    metadata = pod.metadata
+    namespace = item.metadata if item else ObjectMeta()
     marks = {
         SwitchPlace.POD_LABEL: metadata.labels,
         SwitchPlace.POD_ANNOTATION: metadata.annotations,
@@ -180,7 +181,8 @@ def _in_pairs(amounts: Mapping[tuple[str, str], str]) -> Iterator[tuple[tuple[st
         for place, text in amounts.items()
     }
     for name in dict.fromkeys(name for _, name in stated):
-        request, limit = stated.get((REQUESTS, name)), stated.get((LIMITS, name))
+        request = stated.get((REQUESTS, name))
+        limit = stated.get((LIMITS, name))
         if request is None and not limit:  # without a limit, the default request stays
             yield (LIMITS, name), ""
         else:

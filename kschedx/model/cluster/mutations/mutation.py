@@ -106,7 +106,8 @@ class Mutation(Record):
             ChangedField(key, written.node_selector.get(key), value)
             for key, value in actual.node_selector.items()
         )
-        before, after = lists_of(written), lists_of(actual)
+        before = lists_of(written)
+        after = lists_of(actual)
         return cls(
             injected,
             tuple(_changed_amounts(written, actual)),
@@ -171,7 +172,8 @@ def containers_of(spec: PodSpec) -> tuple[Container, ...]:
 
 def is_completed(name: str, spec: PodSpec) -> bool:
     """Return whether an injector completes this container. A gateway has no other, and is whole."""
-    injector, names = INJECTOR_OF.get(name), {container.name for container in containers_of(spec)}
+    injector = INJECTOR_OF.get(name)
+    names = {container.name for container in containers_of(spec)}
     if injector is None or injector.completes != name or name not in names:
         return False
     has_own = any(container.name != name for container in spec.containers)
@@ -181,8 +183,10 @@ def is_completed(name: str, spec: PodSpec) -> bool:
 def _completed(injected: Container, written: Container) -> Container:
     if written.name != injected.name:
         return written
-    defaults, stated = injected.resources, written.resources
-    requests, limits = defaults.requests | stated.requests, defaults.limits | stated.limits
+    defaults = injected.resources
+    stated = written.resources
+    requests = defaults.requests | stated.requests
+    limits = defaults.limits | stated.limits
     return replace(written, resources=replace(stated, requests=requests, limits=limits))
 
 
@@ -225,7 +229,8 @@ def _changed_amounts(written: PodSpec, actual: PodSpec) -> Iterable[ChangedAmoun
         if stated.get(container.name, container.resources) == container.resources:
             continue
         for side in (REQUESTS, LIMITS):
-            old, new = getattr(stated[container.name], side), getattr(container.resources, side)
+            old = getattr(stated[container.name], side)
+            new = getattr(container.resources, side)
             for name in sorted({*old, *new}):
                 if not is_same_amount(old.get(name), new.get(name)):
                     yield ChangedAmount(container.name, side, name, old.get(name), new.get(name))
@@ -243,10 +248,8 @@ def _with_field(spec: PodSpec, name: str, value: Any) -> PodSpec:
 def lists_of(spec: PodSpec) -> Lists:
     """Return the lists to which admission may add. Node requirements are those of all terms."""
     affinity = spec.affinity or Affinity()
-    near, apart = (
-        affinity.pod_affinity or PodAffinity(),
-        affinity.pod_anti_affinity or PodAffinity(),
-    )
+    near = affinity.pod_affinity or PodAffinity()
+    apart = affinity.pod_anti_affinity or PodAffinity()
     terms = spec.required_nodes.node_selector_terms if spec.required_nodes else ()
     first = terms[0].match_expressions if terms else ()
     return {

@@ -130,7 +130,8 @@ def _admitted(
     pod: Pod, workload: Owner | None, admission: Admission, examples: Examples
 ) -> tuple[Pod, list[Addition]]:
     """Return the pod after the webhooks and the API server's plugins, and what the former add."""
-    pod, additions = pod_defaults(pod, admission.server), list[Addition]()
+    pod = pod_defaults(pod, admission.server)
+    additions = list[Addition]()
     if (real := real_mutation(pod, admission)) is not None:
         changed = real.apply(pod)
         sourced = SourcedMutation(real, AdditionSource.DRY_RUN, "")
@@ -223,7 +224,8 @@ def _doubts(
 def _as_reported(pod: Pod, workload: Owner, admission: Admission) -> tuple[Pod, list[Addition]]:
     """Return the pod with what a quota's refusal shows beyond the additions that are known."""
     examples = examples_in(admission.snapshot)
-    item, example = examples.creator_for(workload), examples.of_workload(workload)
+    item = examples.creator_for(workload)
+    example = examples.of_workload(workload)
     since = (example and example.pod.metadata.creation_timestamp) or ""
     if item is None or not (reported := _reported_amounts(item, since, examples.snapshot)):
         return pod, []

@@ -93,7 +93,8 @@ def _as_read(autoscaler: VerticalPodAutoscaler, snapshot: Snapshot) -> VerticalP
 
 def _has_ignored(autoscaler: VerticalPodAutoscaler, pod: Pod, snapshot: Snapshot) -> bool:
     """Return whether the autoscaler was on when the newest pod like this one was created."""
-    workload, old = example_workload_of(pod, snapshot), _as_read(autoscaler, snapshot)
+    workload = example_workload_of(pod, snapshot)
+    old = _as_read(autoscaler, snapshot)
     example = workload and examples_in(snapshot).of_workload(workload)
     created = example.pod.metadata.creation_timestamp if example else None
     return not old.is_off and "" < (old.metadata.creation_timestamp or "") < (created or "")
@@ -106,10 +107,8 @@ def with_recommendation(
 
     The `earlier` additions tell which containers have an older recommendation already.
     """
-    subject, lacks_webhook = (
-        f"VerticalPodAutoscaler {autoscaler.name}",
-        _lacks_webhook(admission.snapshot),
-    )
+    subject = f"VerticalPodAutoscaler {autoscaler.name}"
+    lacks_webhook = _lacks_webhook(admission.snapshot)
     if lacks_webhook and _has_ignored(autoscaler, pod, admission.snapshot):
         return pod, [
             Addition(AdditionSource.UNKNOWN, f"{subject} changes no pod, as it has no webhook")
@@ -120,7 +119,9 @@ def with_recommendation(
     targets, doubts = _targets(pod, autoscaler, admission.snapshot, earlier)
     for item, name in product((item for item in items if item.type == "Pod"), (CPU, MEMORY)):
         targets = _within_pod_limit_range(targets, name, pod, item)
-    containers, additions, updated = [], [], {}
+    containers = []
+    additions = []
+    updated = {}
     for position, written in enumerate(pod.spec.containers):
         recommended = targets[written.name]
         requests = dict(_requests(written, recommended, autoscaler, bounds))
@@ -150,16 +151,19 @@ def _targets(
     """Return what the recommender gives with the present bounds, and what is assumed for that."""
     carried = {each.container for each in earlier if each.source is AdditionSource.VPA}
     as_read = _as_read(autoscaler, snapshot)
-    targets, doubts = {}, []
+    targets = {}
+    doubts = []
     for container in pod.spec.containers:
         found = autoscaler.recommendation_for(container.name)
-        old, new = as_read.policy_for(container.name), autoscaler.policy_for(container.name)
+        old = as_read.policy_for(container.name)
+        new = autoscaler.policy_for(container.name)
         stated = found.target or (container.resources.requests if container.name in carried else {})
         targets[container.name] = wanted = {
             name: scheduler_amount(name, stated[name]) for name in stated
         }
         for name in filter(new.controls, found.target):
-            target, (least, most) = wanted[name], old.bounds(name)
+            target = wanted[name]
+            (least, most) = old.bounds(name)
             may_fall = 0 < target == least and new.capped(name, 0) < target
             may_rise = 0 < target == most and new.capped(name, target + 1) > target
             if (may_fall or may_rise) and name in found.uncapped_target:
@@ -178,7 +182,8 @@ def _within_pod_limit_range(
     """Scale the containers' targets for a resource, so that their sum suits a LimitRange."""
     if not any(name in each for each in targets.values()):
         return targets
-    wanted, limits = {}, 0
+    wanted = {}
+    limits = 0
     for container in pod.spec.containers:
         request, limit = _request_and_limit(container, name)
         wanted[container.name] = target = targets[container.name].get(name, request)

@@ -37,7 +37,9 @@ def with_additions(spec: Plain, place: ResourcePart, labels: Mapping[str, str]) 
 
     What is stated overrides them.
     """
-    row, containers, inits = place.additions, [], []
+    row = place.additions
+    containers = []
+    inits = []
     main: Plain = {}
     for container in spec[CONTAINERS]:
         is_main = container.get("name") == place.rules.container
@@ -94,7 +96,8 @@ def unknown_additions(place: ResourcePart, spec: Plain) -> Iterator[str]:
 
 def overriding_fields(place: ResourcePart) -> Iterator[str]:
     """Yield the fields and annotations that may override any other field of the resource."""
-    row, stated = place.additions, place.resource.metadata.annotations
+    row = place.additions
+    stated = place.resource.metadata.annotations
     for path in (*place.rules.not_modelled, *row.overriding):
         if place.value(path) is not None:
             yield f"field {path if path in row.overriding else path.rpartition('.')[2]}"

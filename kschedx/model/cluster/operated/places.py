@@ -48,7 +48,8 @@ class ResourceField(Record):
         value = self.resource.spec
         for step in self.path:
             if isinstance(step, Where):  # an operator names a container that has no name
-                items, key = value if isinstance(value, list) else (), step.path[0]
+                items = value if isinstance(value, list) else ()
+                key = step.path[0]
                 value = next((v for v in items if value_at(v, key) in (step.value, "", None)), None)
             else:
                 value = value_at(value, str(step).replace(".", r"\."))

@@ -106,7 +106,8 @@ def refused_request(place: ResourcePart) -> InvalidField | None:
 
 def memory_refusal(place: ResourcePart, cuts: Mapping[str, int] | None = None) -> str:
     """Return why the webhook refuses the memory request, once `cuts` replace the stated amounts."""
-    path, stated = place.rules.memory_floor, place.setting(RESOURCES, {})
+    path = place.rules.memory_floor
+    stated = place.setting(RESOURCES, {})
     size = _POSTGRES_SIZE.fullmatch(str(place.value(path, "")))
     if size is None:
         return ""
@@ -179,5 +180,6 @@ def _kibibytes(text: str) -> int:
 def device_of(place: ResourcePart) -> dict[str, str]:
     """Return the extended resource that a set of pods states by name and quantity."""
     device = place.value(place.rules.device, {})
-    name, quantity = device.get("name"), device.get("quantity")
+    name = device.get("name")
+    quantity = device.get("quantity")
     return {name: str(quantity)} if name and isinstance(quantity, int) and quantity > 0 else {}

@@ -88,7 +88,8 @@ class PodSet(Record):
     @property
     def all_labels(self) -> dict[str, str]:
         """The labels, with those of the roles."""
-        place, roles = self.place, self.place.rules.roles
+        place = self.place
+        roles = self.place.rules.roles
         labels = roles.labels(place.value(place.scalar(Scalar.ROLES))) if roles else {}
         return {**self.labels, **labels}
 
@@ -100,7 +101,8 @@ class PodSet(Record):
     def unknown_labels(self) -> Iterator[str]:
         """Yield the labels, except derived ones, that required anti-affinity or spread selects."""
         template = self.template
-        labels, spec = template.metadata.labels, template.spec
+        labels = template.metadata.labels
+        spec = template.spec
         stated = (place.setting(LABELS, {}) for place in places_of(self.place.resource))
         known = set(labels).union(*stated)
         anti = spec.affinity and spec.affinity.pod_anti_affinity
@@ -155,7 +157,8 @@ class PodSet(Record):
 
     def is_sidecar(self, name: str) -> bool:
         """Whether a container is known not to get the resources of the main container."""
-        place, added = self.place, self.place.additions
+        place = self.place
+        added = self.place.additions
         stated = (container.get("name") for container in place.setting(CONTAINERS, ()))
         known = (*stated, *added.sidecars, *(helper.name for helper in added.helpers))
         return name in known and name != place.rules.container
@@ -205,7 +208,8 @@ def pod_set(
 
     The placement rules of `patches` apply too.
     """
-    resource, rules = place.resource, place.rules
+    resource = place.resource
+    rules = place.rules
     names = {"name": resource.name, "part": place.name, "whole": whole_name}
     labels = {key: value.format(**names) for key, value in rules.labels.items()}
     above = [ResourcePart(whole)] if whole is not None and whole.kind != resource.kind else []
@@ -238,7 +242,8 @@ def pod_set(
         top.value(top.scalar(scalar), "") for scalar in (Scalar.IMAGE, Scalar.VERSION)
     )
     prefix = rules.prefix.format(**names)
-    replicas, sources = _replicas(place), tuple(reversed(steps))
+    replicas = _replicas(place)
+    sources = tuple(reversed(steps))
     return PodSet(
         place, tuple(inherited), top, prefix, replicas, labels, spec, image, version, sources
     )

@@ -109,7 +109,8 @@ def _template_stage(
     place: ResourcePart, caller: ResourcePart | None, workflow: ResourcePart, *, conditional: bool
 ) -> RunStage | str:
     """Derive a template's pod. A rule comes whole from it, else its caller, else the Workflow."""
-    name, pods = f"template {place.name}", pod_set(place, place.resource.name, None)
+    name = f"template {place.name}"
+    pods = pod_set(place, place.resource.name, None)
     layers = (place, *filter(None, (caller,)), workflow)
     spec: dict[str, Any] = {}
     for layer in reversed(layers):

@@ -153,10 +153,12 @@ class Admission(Record, dict=True):
         name = pod.spec.priority_class_name
         priority_class = self.snapshot.get(PriorityClass, name) if name else self._default_priority
         if priority_class is not None:
-            value, policy = priority_class.value, priority_class.preemption_policy
+            value = priority_class.value
+            policy = priority_class.preemption_policy
             name = priority_class.name
         elif not name or name in SYSTEM_PRIORITIES:
-            value, policy = SYSTEM_PRIORITIES.get(name, 0), "PreemptLowerPriority"
+            value = SYSTEM_PRIORITIES.get(name, 0)
+            policy = "PreemptLowerPriority"
         elif self.snapshot.read(PriorityClass):
             note(f"an API server would reject it: PriorityClass {name} does not exist")
             return pod
@@ -191,13 +193,15 @@ class Admission(Record, dict=True):
             return pod
         changes: dict[str, Any] = {}
         if runtime.overhead is not None:
-            stated, fixed = pod.spec.overhead, runtime.overhead.pod_fixed
+            stated = pod.spec.overhead
+            fixed = runtime.overhead.pod_fixed
             if stated and _amounts(stated) != _amounts(fixed):
                 note(f"an API server would reject its overhead: RuntimeClass {name} has another")
             else:
                 changes["overhead"] = fixed
         if runtime.scheduling is not None:
-            required, selector = runtime.scheduling.node_selector, pod.spec.node_selector
+            required = runtime.scheduling.node_selector
+            selector = pod.spec.node_selector
             for key in sorted(required.keys() & selector.keys()):
                 if required[key] != selector[key]:
                     note(
@@ -228,7 +232,8 @@ def has_limit_range_default(pod: Pod, container: str, resource: str, side: str =
 def _with_missing_resources(defaults: ResourceRequirements, container: Container) -> Container:
     """Fill in those of the requests and limits that the container does not set."""
     stated = container.resources
-    requests, limits = defaults.requests | stated.requests, defaults.limits | stated.limits
+    requests = defaults.requests | stated.requests
+    limits = defaults.limits | stated.limits
     return replace(container, resources=replace(stated, requests=requests, limits=limits))
 
 
@@ -289,7 +294,8 @@ def with_label_keys(pod: Pod, server: Release) -> Pod:
     """
 
     def term(term: PodAffinityTerm) -> PodAffinityTerm:
-        keys, mismatch_keys = term.match_label_keys, term.mismatch_label_keys
+        keys = term.match_label_keys
+        mismatch_keys = term.mismatch_label_keys
         return replace(
             term,
             label_selector=_extend_selector(term.label_selector, pod.labels, keys, mismatch_keys),

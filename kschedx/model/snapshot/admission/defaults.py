@@ -195,7 +195,8 @@ def _aggregate(pod: Pod, field: str) -> dict[str, Quantity]:
     Only containers that run at the same time are added up. `field` is "requests" or "limits".
     Upstream: AggregateContainerRequests, ...Limits.
     """
-    running, sidecars = Counter[str](), Counter[str]()
+    running = Counter[str]()
+    sidecars = Counter[str]()
     moments = [running]
     for container in pod.spec.containers:
         running.update(_amounts(container, field))

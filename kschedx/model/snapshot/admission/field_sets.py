@@ -76,7 +76,8 @@ def covers(fields: Fields, path: Iterable[str], schema: Schema) -> bool:
             key = names.get(part, "")
         if key not in fields:
             return False
-        fields, schema = fields[key], schema.item if is_item else schema.of(part)
+        fields = fields[key]
+        schema = schema.item if is_item else schema.of(part)
     return True
 
 

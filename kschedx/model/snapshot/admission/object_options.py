@@ -36,7 +36,8 @@ class ObjectOptions(Record):
 
     def is_live(self, option: ToolOption) -> bool:
         """Return whether the object in the cluster has an option."""
-        stored, last = self.stored, self.last
+        stored = self.stored
+        last = self.last
         if stored is None:
             return _owns(last, option)
         if _owns(stored, option):

@@ -34,7 +34,8 @@ _TEMPLATES: Final = {
     ControllerRevision: "data.spec.template",
 }
 _END: Final = 1000
-_ALL, _NONE = range(_END), range(0)
+_ALL = range(_END)
+_NONE = range(0)
 
 
 class SecurityRule(Record):
@@ -57,11 +58,15 @@ class SecurityRule(Record):
     """Whether each container must have an allowed value. Otherwise any other value is forbidden."""
 
 
-_OWN, _ANY = r"c\.securityContext\.", r"(c\.)?securityContext\."
-_WINDOWS, _OWN_USERS = ("windows", 25), ("user-namespace", 35)
-_SINCE_19, _SINCE_22 = range(19, _END), range(22, _END)
+_OWN = r"c\.securityContext\."
+_ANY = r"(c\.)?securityContext\."
+_WINDOWS = ("windows", 25)
+_OWN_USERS = ("user-namespace", 35)
+_SINCE_19 = range(19, _END)
+_SINCE_22 = range(22, _END)
 _PROFILES: Final = "RuntimeDefault|Localhost"
-_SECCOMP, _ADDED = _ANY + r"seccompProfile\.type", _OWN + r"capabilities\.add"
+_SECCOMP = _ANY + r"seccompProfile\.type"
+_ADDED = _OWN + r"capabilities\.add"
 _SELINUX: Final = "container(_init|_kvm)?_t"
 _CAPABILITIES: Final = (
     "AUDIT_WRITE|CHOWN|DAC_OVERRIDE|FOWNER|FSETID|KILL|MKNOD|NET_BIND_SERVICE|SETFCAP|SETGID|SETPCAP"
@@ -86,13 +91,16 @@ def _sysctl_rules() -> Iterator[SecurityRule]:
     allowed = r"kernel\.shm_rmid_forced"
     for end, names in _SYSCTLS.items():
         allowed += rf"|net\.ipv4\.({names})"
-        field, versions = r"securityContext\.sysctls\.name", range(end)
+        field = r"securityContext\.sysctls\.name"
+        versions = range(end)
         yield SecurityRule(f"sysctl-{end}", "forbidden sysctls", field, allowed, versions, versions)
 
 
 _R: Final = SecurityRule
-_ARMOR, _ESCALATES = "forbidden AppArmor profile", "allowPrivilegeEscalation != false"
-_UNRESTRICTED, _ROOT = "unrestricted capabilities", "runAsNonRoot != true"
+_ARMOR = "forbidden AppArmor profile"
+_ESCALATES = "allowPrivilegeEscalation != false"
+_UNRESTRICTED = "unrestricted capabilities"
+_ROOT = "runAsNonRoot != true"
 # fmt: off
 RULES: Final = (
     _R("windows", "", r"os\.name", "linux", _NONE, _NONE),

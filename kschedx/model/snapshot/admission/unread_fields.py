@@ -98,7 +98,8 @@ def with_start_in_template(item: W, cluster: Snapshot, *, is_draft: bool) -> W:
     """Copy what its pods need to start into a new template, so that each revision has its own."""
     if isinstance(item, Workload) and (len(item.templates) != 1 or item.members or item.named_pods):
         return item
-    settings, required = start_settings_of(item, cluster), requirements_of(item, cluster)
+    settings = start_settings_of(item, cluster)
+    required = requirements_of(item, cluster)
     stated = {START: settings, REQUIRES: required, ACCOUNT: account_of(item, cluster)}
     holder = Object(metadata=item.template.metadata)
     for key, value in (stated | {IS_DRAFT: "true" if is_draft else None}).items():
@@ -115,19 +116,23 @@ def as_written(template: PodTemplate) -> PodTemplate:
 
 def added_to_saved(old: Object, new: Object, cluster: Snapshot) -> str:
     """Return what a manifest's template has, and the annotations of a saved one lack."""
-    was, now = requirements_of(old, cluster), requirements_of(new, cluster)
+    was = requirements_of(old, cluster)
+    now = requirements_of(new, cluster)
     if was is not None and not {each for each in now or () if not each.may_be_replaced} <= set(was):
         return "references"
-    old_traits, new_traits = traits_of(old, cluster), traits_of(new, cluster)
+    old_traits = traits_of(old, cluster)
+    new_traits = traits_of(new, cluster)
     if old_traits is not None and new_traits is not None:
         # Only the codes are compared, since a webhook may have added a container before these.
         old_codes = {code for code, _ in old_traits}
         if any(code not in old_codes for code, _ in stated_traits(new_traits)):
             return "security settings"
-    old_account, new_account = account_of(old, cluster), account_of(new, cluster)
+    old_account = account_of(old, cluster)
+    new_account = account_of(new, cluster)
     if old_account is not None and new_account not in (None, "default", old_account):
         return "serviceAccountName"
-    before, after = start_settings_of(old, cluster), start_settings_of(new, cluster)
+    before = start_settings_of(old, cluster)
+    after = start_settings_of(new, cluster)
     return "start settings" if before and after and not after.stated <= before.stated else ""
 
 
@@ -150,7 +155,8 @@ def with_edited_references(item: T, before: Any, after: Any) -> T:
 
 def _with_edited_traits(item: T, before: Any, after: Any) -> T:
     """Give a saved object the traits that an edit adds, and take away those that it removes."""
-    was, now = traits_in(item, before), traits_in(item, after)
+    was = traits_in(item, before)
+    now = traits_in(item, after)
     if TRAITS not in item.metadata.annotations or was is None or now is None or was == now:
         return item
     saved = traits_of(item, Snapshot()) or frozenset()

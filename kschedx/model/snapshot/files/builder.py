@@ -364,7 +364,8 @@ class SnapshotBuilder:
         for group, name, _ in (item.identity for item in unrelated):
             if kinds.kind_of(f"{group}/", name) is None:
                 self.skip(name)
-        notes, warnings = tuple(self.notes()), tuple(dict.fromkeys(self._cut_off))
+        notes = tuple(self.notes())
+        warnings = tuple(dict.fromkeys(self._cut_off))
         return replace(
             read, notes=notes, warnings=warnings, minor_notes=frozenset(self._minor_notes)
         )

@@ -107,7 +107,8 @@ def _troubleshoot(parts: tuple[str, ...]) -> BundleEntry | None:
         return None
     match parts[parts.index(_TROUBLESHOOT) + 1 :]:
         case (file,):
-            word, namespace = _stem(file), ""
+            word = _stem(file)
+            namespace = ""
         case (word, file):
             namespace = _stem(file)
         case _:
@@ -120,7 +121,8 @@ def _harvester(parts: tuple[str, ...]) -> BundleEntry | None:
 
     Paths are "yamls/cluster/GROUP/VERSION/KIND.yaml" or "yamls/namespaced/NAMESPACE/...".
     """
-    rest, namespace = parts[parts.index("yamls") + 1 :] if "yamls" in parts else (), ""
+    rest = parts[parts.index("yamls") + 1 :] if "yamls" in parts else ()
+    namespace = ""
     if rest[:1] == ("namespaced",) and len(rest) > 1:
         rest, namespace = rest[1:], rest[1]
     match rest[1:]:
@@ -191,7 +193,8 @@ def _stated_kind(start: bytes) -> Kind | None:
     first = _TYPE_FIELD.match(start)
     second = first and _TYPE_FIELD.match(start, first.end())
     stated = {each[1]: each[2].decode() for each in (first, second) if each}
-    name, version = stated.get(b"kind", ""), stated.get(b"apiVersion")
+    name = stated.get(b"kind", "")
+    version = stated.get(b"apiVersion")
     is_list = name.endswith("List")
     return kinds.kind_of(version, name.removesuffix("List")) if version and is_list else None
 

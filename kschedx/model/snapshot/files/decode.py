@@ -349,7 +349,9 @@ def _read_several(document: Document, builder: SnapshotBuilder) -> bool:
     """
     decoder = json.JSONDecoder(parse_int=_number, parse_float=_number)
     values: list[tuple[Any, Source]] = []
-    line, counted, at = 1, 0, 0
+    line = 1
+    counted = 0
+    at = 0
     try:
         text = document.content.decode(errors="surrogateescape")  # logs need not be UTF-8
         while (at := after_logs(text, at)) < len(text):
@@ -397,7 +399,9 @@ def _sources(document: Document, items: Sequence[msgspec.Raw]) -> Iterator[Sourc
     content = document.content
     if len(content) > _LONG_LIST_BYTES:
         yield from repeat(Source(document.name))
-    line, counted, line_start = 1, 0, 0
+    line = 1
+    counted = 0
+    line_start = 0
     at = content.find(items[0]) if items else 0
     for item in items:
         newline = content.rfind(b"\n", counted, at)
@@ -420,10 +424,12 @@ def _not_json(document: Document, error: msgspec.DecodeError) -> KschedxError:
         error = whole
     match = _ERROR_PLACE.fullmatch(str(error))
     assert match is not None
-    problem, at = match[1], int(match[2] or 0)
+    problem = match[1]
+    at = int(match[2] or 0)
     hint = None
     if problem == "Input data was truncated":
-        problem, at = "the text ends too early", len(content)
+        problem = "the text ends too early"
+        at = len(content)
         hint = "was the command that wrote it interrupted?"
     elif match[2] is None:
         at = _first_not_utf_8(content)

@@ -218,7 +218,8 @@ class ManifestText:
         number = self._line_of(key.start)
         line = self._lines(number - 1, number).rstrip()
         offset = self._line_starts[number - 1]
-        start, end = key.start - offset, key.end - offset
+        start = key.start - offset
+        end = key.end - offset
         # The offsets of an alias are those of its anchor.
         is_in_place = key.end < value.start and not self._text[key.end : value.start].strip(": \t")
         scalar = None if hides_value else value.scalar
@@ -226,7 +227,8 @@ class ManifestText:
             end = value.end - offset
         elif line[end : end + 1] == ":":
             end += 1
-        text, before = line[start:end], line[:start].replace("\t", " ")
+        text = line[start:end]
+        before = line[:start].replace("\t", " ")
         keys = "|".join(re.escape(self._text[each.start : each.end]) for each in above)
         allowed = rf"(?:[ {{\[-]|(?:{keys}) *:)*"
         if len(before) > _MAX_PART or not re.fullmatch(allowed, before):
@@ -234,7 +236,8 @@ class ManifestText:
         closing = _CLOSING.fullmatch(line, end)
         after = closing[1] if closing else " ..."
         if len(text) > _MAX_PART:
-            text, after = text[:_MAX_PART], "..."
+            text = text[:_MAX_PART]
+            after = "..."
         place = Source(self._name, number, start + 1)
         path = "".join(f".{s}" if isinstance(s, str) else f"[{s}]" for s in match.address)
         excerpt = before, text, after, number, scalar or ""

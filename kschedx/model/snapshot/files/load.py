@@ -47,7 +47,8 @@ def read_files(  # noqa: PLR0913 - each is an option
     from kschedx.model.snapshot.files.pasted_text import Reader
 
     builder = SnapshotBuilder(added_to or DEFAULT_NAMESPACE)
-    builder.reads_dumps, builder.keeps_unread = added_to is None, keeps_unread
+    builder.reads_dumps = added_to is None
+    builder.keeps_unread = keeps_unread
     reader = Reader(builder, added_to or namespace or DEFAULT_NAMESPACE, max_bytes)
     for source in sources:
         builder.table_limit = ByteBudget(max_bytes)

@@ -46,7 +46,8 @@ class Manifest(Record):
 
     @property
     def key(self) -> ManifestKey:
-        known, item = kind_of(self.api_version, self.kind), self.item
+        known = kind_of(self.api_version, self.kind)
+        item = self.item
         name = known.name if known else name_of_kind(self.api_version, self.kind)
         has_namespace = known.namespaced if known else is_namespaced(name)
         return name, item.namespace if has_namespace else "", item.name

@@ -316,7 +316,8 @@ class Manifests(Record, dict=True):
 
     def wave(self, key: ManifestKey) -> tuple[int, int]:
         """Return the phase and the sync wave of an object; (0, 0) unless Argo CD may deploy it."""
-        manifest, rules = self.documents.get(key), self.hook_rules
+        manifest = self.documents.get(key)
+        rules = self.hook_rules
         if manifest is None or ARGO_CD_HOOKS not in rules.deploy_tool.hooks:
             return 0, 0
         has_waves = self.deployer(key).has_waves
@@ -460,7 +461,9 @@ def manifests_of(
     With `skip_others`, patches and files that are not plain manifests are skipped instead. With
     `keeps_malformed`, an object with a value of a wrong type is only among the `documents`.
     """
-    plain, others, unread = list[Document](), list[Document](), list[Unread]()
+    plain = list[Document]()
+    others = list[Document]()
+    unread = list[Unread]()
     for document in found:
         if document.gap:
             unread.append(_unread_file(document, document.gap))

@@ -71,7 +71,8 @@ def _request(value: Any) -> Any:
 
 def _cluster_queue(item: dict[str, Any]) -> dict[str, Any]:
     """Convert a ClusterQueue of v1beta1, and mark it, because its Kueue may have other rules."""
-    spec, metadata = item.get("spec"), item.get("metadata")
+    spec = item.get("spec")
+    metadata = item.get("metadata")
     if not isinstance(spec, dict) or not isinstance(metadata, dict):
         return item
     spec = {"cohortName": spec.get("cohort"), **spec}
@@ -93,7 +94,8 @@ def _clone_set(spec: Any) -> Any:
     """Convert a CloneSet's spec from v1beta1 to v1alpha1, which every OpenKruise serves."""
     if not isinstance(spec, dict):
         return spec
-    update, scale = spec.get("updateStrategy") or {}, spec.get("scaleStrategy") or {}
+    update = spec.get("updateStrategy") or {}
+    scale = spec.get("scaleStrategy") or {}
     rolling = (update.get("rollingUpdate") or {}) if isinstance(update, dict) else None
     if not isinstance(rolling, dict) or not isinstance(scale, dict):
         return spec

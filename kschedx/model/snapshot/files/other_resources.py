@@ -39,7 +39,8 @@ class ReplicaRange(Record):
 
     @classmethod
     def of(cls, item: HorizontalPodAutoscaler, source: Source | None = None) -> Self:
-        target, (known, name) = item.spec.scale_target_ref, scaler_behind(item)
+        target = item.spec.scale_target_ref
+        (known, name) = scaler_behind(item)
         return cls(
             scaled_kind(target),
             item.namespace,

@@ -88,7 +88,8 @@ class Parts(Generic[T]):
         The start of an item is recognised by its first bytes, `beginning`, and by its second JSON
         key, `second`. Return None if no boundary between items is found.
         """
-        at, tries = len(text), 0
+        at = len(text)
+        tries = 0
         while tries < _MAX_SPLIT_ATTEMPTS and (at := text.rfind(beginning, 1, at)) > 0:
             before = text[max(at - _SPACE_BETWEEN, 0) : at]
             end = at - len(before) + len(before.rstrip()) - 1

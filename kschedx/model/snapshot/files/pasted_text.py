@@ -64,10 +64,12 @@ class Reader:
     def _read_text(self, document: Document) -> bool:
         from kschedx.model.snapshot.pasted.collection import Collection
 
-        content, limit = document.content, self._max_bytes
+        content = document.content
+        limit = self._max_bytes
         if _DUMP in content:
             return False
-        size, lines = len(content), content.count(b"\n")
+        size = len(content)
+        lines = content.count(b"\n")
         if (needed := max(size * _BYTES_SHARE, lines * _LINES_SHARE)) > limit:
             if not _PASTED.search(content):
                 return False

@@ -121,7 +121,8 @@ def _documents_in(
 
 
 def _in_tree(tree: bundles.BundleTree, path: str, name: str, text: bytes) -> Document:
-    content, listed = tree.content(path, text), tree.listed(path, text)
+    content = tree.content(path, text)
+    listed = tree.listed(path, text)
     return Document(name, content, discovered=True, place=tree.place(path), listed=listed)
 
 
@@ -290,7 +291,8 @@ def in_utf_8(content: bytes, name: str) -> bytes:
 
 def _utf_16(start: bytes) -> str | None:
     """Return the codec name if the text is UTF-16, which PowerShell writes, otherwise None."""
-    first, second = start[:1], start[1:2]
+    first = start[:1]
+    second = start[1:2]
     if start.startswith(codecs.BOM_UTF16_LE) or (second == b"\0" and first in _FIRST_BYTES):
         return "utf-16-le"
     if start.startswith(codecs.BOM_UTF16_BE) or (first == b"\0" and second in _FIRST_BYTES):

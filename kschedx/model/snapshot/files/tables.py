@@ -200,7 +200,9 @@ class _Reader:
         }
         if not stated:
             raise ValueError("a column has only unknown fields")
-        count, names, unset = _same_length(*stated.values()), cls.__struct_fields__, cls()
+        count = _same_length(*stated.values())
+        names = cls.__struct_fields__
+        unset = cls()
         self._limit.take(BYTES_PER_VALUE * len(names) * count, self._file)
         columns = [stated.get(name) or repeat(getattr(unset, name), count) for name in names]
         if issubclass(cls, Object):  # pods and nodes take only keywords

@@ -117,7 +117,8 @@ def marker_files(folder: str, is_excluded: IsExcluded) -> Iterator[str]:
     """
     for directory, folders, names in os.walk(folder):
         folders[:] = sorted(set(folders) - {".git"} - DEPENDENCY_FOLDERS)
-        start, is_hidden = Path(directory).as_posix(), f"{os.sep}." in directory[len(folder) - 1 :]
+        start = Path(directory).as_posix()
+        is_hidden = f"{os.sep}." in directory[len(folder) - 1 :]
         for path in (f"{start}/{name}" for name in sorted(names)):
             is_unread = path.endswith((".yaml", ".yml")) and (is_hidden or is_excluded(Path(path)))
             content = _start_of(Path(path)) if is_unread else b""

@@ -65,7 +65,8 @@ def parse_dump(content: bytes) -> YamlDocument | None:
     blocks = _Blocks()
     items: list[Any] = []
     places: dict[int, tuple[int, int]] = {}
-    at, line = len(_HEAD), _HEAD.count(b"\n") + 1
+    at = len(_HEAD)
+    line = _HEAD.count(b"\n") + 1
     try:
         while at < end:
             stop = content.find(b"\n- ", at, end)

@@ -161,7 +161,8 @@ def parse_fragment(text: str, max_depth: int) -> Any:
     Aliases are refused, because their limit applies to the whole file.
     """
     reader = _Reader(text, "", unique_keys=False, as_written=True)
-    reader.max_depth, reader.max_aliased = max_depth, 0
+    reader.max_depth = max_depth
+    reader.max_aliased = 0
     return [document.value for document in reader.documents()].pop()
 
 
@@ -207,7 +208,9 @@ class _Reader:
                 self.take(event)
                 if isinstance(event, yaml.DocumentEndEvent):
                     yield YamlDocument(self._root, self._line, self._places)
-                    self._root, self._places, self._anchors = None, {}, {}
+                    self._root = None
+                    self._places = {}
+                    self._anchors = {}
         except yaml.YAMLError as error:
             raise self.parser_error(error) from error
 
@@ -217,7 +220,8 @@ class _Reader:
         elif isinstance(event, yaml.CollectionStartEvent):
             self._start(event)
         elif isinstance(event, yaml.CollectionEndEvent):
-            closed, self._at_key = self._open.pop(), False
+            closed = self._open.pop()
+            self._at_key = False
             self._put(closed.value, closed.size, event, closed.anchor)
         elif isinstance(event, yaml.AliasEvent):
             self._alias(event)
@@ -299,7 +303,8 @@ class _Reader:
             return
         parent = self._open[-1]
         if self._at_key:
-            parent.key, self._at_key = self._key(value, event), False
+            parent.key = self._key(value, event)
+            self._at_key = False
             return
         parent.size += size
         if isinstance(parent.value, list):

@@ -62,7 +62,8 @@ class ClusterAccess:
         with suppress(KschedxError):
             now = _target(replace(self._options, context=self.target.context or None))
             if now != self.target and now.server.server == self.target.server.server:
-                self.target, self._login = now, None
+                self.target = now
+                self._login = None
 
 
 def context_names(options: ClusterOptions) -> list[str]:
@@ -72,7 +73,8 @@ def context_names(options: ClusterOptions) -> list[str]:
 
 
 def _target(options: ClusterOptions) -> ResolvedContext:
-    found, overrides = find_kubeconfig(options.kubeconfig), options.overrides
+    found = find_kubeconfig(options.kubeconfig)
+    overrides = options.overrides
     if found is None and options.context is not None:
         raise KschedxError("no-kubeconfig", "--context needs a kubeconfig, and there is none")
     kubeconfig = found or Kubeconfig(())

@@ -204,7 +204,8 @@ class ClusterConnection:
         The scheme and host must match. The port must match too, unless the server's TLS certificate
         is verified.
         """
-        origin, other = self._address, _address(url, (self._address.scheme,))
+        origin = self._address
+        other = _address(url, (self._address.scheme,))
         if other is None or other.hostname != origin.hostname:
             return False
         proved = origin.scheme == "https" and not self._target.server.insecure_skip_tls_verify

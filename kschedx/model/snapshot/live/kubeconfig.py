@@ -179,7 +179,8 @@ class Overrides(Record):
         Fields that conflict with an override are cleared. For example, `--token` clears the token
         file.
         """
-        server, user = _set_fields(self.server), _set_fields(self.user)
+        server = _set_fields(self.server)
+        user = _set_fields(self.user)
         for fields in (server, user):
             for name in fields.keys() & _REPLACES:
                 fields.update(_REPLACES[name] | fields)
@@ -237,7 +238,8 @@ class Kubeconfig:
         """
         name = context or self.current
         found = self._context(name, needed=not (overrides.cluster or overrides.server.server))
-        cluster, user = overrides.cluster or found.cluster, overrides.user_name or found.user
+        cluster = overrides.cluster or found.cluster
+        user = overrides.user_name or found.user
         if overrides.cluster and cluster not in self._servers:
             raise self._unusable(f"there is no cluster {cluster!r}", "clusters", self._servers)
         # A context may name a user that is not defined, as behind `kubectl proxy`. --user may not.

@@ -65,7 +65,8 @@ def require_allowed(command: str, named: str) -> None:
     preference = _read(path, _Policy)
     if preference is None:
         raise PluginError(f"is not run, because {path} is not a readable kuberc", _CORRECT_IT)
-    policy, entries = preference.credential_plugin_policy, preference.credential_plugin_allowlist
+    policy = preference.credential_plugin_policy
+    entries = preference.credential_plugin_allowlist
     listed = {_resolved(entry.command or entry.name) for entry in entries}
     is_listed = policy == "Allowlist" and _resolved(command) in listed
     if not (is_listed or policy in ("", "AllowAll")):

@@ -313,7 +313,8 @@ class Lister:
 
         Without `all_pages` it takes one request, and the reason is CUT if there are more objects.
         """
-        path, only = kind.path("", namespace), {"fieldSelector": selector} if selector else {}
+        path = kind.path("", namespace)
+        only = {"fieldSelector": selector} if selector else {}
         try:
             if all_pages:
                 objects = self._read_pages(path, {"limit": PAGE_ITEMS, **only}, kind)
@@ -488,7 +489,8 @@ class Lister:
 
 def _in_one_piece(answer: HttpResponse, shown: str) -> bytes:
     """Read the whole response body. Raises NoAnswerError, or KschedxError if it is too large."""
-    blocks, size = [answer.body], len(answer.body)
+    blocks = [answer.body]
+    size = len(answer.body)
     for block in answer.more:
         size += len(block)
         if size > MAX_PAGE_BYTES:

@@ -104,7 +104,8 @@ class EventScope(NamedTuple):
         target = self.target or ""
         meant = full_names(snapshot, target, self.namespace, BARE_KINDS) if target else []
         first, *rest = (meant[0] if meant else target).split("/")
-        kind, namespace = find_kind(first), self.namespace or ""
+        kind = find_kind(first)
+        namespace = self.namespace or ""
         if not rest:
             return "pod" if first else "", namespace, first
         if snapshot.get(Pod, self.target or "") is not None:  # "jobs/x" may also mean a Job
@@ -279,7 +280,10 @@ def _with_events(
         return list(_read_events(lister, namespace, waiting[namespace], warned))
 
     events: dict[str, Object] = {}
-    notes, unread, places, is_cut = set(), set(), set(), False
+    notes = set()
+    unread = set()
+    places = set()
+    is_cut = False
     for listed in chain.from_iterable(in_parallel(read, sorted(waiting), _MAX_PARALLEL)):
         events.update(listed.objects or {})
         if listed.objects is not None:
@@ -436,7 +440,8 @@ def _kinds_called(word: str, lister: Lister) -> Iterator[str]:
 
 def _references(items: Iterable[Object], snapshot: Snapshot) -> Iterator[_Reference]:
     """Yield the custom owners of these objects, and of the workloads above them."""
-    pending, seen = list(items), set[tuple[str, ...]]()
+    pending = list(items)
+    seen = set[tuple[str, ...]]()
     for item in pending:  # the list grows
         for owner in item.metadata.owner_references:
             key = owner.api_version, owner.kind, item.namespace, owner.name

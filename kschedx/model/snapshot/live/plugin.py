@@ -138,7 +138,8 @@ def _output(plugin: ExecConfig, request: str) -> bytes:
         env={**os.environ, **variables, "KUBERNETES_EXEC_INFO": request},
         start_new_session=not may_ask,  # to end what it started, too; a new session has no terminal
     )
-    output, errors = _Pipe(process.stdout), _Pipe(process.stderr, keep_end=True)
+    output = _Pipe(process.stdout)
+    errors = _Pipe(process.stderr, keep_end=True)
     problem = f"did not finish within {seconds:g} s"
     deadline = time.monotonic() + seconds
     try:
@@ -187,7 +188,8 @@ class _Pipe(threading.Thread):
 
     def __init__(self, stream: IO[bytes] | None, *, keep_end: bool = False) -> None:
         super().__init__(daemon=True)
-        self._stream, self._keep_end = stream, keep_end
+        self._stream = stream
+        self._keep_end = keep_end
         self.received = bytearray()
         self.start()
 

@@ -26,7 +26,8 @@ def proxy_for(server: SplitResult, environment: Mapping[str, str]) -> str:
         return environment.get(name.upper()) or environment.get(name, "")
 
     proxy = variable(f"{server.scheme}_proxy")
-    host, port = server.hostname or "", str(server.port or PORTS[server.scheme])
+    host = server.hostname or ""
+    port = str(server.port or PORTS[server.scheme])
     address = _ip(host)
     if not proxy or host == "localhost" or (address is not None and address.is_loopback):
         return ""

@@ -170,7 +170,8 @@ def _refusal(shown: str, listed: ListResult, tried: Sequence[str]) -> KschedxErr
 
     `tried` names the namespaces that were tried after the cluster-wide request failed.
     """
-    plural, reason = listed.kind.plural, listed.reason
+    plural = listed.kind.plural
+    reason = listed.reason
     if tried:
         return KschedxError(
             "forbidden",

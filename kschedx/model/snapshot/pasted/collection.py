@@ -180,7 +180,8 @@ class Collection:
         return datetime.fromisoformat(_NO_TIME)
 
     def _add(self, draft: Draft, source: Source, now: datetime) -> None:
-        value, metadata = draft.value, draft.metadata
+        value = draft.value
+        metadata = draft.metadata
         metadata["uid"] = draft.key.uid
         for name in ("creationTimestamp", "deletionTimestamp"):
             if isinstance(metadata.get(name), int):

@@ -37,7 +37,8 @@ def read_command(line: str) -> PastedCommand | None:
     places = [found.rstrip(".,:") for found in _NAMESPACE.findall(match[1])]
     rest = _WITH_VALUE.sub("", _NAMESPACE.sub("", match[1])).replace("/", " ").split()
     _, word, *names = *(argument for argument in rest if not argument.startswith("-")), ""
-    kind, name = find_kind(word), names[0] if names[1:] == [""] else ""
+    kind = find_kind(word)
+    name = names[0] if names[1:] == [""] else ""
     # In a sentence, any word may follow the kind.
     is_prose = match[0][0] == " " and line[: match.start()][-1:].isalpha() and name.isalpha()
     return PastedCommand(

@@ -196,7 +196,8 @@ def _seams(layout: Layout, found: Sequence[Section], *, has_end: bool) -> dict[s
     """Return the labels after which the text does not go on as kubectl's does."""
     places = {row.label: at for at, row in enumerate(layout.rows)}
     labels = [section.label for section in found]
-    seams, start = {} if has_end else {labels[-1]: False}, 0
+    seams = {} if has_end else {labels[-1]: False}
+    start = 0
     for before, label in pairwise((*labels, None)):
         end = len(layout.rows) if label is None else places.get(label)
         if end is not None:
@@ -217,7 +218,8 @@ def _fill(
         draft.value[RECENT] = True
     lost = _lost_rows(layout, found, cut_after)
     for row in layout.rows:
-        section, path = by_label.get(row.label), at + row.path.lstrip("+")
+        section = by_label.get(row.label)
+        path = at + row.path.lstrip("+")
         if section is None:
             if row.always or row in lost:
                 draft.unknown.add(path)
@@ -239,12 +241,14 @@ def _lost_rows(
     """Return the rows that kubectl prints between a cut and the next section that is there."""
     lost: dict[SectionField, bool] = {}
     places = {row.label: at for at, row in enumerate(layout.rows)}
-    start, marks = 0, list[bool]()
+    start = 0
+    marks = list[bool]()
     for label in (*(section.label for section in found), None) if cut_after else ():
         end = len(layout.rows) if label is None else places.get(label)
         if end is not None:
             lost |= dict.fromkeys(layout.rows[start:end] if marks else (), any(marks))
-            start, marks = end + 1, []
+            start = end + 1
+            marks = []
         marks += [cut_after[label]] if label in cut_after else []
     return lost
 
@@ -256,7 +260,8 @@ def _read_row(
 
     `is_marked` is None if the section is whole.
     """
-    problem, is_open = "", False
+    problem = ""
+    is_open = False
     if is_marked is not None:
         below = list(takewhile(lambda text: text not in (_MARK, SEAM), section.below))
         is_list = row.label in (*_SEVERAL_LINES, *PARENTS, *_LISTS) or bool(below)

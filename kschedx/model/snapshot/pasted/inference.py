@@ -95,7 +95,8 @@ def _settle_doubts(pods: Sequence[Draft]) -> None:
 
 
 def _complete(draft: Draft, events: Sequence[EventRow], drafts: Drafts) -> None:
-    spec, status = draft.spec, draft.value.setdefault("status", {})
+    spec = draft.spec
+    status = draft.value.setdefault("status", {})
     if isinstance(age := draft.metadata.get("creationTimestamp"), int):  # a row may be older output
         draft.metadata["creationTimestamp"] = max([age, *(row.first_age or 0 for row in events)])
     if draft.kind == "Pod":
@@ -117,7 +118,9 @@ def _complete(draft: Draft, events: Sequence[EventRow], drafts: Drafts) -> None:
 
 
 def _complete_pod(draft: Draft, events: Sequence[EventRow]) -> None:
-    spec, status, metadata = draft.spec, draft.value["status"], draft.metadata
+    spec = draft.spec
+    status = draft.value["status"]
+    metadata = draft.metadata
     if unknown.NODE_NAME in draft.unknown and (node := node_of(events)):
         spec["nodeName"] = node if node != unknown.SOME_NODE else spec.get("nodeName", node)
     has_states = status.get("containerStatuses") or status.get("initContainerStatuses")
@@ -148,7 +151,8 @@ def _complete_pod(draft: Draft, events: Sequence[EventRow]) -> None:
 
 def _complete_phase(draft: Draft, events: Sequence[EventRow]) -> None:
     """Give a pod its likeliest phase. That stays unknown unless the text shows that it waits."""
-    status, has_node = draft.value["status"], bool(draft.spec.get("nodeName"))
+    status = draft.value["status"]
+    has_node = bool(draft.spec.get("nodeName"))
     if status.get("phase", "Pending") not in _PHASES:  # the line is of another object
         del status["phase"]
         draft.unknown.add(unknown.PHASE)
@@ -171,7 +175,8 @@ def _complete_phase(draft: Draft, events: Sequence[EventRow]) -> None:
 
 def _complete_claim(draft: Draft, drafts: Drafts) -> None:
     """Give a claim the size of its volume, and the pod whose ephemeral volume it is."""
-    spec, status = draft.spec, draft.value["status"]
+    spec = draft.spec
+    status = draft.value["status"]
     status.setdefault("phase", "Bound" if spec.get("volumeName") else "Pending")
     if status["phase"] == "Bound":
         spec["resources"] = {"requests": status.get("capacity", {})}
@@ -249,7 +254,8 @@ def with_written_request(item: Object, lacks: set[str], builder: SnapshotBuilder
     if written is None or item.status.phase != "Pending":
         return item
     lacks -= {unknown.CLAIM_REQUEST, unknown.CLAIM_MODES}
-    modes, resources = written.spec.access_modes, written.spec.resources
+    modes = written.spec.access_modes
+    resources = written.spec.resources
     return replace(item, spec=replace(item.spec, access_modes=modes, resources=resources))
 
 
@@ -257,7 +263,8 @@ def _written_specs(pod: Pod, builder: SnapshotBuilder) -> Iterator[PodSpec]:
     """Yield the specs of the pod's manifests. The only manifest is that of a pod without a name."""
     if stored := builder.objects(Pod).get(pod.key):
         yield stored.spec
-    stem, found = pod.key.rpartition("-")[0], list[Workload | None]()
+    stem = pod.key.rpartition("-")[0]
+    found = list[Workload | None]()
     for kind in kinds.WORKLOADS:
         if pod.name == unknown.UNNAMED:
             found += builder.objects(kind).values()

@@ -97,7 +97,8 @@ class Joiner:
         for draft, scrap, source in drafts:
             if source.file in flat and draft.kind != "Pod":
                 continue
-            kind, (_, place, name) = draft.kind, draft.key
+            kind = draft.kind
+            (_, place, name) = draft.key
             if kind == "ReplicaSet" and (CONTROLLER, name) in owners:  # both look alike
                 draft.spec["selector"] = draft.spec.get("selector", {}).get("matchLabels")
                 kind = CONTROLLER
@@ -141,7 +142,8 @@ class Joiner:
 
     def _subject(self, kind: str, scrap: Scrap, rows: Sequence[EventRow], place: str = "") -> Key:
         """Return the object of a kind that a piece without a name is about."""
-        command, named = scrap.command, subjects.named_in(kind, rows)
+        command = scrap.command
+        named = subjects.named_in(kind, rows)
         place = place or command.namespace
         if named is not None:
             return self._key(kind, named.namespace or place, named.name)

@@ -46,7 +46,9 @@ def _short_annotations(section: Section) -> dict[str, str]:
 
     Longer ones are shortened, and may be manifests.
     """
-    found, inside, before = {}, 0, section.value
+    found = {}
+    inside = 0
+    before = section.value
     for row_text in (section.value, *section.below):
         depth = indentation(row_text)
         if before.endswith(":") and not inside:

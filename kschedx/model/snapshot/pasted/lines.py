@@ -147,6 +147,7 @@ def _terminal_width(lines: list[str]) -> int:
 
 def _are_two_words(line: str, after: str) -> bool:
     """Return whether the end of a line and the start of the next are no parts of one word."""
-    end, start = line.rpartition(" ")[2].lower(), after.partition(" ")[0].lower().rstrip(".,:")
+    end = line.rpartition(" ")[2].lower()
+    start = after.partition(" ")[0].lower().rstrip(".,:")
     is_known = start in _WORDS or (end == "insufficient" and start[:1].isalpha())  # any resource
     return (end in _WORDS or end.isdecimal()) and is_known and end + start not in _WORDS

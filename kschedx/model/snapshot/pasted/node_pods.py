@@ -49,7 +49,8 @@ class NodeTables:
 
         The table lacks other resources, such as GPUs. One more pod holds the rest of their totals.
         """
-        name, totals = node.key.name, node.value.get(ALLOCATED, {})
+        name = node.key.name
+        totals = node.value.get(ALLOCATED, {})
         listed = {"cpu", "memory"} if unknown.NODE_PODS in node.value else set()
         asked = (self._asked if listed else {*self._asked, "cpu", "memory"}) - listed
         left = Counter(
@@ -63,7 +64,8 @@ class NodeTables:
         for namespace, pod_name, cpu, memory in node.value.get(unknown.NODE_PODS, {}).get(
             "rows", ()
         ):
-            key, requests = f"{namespace}/{pod_name}", (("cpu", cpu), ("memory", memory))
+            key = f"{namespace}/{pod_name}"
+            requests = (("cpu", cpu), ("memory", memory))
             if (pod := self._known.get(key)) is None:
                 yield self._pod(ObjectMeta(pod_name, namespace, unknown.UID + key), name, requests)
                 continue

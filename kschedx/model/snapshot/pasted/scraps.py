@@ -119,7 +119,8 @@ class Scanner:
 
     def __init__(self, text: str) -> None:
         numbered = clean_lines(text)
-        self._lines, self._numbers = [*numbered.values(), FENCE], [*numbered, 0]
+        self._lines = [*numbered.values(), FENCE]
+        self._numbers = [*numbered, 0]
         self._at = 0
         self._command = PastedCommand()
         self._namespace = ""
@@ -187,7 +188,8 @@ class Scanner:
     def _described(self, line: str) -> Scrap | None:
         if not self._starts_object(self._at):
             return None
-        scrap, is_inner = self._scrap(DESCRIBED), line.startswith(" ")
+        scrap = self._scrap(DESCRIBED)
+        is_inner = line.startswith(" ")
         self._at = self._next(self._at + 1)
         # An editor often strips or adds the indentation of the first line alone.
         second = self._lines[self._at]
@@ -206,7 +208,8 @@ class Scanner:
 
     def _piece(self, line: str) -> Scrap | None:
         """Read sections of an object whose first lines are left out."""
-        label, start = _LABEL.match(line), self._at
+        label = _LABEL.match(line)
+        start = self._at
         if (
             not label
             or label[1] in _WEAK
@@ -214,15 +217,18 @@ class Scanner:
             or start < self._no_piece_before
         ):
             return None
-        scrap, margin = self._scrap(DESCRIBED), " " * indentation(line)
+        scrap = self._scrap(DESCRIBED)
+        margin = " " * indentation(line)
         body = list(self._body(margin, is_piece=True))
-        end, after = self._at, self._lines[self._at]
+        end = self._at
+        after = self._lines[self._at]
         is_inner = bool(_LABEL.match(after)) and indentation(after) < len(margin)
         if not is_inner and (_SECTION.match(line) or (label[1] in FAMILIES and body[1:])):
             draft = self._object([f"Name: {UNNAMED}", SEAM], body, scrap)
             if draft is not None and draft.kind not in ("", "Namespace", "CSINode", "LimitRange"):
                 return scrap
-        self._at, self._no_piece_before = start, end
+        self._at = start
+        self._no_piece_before = end
         return None
 
     def _object(self, lines: list[str], body: Iterable[str], scrap: Scrap) -> Draft | None:
@@ -264,11 +270,9 @@ class Scanner:
 
     def _body(self, margin: str, *, is_piece: bool = False) -> Iterator[str]:
         """Yield the lines of an object up to its events, without the margin."""
-        lines, deeper, labels = (
-            self._lines,
-            f"{margin} ",
-            _Labels("" if is_piece else self._lines[self._at]),
-        )
+        lines = self._lines
+        deeper = f"{margin} "
+        labels = _Labels("" if is_piece else self._lines[self._at])
         before = ""
         while True:
             line = lines[self._at]
@@ -383,12 +387,14 @@ class Scanner:
                 continue
             after = self._lines[below := self._next(self._at)]
             if not row.message and after != FENCE and not self._ends_message(below):
-                line, self._at = f"{line}  {after.strip()}", below + 1
+                line = f"{line}  {after.strip()}"
+                self._at = below + 1
             yield events.read_event("".join((line, *self._rest_of(line)))) or row
 
     def _is_in_events(self, at: int) -> bool:
         """Return whether a line is a heading, a cut, or a message's line above another row."""
-        line, below = self._lines[at], self._paragraph(at, _LABEL)
+        line = self._lines[at]
+        below = self._paragraph(at, _LABEL)
         is_rest = line[0] != " " and any(
             text[0] == " " and events.read_event(text) for text in below
         )
@@ -405,7 +411,8 @@ class Scanner:
 
     def _rest_of(self, line: str) -> Iterator[str]:
         """Yield the further lines of a message, each after the space or line end before it."""
-        unclosed, has_details = line.count("{") - line.count("}"), False
+        unclosed = line.count("{") - line.count("}")
+        has_details = False
         for after in self._paragraph(self._at, _SECTION):
             text = after.strip()
             is_detail = bool(_DETAIL.match(text))
@@ -419,7 +426,8 @@ class Scanner:
             ):
                 return
             self._at += 1
-            line, unclosed = after, unclosed + after.count("{") - after.count("}")
+            line = after
+            unclosed = unclosed + after.count("{") - after.count("}")
             yield f"\n{text}" if is_detail else f" {text}"
 
     def _use(self, line: str) -> Scrap | None:
@@ -454,7 +462,8 @@ class Scanner:
     def _data(self, line: str) -> Scrap | None:
         if not _DATA_START.fullmatch(line):
             return None
-        start, margin = self._at, indentation(line)
+        start = self._at
+        margin = indentation(line)
         self._at += 1
         while (following := self._lines[self._at]) != FENCE and not self._starts_data_end(
             following, margin

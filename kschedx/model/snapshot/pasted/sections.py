@@ -135,7 +135,8 @@ def _selector(value: str) -> Raw | None:
     """Read a label selector such as "app=web,tier in (a,b),!old"."""
     if value in ("<unset>", "<error>"):
         return None
-    exact, tests = Raw(), list[Raw]()
+    exact = Raw()
+    tests = list[Raw]()
     for part in re.findall(r"[^,(]+(?:\([^()]*\))?", "" if value in NOTHING else value):
         if "=" in part:
             exact |= pairs(part)
@@ -287,7 +288,8 @@ def series(*rows: SectionField) -> Reader:
     """Return a reader of a list in which nothing marks the items. The last row ends each one."""
 
     def read(section: Section) -> list[Raw]:
-        found, by_label = [Raw()], {row.label: row for row in rows}
+        found = [Raw()]
+        by_label = {row.label: row for row in rows}
         for child in outline(section.below):
             if row := by_label.get(child.label):
                 row.fill(found[-1], child)

@@ -32,7 +32,8 @@ _CREATORS: Final = {
     f"{kind.lower()}-controller": kind
     for kind in ("ReplicaSet", "StatefulSet", "DaemonSet", "Job", "CronJob")
 }
-_NAME, _SPACE = r"(?P<name>[a-z0-9][a-z0-9.-]{0,252})", r"(?P<namespace>[a-z0-9-]{1,63})"
+_NAME = r"(?P<name>[a-z0-9][a-z0-9.-]{0,252})"
+_SPACE = r"(?P<namespace>[a-z0-9-]{1,63})"
 _REFUSED: Final = (
     rf'pods "{_NAME}-\w{{0,5}}" is forbidden(?:: error looking up service account {_SPACE}/)?'
 )
@@ -101,7 +102,8 @@ def oldest_first(events: Iterable[EventRow]) -> list[EventRow]:
 
 def node_of(events: Iterable[EventRow]) -> str:
     """Return the node that the events show a pod on; empty if the scheduler had the last word."""
-    node, placed = "", None
+    node = ""
+    placed = None
     for row in oldest_first(events):
         if row.reason == "Scheduled":
             node = "".join(re.findall(r" to (\S+)", row.message)[-1:]) or unknown.SOME_NODE
@@ -144,7 +146,8 @@ def waiting_reason(events: Sequence[EventRow]) -> str:
 def draft_of_events(key: Key, events: Sequence[EventRow]) -> Draft | None:
     """Return the pod, claim or workload that the events show to be stuck; None if they do not."""
     value = {"metadata": {"name": key.name, "namespace": key.namespace}}
-    pending, last = {"status": {"phase": "Pending"}}, oldest_first(events)[-1]
+    pending = {"status": {"phase": "Pending"}}
+    last = oldest_first(events)[-1]
     if key.kind == "Pod" and _faults(events):
         return Draft(key.kind, value, {*unknown.WHOLE_POD, unknown.NODE_NAME, unknown.PHASE})
     if key.kind == CLAIM and last.reason in _UNBOUND:

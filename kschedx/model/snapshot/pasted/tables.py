@@ -47,7 +47,8 @@ def _phase(state: str, *, has_restarted: bool, containers: int) -> tuple[str, bo
 
 
 def _pod(draft: Draft, state: str, more: list[str]) -> None:
-    value, reason = draft.value, state.removeprefix("Init:")
+    value = draft.value
+    reason = state.removeprefix("Init:")
     phase, is_open = _phase(state, has_restarted=value["restarts"] > 0, containers=value["all"])
     set_field(value, unknown.PHASE, phase)
     if is_open:
@@ -116,7 +117,8 @@ class Table(NamedTuple):
         """Read one row; None if the line is none. The heading is empty if it was left out."""
         try:
             draft = Draft(self.kind, self.cells(line), {*self.hidden, unknown.LABELS})
-            state, more = draft.value.get("state", ""), draft.value.get("more", "").split()
+            state = draft.value.get("state", "")
+            more = draft.value.get("more", "").split()
             if heading.endswith("LABELS") and more:
                 set_field(draft.value, unknown.LABELS, pairs(more[-1]))
                 draft.unknown.remove(unknown.LABELS)

@@ -32,7 +32,8 @@ def read_row(heading: re.Match[str], line: str, namespace: str) -> UseRow | None
     row = _ROW.fullmatch(line)
     if row is None:
         return None
-    names, most = row[1].split(), 1 + has_namespace + has_container
+    names = row[1].split()
+    most = 1 + has_namespace + has_container
     # With --containers, prometheus-adapter may add a row without a container for the whole pod.
     if not most - has_container <= len(names) <= most:
         return None

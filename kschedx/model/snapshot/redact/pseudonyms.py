@@ -241,7 +241,9 @@ def split_image(image: str) -> tuple[str, str, str]:
     rest, at, digest = image.partition("@")
     repository, colon, tag = rest.rpartition(":")
     if not colon or "/" in tag:  # a port, not a tag
-        repository, colon, tag = rest, "", ""
+        repository = rest
+        colon = ""
+        tag = ""
     return repository, colon + tag, at + digest
 
 

@@ -248,7 +248,8 @@ class _Redactor(Rewriter):
 
     def __call__(self, item: T) -> T:
         redacted = super().__call__(item)
-        key, values = getattr(item, "key", ""), getattr(item, "values", None) or ()
+        key = getattr(item, "key", "")
+        values = getattr(item, "values", None) or ()
         kept = [public_words.is_public_label(key, value) for value in values]
         if not any(kept):
             return redacted

@@ -119,7 +119,8 @@ class _Scale:
     """A mapping from a time to its position, in percent of the timeline's width."""
 
     def __init__(self, moments: Sequence[Seconds], *, is_stuck: bool) -> None:
-        at, self._places = 0.0, dict[Seconds, float]()
+        at = 0.0
+        self._places = dict[Seconds, float]()
         for before, moment in zip([moments[0], *moments], moments, strict=False):
             at += 1 + log2(1 + float(moment - before)) if moment > before else 0
             self._places[moment] = at
@@ -211,7 +212,8 @@ def _names(spell: LanePeriod) -> str:
 
 
 def _axis(moments: Sequence[Seconds], scale: _Scale, clock: Callable[[Seconds], str]) -> Markup:
-    ticks, last = [], -_LABEL
+    ticks = []
+    last = -_LABEL
     for moment in moments:
         at = scale(moment)
         if at - last >= _LABEL:

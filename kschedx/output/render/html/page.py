@@ -17,7 +17,8 @@ def page(card: Card, *content: str, source: str, title: str = "") -> str:
 
     `source` says what was read, and `title` what the question was.
     """
-    style, script = _file("page.css"), _file("page.js")
+    style = _file("page.css")
+    script = _file("page.js")
     policy = (
         f"default-src 'none'; style-src '{_hash(style)}'; script-src '{_hash(script)}'; "
         "base-uri 'none'; form-action 'none'"

@@ -77,7 +77,8 @@ def _item(row: _Row, nodes: Sequence[str], widest: dict[str, int]) -> Markup:
 
 def _bar(room: NodeRoom, widest: int) -> Markup:
     """Draw the usage of one resource, and then the pod's request. `widest` is the full width."""
-    parts, at = [], 0
+    parts = []
+    at = 0
     for colour, (name, amount) in zip(_COLOURS, room.shares.items(), strict=True):
         if amount > 0:
             text = f"{name}: {show(room.resource, amount)} {room.resource}"

@@ -57,7 +57,8 @@ def render_why(report: WhyReport, source: str) -> str:
         ]
     else:
         details = [_details(about, max_names, level=2) for about in main if about is not None]
-    to_do, also = workload_fixes(report), report.also_reported
+    to_do = workload_fixes(report)
+    also = report.also_reported
     reports = (each.text for each in (*also.items[MAX_REPORTS:], *also.earlier))
     cards = (_other_card(card, about, max_names) for card, about in others[:_MAX_CARDS])
     return page(

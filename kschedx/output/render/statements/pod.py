@@ -30,7 +30,8 @@ def diagnosis_rows(code: str, diagnosis: ReportedDiagnosis, proof: str) -> RowSt
 
 def pod_rows(explanation: Explanation, proof: str) -> RowStatements:
     """Yield the rows of a pod. Those with a part of their own in the report point to it."""
-    diagnosis, preemption = explanation.diagnosis, explanation.preemption
+    diagnosis = explanation.diagnosis
+    preemption = explanation.preemption
     yield from diagnosis_rows(explanation.situation, diagnosis, f"{proof}/diagnosis")
     for row in diagnosis.rows:
         if row.label is Label.PREEMPTION and preemption is not None:
@@ -109,9 +110,12 @@ def _causes(explanation: Explanation, proof: str) -> Iterator[BriefStatement]:
 
 def _remedies(explanation: Explanation, proof: str) -> Iterator[BriefStatement]:
     """Yield what preemption and the autoscaler do, and that no fix is known."""
-    preemption, scale_up, fixes = explanation.preemption, explanation.scale_up, explanation.fixes
+    preemption = explanation.preemption
+    scale_up = explanation.scale_up
+    fixes = explanation.fixes
     if preemption is not None:
-        code, where = f"preemption-{preemption.verdict}", f"{proof}/preemption"
+        code = f"preemption-{preemption.verdict}"
+        where = f"{proof}/preemption"
         yield BriefStatement(code, preemption.message, where, label=Label.PREEMPTION)
     if scale_up is not None:
         yield BriefStatement("autoscaler", scale_up.message, f"{proof}/scaleUp")

@@ -41,7 +41,8 @@ _OF_FIX: Final = (Label.FIX, Label.RESULT, Label.LASTS, Label.HARM, Label.UNSURE
 
 def of_why(report: WhyReport) -> Iterator[BriefStatement]:
     """Yield the parts of the card in their order, and then the further facts."""
-    card, pod = why_card(report), _main_pod(report)
+    card = why_card(report)
+    pod = _main_pod(report)
     members = _members(report)
     yield from _of_rows(report, card, pod)
     yield from of_effects(report.effects, serious=True)
@@ -92,7 +93,8 @@ def _row_statements(report: WhyReport, pod: Explanation | None) -> RowStatements
     """Yield the rows that the card may have, each with the code and the proof of its origin."""
     yield from ((row, row_statement("note", row, "/notes")) for row in report.note_rows)
     if (state := report.shown_workload) is not None:
-        code, proof = state.diagnosis.code, "/workload/diagnosis"
+        code = state.diagnosis.code
+        proof = "/workload/diagnosis"
         yield from ((row, row_statement(code, row, proof)) for row in workload_rows(report))
         yield from diagnosis_rows(code, state.diagnosis, proof)
     if report.admission is not None:
@@ -140,7 +142,8 @@ def _of_entries(
     pod = _main_pod(report)
     first = len(report.overview) - len(card.entries)  # the card has the ones before in full
     for index, entry in enumerate(card.entries, start=first):
-        row, proof = report.overview[index], f"/overview/{index}"
+        row = report.overview[index]
+        proof = f"/overview/{index}"
         if pod is not None and any(each is pod for each in row.explanations):
             yield from _would_help(row, proof) if pod.fixes is None else ()
             continue
@@ -174,7 +177,8 @@ def _would_help(row: OverviewRow, proof: str) -> Iterator[BriefStatement]:
 def _members(report: WhyReport) -> dict[Hashable, BriefStatement]:
     """Return a statement for each group of pods and each workload, by its target or its name."""
     members: dict[Hashable, BriefStatement] = {}
-    main, shown = _main_pod(report), {each.pod.key for each in report.shown}
+    main = _main_pod(report)
+    shown = {each.pod.key for each in report.shown}
     for index, each in enumerate(report.explanations):
         if report.asked and each.pod.key in shown:
             text = _pod_names(each) if each is main else f"{each.message}{_others(each)}"
@@ -192,7 +196,8 @@ def _members(report: WhyReport) -> dict[Hashable, BriefStatement]:
         members[group.pods[0]] = BriefStatement(code, text, f"/rejected/{index}")
     for index, queued in enumerate(report.admissions):
         if queued is not report.admission:
-            code, proof = queued.diagnosis.code, f"/admissions/{index}"
+            code = queued.diagnosis.code
+            proof = f"/admissions/{index}"
             text = f"{join_names(queued.workloads)}: {queued.diagnosis.shared_reason}"
             members[queued.target] = BriefStatement(code, text, proof)
     return members

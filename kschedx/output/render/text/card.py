@@ -210,7 +210,8 @@ def _write_timeline(page: Page, timeline: Sequence[Moment]) -> None:
 
 def write_what_to_do(page: Page, to_do: WhatToDo) -> None:
     """Write the numbered fixes, and what not to do."""
-    fixes, details = to_do.fixes, page.style.details
+    fixes = to_do.fixes
+    details = page.style.details
     shown = list(to_do.shown(details=details))
     rows = _rows_of_each(shown, to_do, page)
     width = max((len(row.label) for each in rows for row in each), default=0)
@@ -328,7 +329,8 @@ def _options_for(question: NextQuestion, style: Style) -> tuple[str, ...]:
     for place in range(len(arguments)):
         if kind_and_name[1:] and arguments[place : place + 2] == kind_and_name:
             del arguments[place : place + 2]
-    words, options = iter(arguments), []
+    words = iter(arguments)
+    options = []
     for word in words:
         if word in _SELECTING:
             next(words, None)

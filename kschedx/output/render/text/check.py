@@ -35,7 +35,8 @@ def render_check(report: CheckReport, style: Style, *, verbose: bool = False) ->
     includes all notes. If there are no findings, only the summary and what it does not cover are
     written, unless `verbose` or --details is set.
     """
-    page, tone = Page(style), tones.of_check(report)
+    page = Page(style)
+    tone = tones.of_check(report)
     everything = verbose or style.details
     if not report.findings and not everything:
         _write_clean_pass(page, report, tone)
@@ -127,9 +128,11 @@ def _write_headline(page: Page, problem: Problem, headline: str) -> None:
 def _write_objects(page: Page, objects: Iterable[Affected], gutter: int) -> None:
     """Write the place and the name of each object, and what the problem does to it."""
     for item in objects:
-        place, name = f"--> {item.position}  " if item.position else "--> ", str(item.object)
+        place = f"--> {item.position}  " if item.position else "--> "
+        name = str(item.object)
         if item.place and item.object.name == item.place.file:
-            place, name = place.rstrip(), ""
+            place = place.rstrip()
+            name = ""
         fits = gutter + cell_len(f"{place}{name}  {item.effect}") <= page.width
         effect = f"  {item.effect}" if fits else ""
         page.write_parts((place, "quiet"), (name, "name"), (effect, ""), indent=gutter)

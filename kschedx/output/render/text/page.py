@@ -339,6 +339,7 @@ def write_rows(
         else:
             prefix = f"{cells[0].strip():>{max(_width(r[0].strip()) for r in rows[header:])}}  "
             page.prose("  ".join(filter(None, row[1:-1])), indent=2, prefix=prefix)
-            indent, more = 4 + _width(prefix), [first, *more]
+            indent = 4 + _width(prefix)
+            more = [first, *more]
         for line in more:
             page.prose(line, indent=indent)

@@ -44,7 +44,8 @@ def _parts(score: NodeScore, plugins: Iterable[str], report: ScoreReport) -> str
     """
     parts = []
     for plugin in plugins:
-        points, raw = score.weighted[plugin], score.raw[plugin]
+        points = score.weighted[plugin]
+        raw = score.raw[plugin]
         raw_note = "" if raw * report.weights[plugin] == points else f" (raw {raw})"
         parts.append(f"{plugin} {points}{raw_note}")
     return ", ".join(parts)

@@ -25,7 +25,8 @@ def render_upgrade(report: RolloutReport | RolloutList, style: Style) -> str:
         card = rollout_list_card(report, details=style.details)
         more = partial(_write_list_details, report=report)
     else:
-        card, more = rollout_card(report), partial(write_details, report=report)
+        card = rollout_card(report)
+        more = partial(write_details, report=report)
     if style.details:  # the whole timeline follows
         return render_card(replace(card, timeline=()), style, more)
     return render_card(card, style)

@@ -109,7 +109,8 @@ def _hides_nodes(explanation: Explanation) -> bool:
 def _write_funnel(page: Page, explanation: Explanation) -> None:
     page.gap()
     page.prose(format_count(explanation.node_count, "node"), indent=2)
-    digits, rows = len(str(explanation.node_count)), _merge_rare_rows(explanation.funnel)
+    digits = len(str(explanation.node_count))
+    rows = _merge_rare_rows(explanation.funnel)
     counts = [f"{len(row.nodes):>{digits}}" for row in rows]
     room = PIPE_WIDTH - digits - max(len(row.message) for row in rows) - 6
     if any(row.where for row in rows):

@@ -69,7 +69,8 @@ def _facts(entry: FragileWorkload) -> object:
 
 def _has_no_time(entry: FragileWorkload) -> bool:
     """Return whether the line would give a time, but the simulation does not show the end."""
-    effect, is_timed = entry.risk.effect, entry.fragility in _TIMED
+    effect = entry.risk.effect
+    is_timed = entry.fragility in _TIMED
     return bool(is_timed and effect and effect.is_short and not effect.down_seconds)
 
 

@@ -41,7 +41,8 @@ def overview_entries(
     kept = set(first_of_state.values())
     height = _COMPACT_HEIGHT * len(kept)
     limit = _MAX_HEIGHT_BELOW_FIXES if by_pod else _MAX_HEIGHT
-    entries, left_out = list[CardEntry](), list[OverviewRow]()
+    entries = list[CardEntry]()
+    left_out = list[OverviewRow]()
     changed = {} if by_pod else _changed_rows(rows)
     for place, row in enumerate(rows):
         entry = _entry(row, changed.get(place, ()), by_pod=by_pod, is_first=not place)
@@ -74,7 +75,8 @@ def _entry(row: OverviewRow, changed: Sequence[Row], *, by_pod: bool, is_first: 
     if row.state and row.pod_count:
         title += f" {inflect(row.pod_count, 'is', 'are')} {row.state}"
     title += _wait(row) + _outage(row)
-    outlook, rows = row.forecast.outlook if row.forecast else (), (*changed, *_advice_rows(row))
+    outlook = row.forecast.outlook if row.forecast else ()
+    rows = (*changed, *_advice_rows(row))
     if not (outlook or rows):
         return CardEntry(key, f"{title}: {row.reason}")
     return CardEntry(key, title, ". ".join((row.reason, *outlook)), rows)
@@ -82,7 +84,8 @@ def _entry(row: OverviewRow, changed: Sequence[Row], *, by_pod: bool, is_first: 
 
 def _wait(row: OverviewRow) -> str:
     """Return words such as ", for 4h", or ", for 46m to 4h" if the workloads differ much."""
-    longest, shortest = row.waited_seconds, row.shortest_wait
+    longest = row.waited_seconds
+    shortest = row.shortest_wait
     if not longest or longest < _MIN_SHOWN_WAIT_SECONDS:
         return ""
     if shortest is not None and 2 * shortest < longest:
@@ -103,7 +106,8 @@ def _outage(row: OverviewRow) -> str:
 def _all_names(names: Sequence[str]) -> str:
     """Name as many workloads as a few lines hold."""
     count = sum(width <= _MAX_NAMES_WIDTH for width in accumulate(len(n) + 2 for n in names))
-    shown, rest = names[: count or 1], names[count or 1 :]
+    shown = names[: count or 1]
+    rest = names[count or 1 :]
     return join_all([*shown, f"{len(rest)} more"] if rest[1:] else names)
 
 

@@ -23,7 +23,8 @@ _MAX_ENTRIES: Final = 8
 
 def rollout_card(report: RolloutReport) -> Card:
     """Return the card of one workload's rollout."""
-    rows, to_do = report.rows, _what_to_do(report)
+    rows = report.rows
+    to_do = _what_to_do(report)
     if report.already_pending and not any(fix.replayed for fix in report.fixes):
         first = f"{report.already_pending} is Pending even now, so solve that first"
         rows += (Row(Label.CHECK, first, (kschedx("why", report.already_pending),)),)

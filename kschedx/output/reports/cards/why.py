@@ -108,7 +108,8 @@ def _card(
 
 
 def _what_to_do(report: WhyReport) -> WhatToDo | None:
-    featured, admission = report.featured_explanation, report.admission
+    featured = report.featured_explanation
+    admission = report.admission
     if admission is not None and admission.fixes is not None:
         return _numbered(report, admission.fixes)
     if featured is not None and featured.fixes is not None:

@@ -113,7 +113,8 @@ class NodeGroupAnswers(Autoscaler):
         return [group for group in self._groups if group.headroom and not templates[group]]
 
     def _unknown_group_for(self, pod: Pod) -> str:
-        groups, snapshot = self._unknown_groups, self._cluster.snapshot
+        groups = self._unknown_groups
+        snapshot = self._cluster.snapshot
         return next((group.name for group in groups if not why_unusable(group, pod, snapshot)), "")
 
     def _delay_left(self, pod: Pod) -> int:
@@ -170,7 +171,8 @@ class NodeGroupAnswers(Autoscaler):
     @cached_property
     def _equal_to(self) -> dict[str, EqualPods]:
         """The waiting pods that are equal to each, by its key."""
-        waiting, nodes = self._cluster.waiting, self._cluster.nodes
+        waiting = self._cluster.waiting
+        nodes = self._cluster.nodes
         is_too_slow = len(waiting) * (len(nodes) + len(waiting)) > _MAX_PODS_TIMES_NODES
         kinds = () if is_too_slow else self._to_help(waiting.values())
         return {pod.key: equal for equal in kinds for pod in equal.pods}
@@ -188,7 +190,8 @@ class NodeGroupAnswers(Autoscaler):
         self, found: ScaleUp, equal: EqualPods, answers: Mapping[NodeGroup, GroupAnswer]
     ) -> ScaleUp:
         """Return the answer for equal pods that a new node would take, if they got it."""
-        pod, willing = equal.pods[0], [group for group, each in answers.items() if not each.reason]
+        pod = equal.pods[0]
+        willing = [group for group, each in answers.items() if not each.reason]
         # Which of a controller's pods get the last nodes is chance, so they share one answer.
         owner = pod.namespace, pod.pod.metadata.controller or pod.key
         family = [

@@ -29,7 +29,8 @@ class Option(Record):
     @property
     def waste(self) -> Fraction:
         """The sum of the unrequested shares of the nodes' cpu and memory."""
-        status, waste = self.template.like.node.status, Fraction(0)
+        status = self.template.like.node.status
+        waste = Fraction(0)
         for name in (CPU, MEMORY):
             size = scheduler_amount(name, (status.capacity or status.allocatable).get(name, 0))
             requested = sum(pod.requests.get(name, 0) for pod in self.pods)

@@ -188,7 +188,9 @@ def node_groups(cluster: ClusterView) -> list[NodeGroup]:
     names = Counter(members.name for members in all_members)
     groups = []
     for members in all_members:
-        pool, zone, statuses = members.name, members.zone, members.statuses
+        pool = members.name
+        zone = members.zone
+        statuses = members.statuses
         name = zonal_name(pool, zone) if zone and names[pool] > 1 else pool
         nodes = frozenset[str]().union(*(alike[node.name] for node in members.nodes))
         views = map(cluster.nodes.__getitem__, sorted(nodes & suspects))

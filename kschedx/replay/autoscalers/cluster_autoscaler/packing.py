@@ -55,7 +55,8 @@ class Packing:
             cluster = self._cluster.with_nodes(self._changed.values())
             if objects:
                 cluster = cluster.with_snapshot(cluster.snapshot.with_objects(objects))
-            self._cluster, self._changed = cluster, {}
+            self._cluster = cluster
+            self._changed = {}
         return self._cluster
 
     def node(self, name: str) -> NodeView:

@@ -61,7 +61,8 @@ class Template(Record, eq=False, dict=True):
 
     @cached_property
     def _model(self) -> Node:
-        node, status = self.like.node, self.group.status
+        node = self.like.node
+        status = self.group.status
         if self.zone != (zone := node.labels.get(ZONE, self.zone)):
             moved = {k: self.zone for k, v in node.labels.items() if is_zone_label(k) and v == zone}
             node = replace(node, metadata=replace(node.metadata, labels={**node.labels, **moved}))
@@ -146,7 +147,8 @@ def _ready_examples(group: NodeGroup, keys: tuple[str, ...]) -> list[NodeView]:
 
 def _cached_examples(group: NodeGroup) -> list[NodeView]:
     """Return the nodes that only a simulation has closed, as they were. Upstream: nodeInfoCache."""
-    real, views = group.cluster.snapshot.as_read, group.cluster.nodes
+    real = group.cluster.snapshot.as_read
+    views = group.cluster.nodes
     nodes = filter(None, (real.get(Node, name) for name in sorted(group.nodes))) if real else ()
     earlier = (NodeView(node, views[node.name].pods) for node in nodes)
     return [view for view in earlier if _kind_if_ready((), view)]
@@ -154,7 +156,8 @@ def _cached_examples(group: NodeGroup) -> list[NodeView]:
 
 def _kind_if_ready(keys: tuple[str, ...], view: NodeView) -> list[Hashable]:
     """Return all that `templates_of` reads of a node; nothing unless it is Ready and open."""
-    node, labels = view.node, tuple(map(view.labels.get, (ZONE, OWN_LABEL, *keys)))
+    node = view.node
+    labels = tuple(map(view.labels.get, (ZONE, OWN_LABEL, *keys)))
     if node.readiness not in ("", "True") or node.spec.unschedulable:
         return []
     size = view.allocatable.get(CPU), _lacks_its_gpus(view)

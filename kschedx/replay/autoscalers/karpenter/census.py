@@ -30,7 +30,8 @@ class Censuses:
 
     def pods(self, rule: TopologyGroup, nodes: StateNodes) -> Iterable[_Counted]:
         key = rule.identity(), rule.filter.key, repr(rule.raw_selector)
-        known, groups = self._pods.get(key, {}), nodes.grouped(_namespaces)
+        known = self._pods.get(key, {})
+        groups = nodes.grouped(_namespaces)
         ids = set[str]().union(*(groups.get(name, ()) for name in rule.namespaces))
         states = map(nodes.by_id.__getitem__, sorted(ids))
         found = self._pods[key] = {each: known.get(each) or _count(rule, each) for each in states}

@@ -69,7 +69,9 @@ class _Index(Generic[T]):
 
     def follow(self, items: Mapping[str, T]) -> set[str]:
         """Switch to these objects, and return the values whose objects have changed."""
-        keys, before, self._items = changed_keys(self._items, items), self._items, items
+        keys = changed_keys(self._items, items)
+        before = self._items
+        self._items = items
         charge_work(Units.NODE_OR_POD_PASSED * len(keys))
         versions = (*map(before.get, keys), *map(items.get, keys))
         return set(map(self._value_of, filter(None, versions)))
@@ -98,7 +100,8 @@ class ClusterState:
         ids.update(_provider_id(nodes[name]) for name in self._pods.follow(pods) if name in nodes)
         changed = {}
         for key in sorted(ids - {""}):
-            node, claim = self._nodes.last(key), self._claims.last(key)
+            node = self._nodes.last(key)
+            claim = self._claims.last(key)
             there = self._pods.all(node.name) if node else ()
             if node or claim:
                 changed[key] = StateNode(node, claim, [pod for pod in there if not pod.terminal])

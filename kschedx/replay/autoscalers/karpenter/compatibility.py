@@ -23,7 +23,8 @@ def are_compatible(node: Requirements, pod: Requirements) -> bool:
 
 def _conflicts(node: Requirements, pod: Requirements) -> Iterator[str]:
     for key in node.keys() & pod.keys():
-        one, other = node[key], pod[key]
+        one = node[key]
+        other = pod[key]
         if one is other or one.intersects(other):
             continue
         if not (_accepts_absence(one) and _accepts_absence(other)):

@@ -51,7 +51,8 @@ class DaemonPods:
         market: InstanceTypeFilter,
     ) -> tuple[DaemonOverheadGroup, ...]:
         """Group the NodePool's instance types by the set of DaemonSets that would run on them."""
-        taints, labels = node_pool.spec.template.spec.taints, well_known_labels(node_pool.provider)
+        taints = node_pool.spec.template.spec.taints
+        labels = well_known_labels(node_pool.provider)
 
         def types_for(pod: Pod) -> Collection[ParsedInstanceType]:
             wanted = of_pod(pod, preferences=False)
@@ -111,7 +112,8 @@ class DaemonPods:
 
 def daemon_pods_of(snapshot: Snapshot) -> list[Pod]:
     """Return one pod for each DaemonSet: its newest, or else one from its template."""
-    daemon_sets, by_owner = snapshot.all(DaemonSet).values(), _newest_pods(snapshot.all(Pod))
+    daemon_sets = snapshot.all(DaemonSet).values()
+    by_owner = _newest_pods(snapshot.all(Pod))
     pods = (_pod_of(item, by_owner.get(item.metadata.uid)) for item in daemon_sets)
     return [pod for pod in pods if not pod.spec.resource_claims]
 

@@ -92,7 +92,9 @@ class ExistingNode:
 
     @cached_property
     def _volume_limits(self) -> Mapping[str, int | None]:
-        node, labels, shared = self.source.node, self.source.labels, self._shared
+        node = self.source.node
+        labels = self.source.labels
+        shared = self._shared
         pool = labels.get(NODE_POOL, "")
         sold = shared.market.sold_to(pool) if pool in shared.node_pools else ()
         assumed = (m.volume_limits for m in reversed(sold) if m.name == labels.get(INSTANCE_TYPE))
@@ -155,7 +157,8 @@ class ExistingNodes:
 
     def candidates(self, request: PodToProvision) -> list[ExistingNode]:
         """Return the nodes whose taints and labels suit the pod, and that had its cpu free."""
-        tolerations, wanted = request.pod.spec.tolerations, request.requirements
+        tolerations = request.pod.spec.tolerations
+        wanted = request.requirements
         cpu_milli = request.needs.get(CPU, 0)
         key = tolerations, tuple(wanted.values()), cpu_milli
         if key not in self._candidates:

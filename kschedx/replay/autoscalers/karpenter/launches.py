@@ -72,7 +72,8 @@ class Launches(Record, dict=True):
         """Return why a NodePool's launches fail for all pods, or for the one with this key."""
         if pool_name in self.failures:
             return self.failures[pool_name]
-        pool, claim = self.snapshot.get(NodePool, pool_name), self.nominated_claim(key)
+        pool = self.snapshot.get(NodePool, pool_name)
+        claim = self.nominated_claim(key)
         is_gone = claim.rpartition("-")[0] == pool_name and not self.snapshot.get(NodeClaim, claim)
         if not (pool and is_gone) or pool_name in self.sold_out:
             return None
@@ -138,7 +139,8 @@ class Launches(Record, dict=True):
         Karpenter resets the condition only when three of the last four launches have worked.
         """
         decided = (c for c in self._claims(pool) if c.status.node_name or self.is_late(c))
-        last, since = max(decided, key=_creation, default=None), health.last_transition_time
+        last = max(decided, key=_creation, default=None)
+        since = health.last_transition_time
         return bool(last and since and last.status.node_name and _creation(last) > since)
 
     def is_late(self, claim: NodeClaim) -> bool:

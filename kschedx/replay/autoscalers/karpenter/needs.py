@@ -63,12 +63,14 @@ class NodePoolNeeds(Record):
     def find(self, left: ResourceAmounts) -> NodePoolShortfall | None:
         """Return what the NodePool lacks if so much of its limits is left; None if in vain."""
         wanted = {pod.key for pod in self.pods}
-        best, most = None, 0
+        best = None
+        most = 0
         for values in islice(self._options(), _MAX_OPTIONS):
             wider = self._widen(values)
             growth = self._grow(wider.node_pool.with_limits({}))
             if len(growth.served & wanted) > most and self.pods[0].key in growth.served:
-                best, most = (wider, growth), len(growth.served & wanted)
+                best = (wider, growth)
+                most = len(growth.served & wanted)
             if most == len(wanted):
                 break
         if best is None:
@@ -84,7 +86,8 @@ class NodePoolNeeds(Record):
     def _options(self) -> Iterator[_Values]:
         """Yield the sets of values that the NodePool could allow, the smallest first."""
         yield ()
-        pod, offered = self.pods[0], template_requirements(self.node_pool)
+        pod = self.pods[0]
+        offered = template_requirements(self.node_pool)
         request = request_of(pod, self.snapshot, self.provisioner.settings)
         found: dict[_Values, None] = {}
         for machine in self._machines(offered, request.needs):
@@ -133,7 +136,8 @@ class NodePoolNeeds(Record):
         )
 
     def _widen(self, values: _Values) -> "_Widened":
-        requirements, more = list(self.node_pool.requirements), []
+        requirements = list(self.node_pool.requirements)
+        more = []
         for place, before in enumerate(requirements):
             known = requirement_of(before)
             added = tuple(new for key, new in values if key == known.key and not known.allows(new))

@@ -25,7 +25,8 @@ def without_adjustable(requirements: Requirements) -> Requirements:
 
 def label_terms(pod: Pod) -> list[Requirements]:
     """Return the sets of labels with which a node suits the pod. One is enough."""
-    selector, affinity = requirements_from_labels(pod.spec.node_selector), pod.spec.node_affinity
+    selector = requirements_from_labels(pod.spec.node_selector)
+    affinity = pod.spec.node_affinity
     terms = affinity.required.node_selector_terms if affinity and affinity.required else ()
     asked = (requirements_from_selector(term.match_expressions).values() for term in terms)
     return [intersect_requirements(selector, each) for each in asked] or [selector]

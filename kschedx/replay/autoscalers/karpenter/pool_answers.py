@@ -75,7 +75,8 @@ class PoolAnswers(Record):
         return self.request.pod
 
     def all(self) -> Iterator[GroupAnswer]:
-        refusals, own = self.planned.refusals_of(self._pod), {each.name: each for each in self.own}
+        refusals = self.planned.refusals_of(self._pod)
+        own = {each.name: each for each in self.own}
         for name in (*refusals, *self.planned.skipped):
             answer = self._refusing(name, self.planned) if name in refusals else self._skipped(name)
             pool = own.get(name)
@@ -110,7 +111,8 @@ class PoolAnswers(Record):
 
     def _held_back(self, answer: GroupAnswer, obstacle: Obstacle) -> GroupAnswer:
         """Return the answer with its obstacle, or with the reason that would remain without it."""
-        name, free = answer.name, self.plan_if_free(answer.name)
+        name = answer.name
+        free = self.plan_if_free(answer.name)
         node = free.new_node_for(self._pod)
         if node is None or node.template.name != name:
             is_hidden = obstacle is not Obstacle.FAULT and name in free.refusals_of(self._pod)
@@ -127,7 +129,8 @@ class PoolAnswers(Record):
         return GroupAnswer(name, reason, obstacle=obstacle)
 
     def _refusing(self, name: str, planned: Plan) -> GroupAnswer:
-        refusal, template = planned.refusals_of(self._pod)[name], planned.templates[name]
+        refusal = planned.refusals_of(self._pod)[name]
+        template = planned.templates[name]
         unread = self._zones_unread(refusal, template)
         limits = self.snapshot.all(NodePool)[name].spec.limits
         return GroupAnswer(
@@ -139,7 +142,8 @@ class PoolAnswers(Record):
 
     def _skipped(self, name: str) -> GroupAnswer:
         """Return the answer of a NodePool that Karpenter does not use for any pod."""
-        why, node_pool = self.planned.skipped[name], self.snapshot.all(NodePool)[name]
+        why = self.planned.skipped[name]
+        node_pool = self.snapshot.all(NodePool)[name]
         decided = not (name in self.catalogue.partial and why in _NO_TYPES)
         if labels := self.planned.too_few_values.get(name):
             return GroupAnswer(name, Why.TOO_FEW_VALUES.of(keys=tuple(labels)), decided)

@@ -281,7 +281,8 @@ class _Pass:
     def __init__(
         self, start: _PassInput, market: InstanceTypeFilter, settings: KarpenterSettings
     ) -> None:
-        snapshot, templates = start.snapshot, start.templates
+        snapshot = start.snapshot
+        templates = start.templates
         self.planned: list[PlannedNode] = []
         self._snapshot = snapshot
         self._settings = settings

@@ -195,7 +195,8 @@ def _too_large(
             continue
         if not largest:
             return Why.RESOURCE_UNKNOWN.of(resource=name)
-        asked, has = room.format_amount(name, need), room.format_amount(name, largest)
+        asked = room.format_amount(name, need)
+        has = room.format_amount(name, largest)
         beside = room.format_amount(name, taken) if taken else ""
         return Why.TOO_LARGE.of(resource=name, asked=asked, daemons=beside, largest=has)
     return Reason(Why.TOO_LARGE_TOGETHER)

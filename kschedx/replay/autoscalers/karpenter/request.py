@@ -58,7 +58,8 @@ class PodToProvision(Record, dict=True):
         The requirements on node labels are computed again. If `preferences` is set, they include
         the preferred node affinity term with the highest weight.
         """
-        requirements, strict = of_pod(pod, preferences=preferences), of_pod(pod, preferences=False)
+        requirements = of_pod(pod, preferences=preferences)
+        strict = of_pod(pod, preferences=False)
         return replace(self, pod=pod, requirements=requirements, strict=strict)
 
 
@@ -115,7 +116,9 @@ def _relax_affinity(affinity: Affinity) -> Affinity | None:
     relaxed = _next_term(affinity)
     if relaxed is not None:
         return relaxed
-    near, apart, nodes = affinity.pod_affinity, affinity.pod_anti_affinity, affinity.node_affinity
+    near = affinity.pod_affinity
+    apart = affinity.pod_anti_affinity
+    nodes = affinity.node_affinity
     if near is not None and near.preferred:
         return replace(affinity, pod_affinity=_without_heaviest(near))
     if apart is not None and apart.preferred:

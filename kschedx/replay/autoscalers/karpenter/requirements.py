@@ -100,7 +100,8 @@ Requirements = Mapping[str, KarpenterRequirement]
 def _tighter(
     one: KarpenterRequirement, other: KarpenterRequirement
 ) -> tuple[int | None, int | None]:
-    low, high = one.at_least, one.at_most
+    low = one.at_least
+    high = one.at_most
     if low is None or (other.at_least is not None and other.at_least > low):
         low = other.at_least
     if high is None or (other.at_most is not None and other.at_most < high):

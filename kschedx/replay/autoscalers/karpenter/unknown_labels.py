@@ -37,7 +37,8 @@ def unknown_labels(
 
 def doubtful_label(planned: PlannedNode, nodes: Collection[Node]) -> str:
     """Return a label for which the node may never be launched; empty if there is none."""
-    template, wanted = planned.template, planned.requirements
+    template = planned.template
+    wanted = planned.requirements
     if not (keys := unknown_labels(wanted, planned.machines)):
         return ""
     required = {key for pod in planned.pods for term in label_terms(pod) for key in term}

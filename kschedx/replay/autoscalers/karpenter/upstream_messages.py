@@ -157,7 +157,8 @@ def rejection(pod: Pod, snapshot: Snapshot, label_help: str = _LABEL_HELP) -> st
 
 def _validation_errors(requirement: NodeSelectorRequirement, label_help: str) -> Iterator[str]:
     key = ALIASES.get(requirement.key, requirement.key)
-    values, operator = requirement.values, requirement.operator
+    values = requirement.values
+    operator = requirement.operator
     if restricted(key):
         yield f"using label {key} is not allowed{label_help}"
     if key == CAPACITY_TYPE and operator == IN and not set(values) & set(CAPACITY_TYPES):

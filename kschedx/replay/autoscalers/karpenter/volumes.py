@@ -57,7 +57,8 @@ def unread_kind(pod: Pod, snapshot: Snapshot) -> str:
             if not snapshot.read(PersistentVolumeClaim, pod.namespace):
                 return PersistentVolumeClaim.__name__
             continue
-        volume, class_ = claim.spec.volume_name, claim.spec.storage_class_name or ""
+        volume = claim.spec.volume_name
+        class_ = claim.spec.storage_class_name or ""
         if volume and snapshot.get(PersistentVolume, volume) is None:
             if not snapshot.read(PersistentVolume):
                 return PersistentVolume.__name__

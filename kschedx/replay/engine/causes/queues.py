@@ -28,7 +28,8 @@ def _describe_shortages(
 
     In this example, `offer` is "queue q may use" and `who` is "the gang".
     """
-    limits, asks = [], []
+    limits = []
+    asks = []
     for shortage in shortages:
         asked, taken, limit = shortage.format_amounts()
         limits.append(f"{limit} {shortage.resource} and {taken} {_are(taken)} taken")

@@ -126,8 +126,10 @@ class KubeScheduler(PodByPodScheduler):
         return () if is_known or not pod.pod.spec.resource_claims else (_GATED_CLAIMS,)
 
     def equivalence_key(self, pod: PodView) -> str:
-        profile, metadata = self.profile_for(pod), pod.pod.metadata
-        labels, annotations = sorted(pod.labels.items()), sorted(metadata.annotations.items())
+        profile = self.profile_for(pod)
+        metadata = pod.pod.metadata
+        labels = sorted(pod.labels.items())
+        annotations = sorted(metadata.annotations.items())
         common = repr((pod.namespace, labels, annotations, metadata.controller))
         common += spec_text(pod.pod.spec)
         nominated = pod.pod.status.nominated_node_name

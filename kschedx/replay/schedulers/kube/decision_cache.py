@@ -77,7 +77,8 @@ class _Differences:
 
     def between(self, old: _Nodes, new: _Nodes) -> list[str]:
         if self._new is not new:
-            self._new, self._found = new, {}
+            self._new = new
+            self._found = {}
         if id(old) not in self._found:
             self._found[id(old)] = old, changed_keys(old, new)
         return self._found[id(old)][1]
@@ -144,11 +145,13 @@ class DecisionCache(Decisions):
             if len(self._shape_of) > MAX_CACHED_VIEWS + len(cluster.waiting):
                 self._shape_of.clear()
             shape = self._shape_of[pod] = self._shapes[self.scheduler.equivalence_key(pod)]
-        old, new = shape.state, self._state
+        old = shape.state
+        new = self._state
         if old is new:
             return shape.decision
         if old is None or old.rules is not new.rules:
-            shape.topology_keys, shape.leading = self._topology_keys(pod, cluster), None
+            shape.topology_keys = self._topology_keys(pod, cluster)
+            shape.leading = None
         if old is None or not self._is_current(old):
             shape.decision = self._decide(pod, cluster, shape)
         shape.state = new
@@ -165,7 +168,8 @@ class DecisionCache(Decisions):
         nodes = cluster.nodes
         if nodes is not self._state.nodes or cluster.snapshot is not self._state.snapshot:
             self._prepared.clear()
-        last, self._cluster = self._cluster, cluster
+        last = self._cluster
+        self._cluster = cluster
         rules = self._state.rules if last and _have_same_rules(last, cluster) else object()
         self._state = _State(nodes, cluster.snapshot, cluster.nominated, rules)
 
@@ -277,7 +281,8 @@ class DecisionCache(Decisions):
             filters = self._filters(pod, cluster, shape)
             if not _looks_at_each_node(filters) or filters.devices is not None:
                 return None
-            leading, nodes = filters.leading_node_filters(), self._state.nodes
+            leading = filters.leading_node_filters()
+            nodes = self._state.nodes
             key = leading.key()
             known = self._leading.get(key)
             if known is None:
@@ -374,7 +379,8 @@ def _needs_dry_runs(pod: PodView, cluster: ClusterView) -> bool:
 
 def _may_evict(pod: PodView, cluster: ClusterView, rejections: Rejections) -> bool:
     """Return False if no node on which preemption could help has a pod of lower priority."""
-    groups, potential = cluster.by_lowest_priority, rejections.outcomes.keys()
+    groups = cluster.by_lowest_priority
+    potential = rejections.outcomes.keys()
     return pod.is_nominated or any(
         priority < pod.priority and not potential.isdisjoint(groups[priority])
         for priority in groups

@@ -159,7 +159,8 @@ class Filters(PluginRules):
         """
         first = self.ignoring_pods()
         labels = {key for plugin, state in first for key in plugin.deciding_labels(state) or ()}
-        left, closed = set[str](), list[ClosedNodes]()
+        left = set[str]()
+        closed = list[ClosedNodes]()
         for node, names in cluster.group_alike_nodes(labels):
             charge_work(Units.NODE_OR_POD_PASSED)
             if any(tuple(plugin.filter(state, node)) for plugin, state in first):

@@ -162,7 +162,8 @@ def dry_run(
     victims: list[PodView] = []
     spared: list[PodView] = []
     by_rule: list[PodView] = []
-    emptied, emptied_states = view, states
+    emptied = view
+    emptied_states = states
     # Those whose eviction breaks a budget are put back first.
     for other in sorted(ordered, key=lambda candidate: candidate.key not in violated):
         if filters.lacks_room_beside(other, view):
@@ -172,7 +173,9 @@ def dry_run(
         fuller_states = filters.after(states, node, added=(other,))
         fuller_outcome = filters.outcome(fuller_states, fuller)
         if fuller_outcome <= FilterResult.NOT_CHECKED:
-            view, states, outcome = fuller, fuller_states, fuller_outcome
+            view = fuller
+            states = fuller_states
+            outcome = fuller_outcome
             spared.append(other)
         else:
             victims.append(other)
@@ -224,7 +227,8 @@ def _may_outrank(best: PreemptionCandidate, start: float, filters: Filters, node
 
     `start` is the `_latest_start` of `best`.
     """
-    highest, count = best.victims[0].priority, len(best.victims)
+    highest = best.victims[0].priority
+    count = len(best.victims)
     if best.violations or node.lowest_priority < highest:
         return True
     # To outrank it, the node needs fewer victims of that priority, or as many that started later.
@@ -281,7 +285,8 @@ def preempt(
         elif isinstance(result, PreemptionCandidate):
             candidates[name] = result
             if not with_ties and (best is None or result.rank > best.rank):
-                best, start = result, _latest_start(result)
+                best = result
+                start = _latest_start(result)
         else:
             still_rejected[name] = result
     best_nodes, decided_by = best_candidates(candidates, CRITERIA)

@@ -154,7 +154,8 @@ class SchedulingQueue(PriorityQueue):
         timestamp = attempts = end = None
         for place, entry in woken:
             if entry.timestamp != timestamp or entry.attempts != attempts:  # most failed together
-                timestamp, attempts = entry.timestamp, entry.attempts
+                timestamp = entry.timestamp
+                attempts = entry.attempts
                 end = self.expiry(entry) if self._backs_off(entry, now) else None
             if end is None:
                 self._active.add(entry, place)

@@ -167,7 +167,8 @@ def wakes_after_node_change(
 
 
 def _node_hint(plugin: str, event: NodeEvent, waiting: PodView) -> bool:
-    old, new = event.old, event.new
+    old = event.old
+    new = event.new
     if plugin == "PodTopologySpread":
         return _affects_spread(event, waiting)
     if new is None:
@@ -205,7 +206,8 @@ def _fits_empty_node(pod: PodView, node: Node) -> bool:
 
 
 def _has_grown(pod: PodView, old: Node, new: Node) -> bool:
-    before, after = NodeView(old).allocatable, NodeView(new).allocatable
+    before = NodeView(old).allocatable
+    after = NodeView(new).allocatable
     return any(
         after.get(name, 0) > before.get(name, 0) for name, amount in pod.requests.items() if amount
     )
@@ -223,7 +225,8 @@ def _affects_spread(event: NodeEvent, waiting: PodView) -> bool:
         for constraint in waiting.pod.spec.topology_spread_constraints
         if constraint.when_unsatisfiable == "DoNotSchedule"
     }
-    old, new = event.old, event.new
+    old = event.old
+    new = event.new
     had, has = (node is not None and keys <= node.labels.keys() for node in (old, new))
     if old is None or new is None:
         return had or has

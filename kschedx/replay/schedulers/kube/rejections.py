@@ -94,7 +94,8 @@ class Rejections:
             names = [name for name in {**before, **now} if before.get(name) != now.get(name)]
             differing = dict.fromkeys([*differing, *names])
         charge_work(Units.NODE_OR_POD_PASSED * len(differing))
-        old, self.nodes = self.nodes, cluster.nodes
+        old = self.nodes
+        self.nodes = cluster.nodes
         changed = []
         for name in differing:
             if (node := self.nodes.get(name)) is None:
@@ -115,7 +116,8 @@ class Rejections:
     def _filter(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> list[tuple[NodeView, _Rejection]]:
-        nominated, known = self.filters.nominated, self._by_view
+        nominated = self.filters.nominated
+        known = self._by_view
         if len(known) > MAX_CACHED_VIEWS + len(self.nodes):
             known.clear()
         keys = {n: (n, *nominated[n.name]) if n.name in nominated else n for n in nodes}
@@ -154,7 +156,8 @@ class Rejections:
         return self.filters
 
     def _forget(self, name: str) -> None:
-        self._refusal, self.with_preemption = None, {}
+        self._refusal = None
+        self.with_preemption = {}
         self.fits.discard(name)
         self.not_checked.discard(name)
         self.outcomes.pop(name, None)
@@ -209,7 +212,8 @@ class _DryRuns:
 
     def begin(self, budgets: Mapping[str, PodDisruptionBudget]) -> bool:
         """Forget the candidates whose pods a changed budget may cover. Return whether any did."""
-        before, self._budgets = self._budgets, budgets
+        before = self._budgets
+        self._budgets = budgets
         if before is budgets or not self._candidates:
             return False
         changed = {key.partition("/")[0] for key in changed_keys(before, budgets)}

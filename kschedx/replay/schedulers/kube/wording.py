@@ -189,7 +189,8 @@ def fit_error(
         text += f" {prefilter}."
     else:
         texts = list(per_node)
-        histogram, checked = Counter(chain.from_iterable(texts)), len(texts)
+        histogram = Counter(chain.from_iterable(texts))
+        checked = len(texts)
         if checked < node_count:
             for shared in absent:
                 histogram[shared] += node_count - checked

@@ -117,7 +117,8 @@ class LegacyScheduler(PodByPodScheduler):
         )
 
     def _score(self, attempt: Attempt, cluster: ClusterView) -> Attempt:
-        priorities, feasible = self.policy.priorities, attempt.feasible
+        priorities = self.policy.priorities
+        feasible = attempt.feasible
         weights = tuple((entry.name, entry.weight) for entry in priorities)
         attempt = replace(attempt, weights=weights)
         if len(feasible) == 1:

@@ -92,7 +92,8 @@ class _NodeResults:
         return is_alike and (own.plugins, own.states) == (predicates.plugins, predicates.states)
 
     def update(self, predicates: PredicateRules, cluster: ClusterView) -> None:
-        before, now = self._predicates.nominated, predicates.nominated
+        before = self._predicates.nominated
+        now = predicates.nominated
         held = (name for name in {**before, **now} if before.get(name) != now.get(name))
         for name in {*changed_keys(self._nodes, cluster.nodes), *held}:
             self._rejections.pop(name, None)
@@ -118,16 +119,19 @@ class _NodeResults:
         self._follow_budgets(cluster.snapshot.all(PodDisruptionBudget))
         potential = tuple(filter(self._potential.__contains__, cluster.nodes))
         preemption = preempt(self._predicates, cluster, potential, self._dry_run)
-        totals, causes = Counter(self._rejections.values()), Counter[str]()
+        totals = Counter(self._rejections.values())
+        causes = Counter[str]()
         for (_, subjects), nodes in totals.items():
             causes.update(dict.fromkeys(subjects, nodes))
         plugins = frozenset(plugin for plugin, _ in totals)
-        count, unknown = len(cluster.nodes), preemption.unknown_reason
+        count = len(cluster.nodes)
+        unknown = preemption.unknown_reason
         return Decision((), plugins, sort_by_count(causes), count, preemption, unknown)
 
     def _follow_budgets(self, budgets: Mapping[str, PodDisruptionBudget]) -> None:
         """Forget the dry runs if a budget has changed that they count: one that allows nothing."""
-        before, self._budgets = self._budgets, budgets
+        before = self._budgets
+        self._budgets = budgets
         versions = (
             each.get(key) for key in changed_keys(before, budgets) for each in (before, budgets)
         )

@@ -68,20 +68,25 @@ class _Sorting(Generic[T]):
         """
         middle = (start + end) // 2
         self.choose_pivot(start, middle, end)
-        low, high = start + 1, end - 1
+        low = start + 1
+        high = end - 1
         while low < high and self.less(low, start):
             low += 1
         split, high = self.exchange(low, high, start)
-        above, equal = end - high, 0
+        above = end - high
+        equal = 0
         if _FEW <= above < (end - start) // 4:
             if not self.less(start, end - 1):
                 self.swap(high, end - 1)
-                high, equal = high + 1, equal + 1
+                high = high + 1
+                equal = equal + 1
             if not self.less(split - 1, start):
-                split, equal = split - 1, equal + 1
+                split = split - 1
+                equal = equal + 1
             if not self.less(middle, start):
                 self.swap(middle, split - 1)
-                split, equal = split - 1, equal + 1
+                split = split - 1
+                equal = equal + 1
         if above < _FEW or equal > 1:
             split = self.gather_equals(low, split, start)
         self.swap(start, split - 1)
@@ -119,7 +124,8 @@ class _Sorting(Generic[T]):
             if low >= high:
                 return low, high
             self.swap(low, high - 1)
-            low, high = low + 1, high - 1
+            low = low + 1
+            high = high - 1
 
     def gather_equals(self, low: int, high: int, pivot: int) -> int:
         """Reorder a range so that elements equal to the pivot come after the smaller ones.
@@ -134,4 +140,5 @@ class _Sorting(Generic[T]):
             if low >= high:
                 return high
             self.swap(low, high - 1)
-            low, high = low + 1, high - 1
+            low = low + 1
+            high = high - 1

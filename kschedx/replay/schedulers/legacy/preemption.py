@@ -151,7 +151,8 @@ def dry_run(predicates: PredicateRules, node: NodeView, budgets: ExhaustedBudget
     lower = [other for other in node.pods if other.priority < priority]
     if not lower:
         return None
-    view, states = node.without(lower), predicates.after(predicates.states, node, removed=lower)
+    view = node.without(lower)
+    states = predicates.after(predicates.states, node, removed=lower)
     if predicates.outcome(states, view) > FilterResult.NOT_CHECKED:
         return predicates.trace_with(states, view, every=True)
     ordered = go_sorted(lower, lambda pod: -pod.priority)
@@ -165,7 +166,8 @@ def dry_run(predicates: PredicateRules, node: NodeView, budgets: ExhaustedBudget
         if predicates.outcome(fuller_states, fuller) > FilterResult.NOT_CHECKED:
             victims.append(other)
         else:
-            view, states = fuller, fuller_states
+            view = fuller
+            states = fuller_states
             spared.append(other)
     broken = {pod.key: violated[pod.key] for pod in victims if violated[pod.key]}
     not_checked = unchecked_rules(predicates.trace_with(states, view, every=True))

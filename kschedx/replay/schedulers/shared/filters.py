@@ -47,7 +47,8 @@ def mismatch(required: RequiredNodeAffinity, node: NodeView) -> Iterator[NodeAff
     """Yield one cause with the requirements that the node fails, or nothing if it matches."""
     if required.matches(node):
         return
-    labels, terms = node.labels, required.terms
+    labels = node.labels
+    terms = required.terms
     failed = tuple(
         FailedRequirement(key, IN, (value,), labels.get(key))
         for key, value in required.labels
@@ -111,7 +112,8 @@ def _conflicting_disk(mine: Volume, other: Volume) -> str:
 
     The disk is given by kind and name, such as "gcePersistentDisk data".
     """
-    gce, other_gce = mine.gce_persistent_disk, other.gce_persistent_disk
+    gce = mine.gce_persistent_disk
+    other_gce = other.gce_persistent_disk
     if (
         gce is not None
         and other_gce is not None
@@ -119,10 +121,12 @@ def _conflicting_disk(mine: Volume, other: Volume) -> str:
         and not (gce.read_only and other_gce.read_only)
     ):
         return f"gcePersistentDisk {gce.pd_name}"
-    ebs, other_ebs = mine.aws_elastic_block_store, other.aws_elastic_block_store
+    ebs = mine.aws_elastic_block_store
+    other_ebs = other.aws_elastic_block_store
     if ebs is not None and other_ebs is not None and ebs.volume_id == other_ebs.volume_id:
         return f"awsElasticBlockStore {ebs.volume_id}"
-    iscsi, other_iscsi = mine.iscsi, other.iscsi
+    iscsi = mine.iscsi
+    other_iscsi = other.iscsi
     if (
         iscsi is not None
         and other_iscsi is not None
@@ -130,7 +134,8 @@ def _conflicting_disk(mine: Volume, other: Volume) -> str:
         and not (iscsi.read_only and other_iscsi.read_only)
     ):
         return f"iscsi {iscsi.iqn}"
-    rbd, other_rbd = mine.rbd, other.rbd
+    rbd = mine.rbd
+    other_rbd = other.rbd
     if rbd is not None and other_rbd is not None and _same_image(rbd, other_rbd):
         return f"rbd {rbd.pool}/{rbd.image}"
     return ""

@@ -43,7 +43,8 @@ class PluginRules(Rules):
         `adjusting` names the plugins whose state is updated when a dry run adds or removes pods.
         """
         charge_work(Units.RULES_PREPARED)
-        chosen, names = tuple(plugins), set(adjusting)
+        chosen = tuple(plugins)
+        names = set(adjusting)
         self.plugins = tuple(plugin for plugin, _ in chosen)
         self.states: States = tuple(state for _, state in chosen)
         self.applicable = tuple(plugin.name for plugin in self.plugins)

@@ -40,7 +40,8 @@ class UtilizationShape(Record):
         for right, high in self.points[1:]:
             if utilization <= right:
                 return low + _divide((high - low) * (utilization - left), right - left)
-            left, low = right, high
+            left = right
+            low = high
         return low
 
     def of(self, requested: int, capacity: int) -> int:

@@ -27,7 +27,8 @@ class Heap(Generic[T]):
         return len(self._items)
 
     def push(self, item: T) -> None:
-        items, less = self._items, self._less
+        items = self._items
+        less = self._less
         items.append(item)
         place = len(items) - 1
         while place > 0:
@@ -39,7 +40,8 @@ class Heap(Generic[T]):
 
     def pop(self) -> T:
         """Remove and return the first item. Raises IndexError if the heap is empty."""
-        items, less = self._items, self._less
+        items = self._items
+        less = self._less
         end = len(items) - 1
         items[0], items[end] = items[end], items[0]
         place = 0

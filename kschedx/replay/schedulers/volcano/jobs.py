@@ -86,7 +86,8 @@ class Task:
 
     def __init__(self, view: PodView) -> None:
         pod = view.pod
-        meta, spec = pod.metadata, pod.spec
+        meta = pod.metadata
+        spec = pod.spec
         self.view = view
         self.uid = meta.uid or view.key
         self.job: JobInfo | None = None

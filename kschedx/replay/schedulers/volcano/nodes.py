@@ -87,7 +87,9 @@ class NodeInfo:
 
         The request is compared with `future_idle`, so resources of terminating pods count as free.
         """
-        idle, leaving, coming = self.idle, self.releasing, self.pipelined
+        idle = self.idle
+        leaving = self.releasing
+        coming = self.pipelined
         found = []
         if request.cpu >= idle.cpu + leaving.cpu - coming.cpu + TOLERANCE:
             found.append("cpu")

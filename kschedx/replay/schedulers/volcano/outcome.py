@@ -57,7 +57,8 @@ def _queue_state(
         guarantee=Resources.of(spec.guarantee.resource).amounts(),
     )
     if account is None:
-        held, asked = Resources(), Resources()
+        held = Resources()
+        asked = Resources()
         for job in session.jobs.values():
             if job.queue == queue.name:
                 held.add(job.allocated)
@@ -163,12 +164,15 @@ def _tried(job: JobInfo, session: Session) -> bool:
 
 
 def _member(task: Task, job: JobInfo, session: Session) -> GroupMember:
-    status, node = task.status, task.node
+    status = task.status
+    node = task.node
     if status is TaskStatus.PENDING and task.last is not None:  # planned, but its gang cannot start
-        status, node = task.last.status, task.last.node
+        status = task.last.status
+        node = task.last.node
     errors = session.fit_errors.get(job.key, {}).get(task.uid)
     if task.status is TaskStatus.PIPELINED and not _gets_room(task, job, session):
-        status, node = TaskStatus.PENDING, ""
+        status = TaskStatus.PENDING
+        node = ""
     return GroupMember(
         task.key,
         status.value,

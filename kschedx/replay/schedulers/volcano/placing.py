@@ -58,7 +58,8 @@ class NodeSearch:
         None if there is no such node, or if a node's results depend on other nodes.
         """
         session = self._session
-        filtering, scoring = session.shape("predicate", task), session.shape("node_order", task)
+        filtering = session.shape("predicate", task)
+        scoring = session.shape("node_order", task)
         uniform = None if filtering is None or scoring is None else session.uniform_score(task)
         if uniform is None:
             return None

@@ -140,7 +140,8 @@ class Session(SessionState):
 
     def victims_in_order(self, evictor: Task, victims: Sequence[Task]) -> Heap[Task]:
         def before(left: Task, right: Task) -> bool:
-            one, other = left.job, right.job
+            one = left.job
+            other = right.job
             if one is other or (one is None and other is None):
                 return not self.task_before(left, right)
             if one is None or other is None:

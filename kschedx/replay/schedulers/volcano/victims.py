@@ -84,7 +84,8 @@ def _protection(
     session: Session, task: Task, victim: Task, action: str, candidates: Sequence[Task]
 ) -> Cause:
     """Return the cause for the first rule that protects the victim from eviction."""
-    victim_job, job = victim.job, task.job
+    victim_job = victim.job
+    job = task.job
     assert victim_job is not None
     assert job is not None
     if not victim.preemptable:

@@ -122,9 +122,11 @@ class SessionCache:
 
         Results are cached as in `of_each_node`.
         """
-        scores, groups = self._answers[question], self._groups[question]
+        scores = self._answers[question]
+        groups = self._groups[question]
         for node in self._outdated(question):
-            old, new = scores.get(node.name), ask(node)
+            old = scores.get(node.name)
+            new = ask(node)
             if old is not None:
                 groups[old].remove(node.name)
                 if not groups[old]:

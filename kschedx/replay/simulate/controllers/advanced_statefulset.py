@@ -43,7 +43,8 @@ class _Sync(StatefulSetSync):
         return not self.available(live)
 
     def update(self) -> None:
-        item, world = self.item, self.world
+        item = self.item
+        world = self.world
         if item.paused:
             return
         row = replace(ADVANCED_STATEFUL_SET, max_unavailable=item.max_unavailable_of(item.replicas))
@@ -60,7 +61,8 @@ class _Sync(StatefulSetSync):
                 continue
             if unordered is not None and unordered.priority_strategy is not None:
                 world.not_checked[str(self.owner)] = Unknown.NOT_MODELLED.of("its priorityStrategy")
-            policy, revision = item.pod_update_policy, self.revision(live)
+            policy = item.pod_update_policy
+            revision = self.revision(live)
             if needs_recreation(world, live, policy, self.revisions, revision):
                 world.delete(live.key, why="its revision is old")
 

@@ -81,7 +81,9 @@ class CloneSetPlan(Record, kw_only=True):
 
 def plan_of(item: CloneSet, pods: Sequence[CountedPod]) -> CloneSetPlan:
     """Return what a sync may do with these pods. Upstream: calculateDiffsWithExpectation."""
-    replicas, partition, limits = item.replicas, item.partition, item.limits
+    replicas = item.replicas
+    partition = item.partition
+    limits = item.limits
     staying = [pod for pod in pods if not pod.leaving]
     outdated = sum(not pod.new for pod in staying)
     present = staying if item.metadata.labels.get(REPLACES_EARLY_LABEL) == "true" else pods
@@ -95,7 +97,8 @@ def plan_of(item: CloneSet, pods: Sequence[CountedPod]) -> CloneSetPlan:
     surge_old = (
         max(replaced_first - (condemned - condemned_old), 0) if replaced_first >= update else 0
     )
-    wanted, wanted_old = replicas + surge, partition + min(surge, surge_old)
+    wanted = replicas + surge
+    wanted_old = partition + min(surge, surge_old)
     missing = max(wanted - len(present), 0)
     stated = item.spec.scale_strategy.max_unavailable
     pace = scaled_value(stated, replicas, default=missing + unavailable, round_up=True)
@@ -155,7 +158,8 @@ class CloneSetController(RevisionController[CloneSet]):
         return next((name for name in names if name.endswith(f"-{label}")), label)
 
     def sync(self) -> None:
-        world, item = self.world, self.item
+        world = self.world
+        item = self.item
         revisions = self.record_revision(f"{item.name}-{template_hash(item.template)}")
         if item.metadata.deletion_timestamp is not None:
             return
@@ -184,7 +188,8 @@ class CloneSetController(RevisionController[CloneSet]):
     def _grow(self, plan: CloneSetPlan, existing: int) -> bool:
         """Create the missing pods, and return whether there are any new ones."""
         assert self.revisions is not None
-        revisions, names = self.revisions, self._names()
+        revisions = self.revisions
+        names = self._names()
         created = False
         for number in range(cap_pods_to_create(self.world, self.owner, existing, plan.create)):
             revision = revisions.current if number < plan.missing_old else revisions.update
@@ -198,7 +203,8 @@ class CloneSetController(RevisionController[CloneSet]):
 
     def _names(self) -> Iterator[str]:
         """Yield names for new pods: first those of ended pods whose claims are left."""
-        item, pods = self.item, self.world.store.pods
+        item = self.item
+        pods = self.world.store.pods
         for name, claims in sorted(self._claims.items()):
             live = pods.get(f"{item.namespace}/{name}")
             if (
@@ -211,7 +217,8 @@ class CloneSetController(RevisionController[CloneSet]):
             yield f"{item.name}-{pod_suffix(self.world.admission.next_serial())}"
 
     def _create(self, name: str, revision: str, revisions: Revisions) -> bool:
-        world, item = self.world, self.item
+        world = self.world
+        item = self.item
         template = revisions.templates.get(revision)
         if template is None:
             world.not_checked[str(self.owner)] = Unknown.NOT_READ.of("revision", revision)
@@ -271,7 +278,8 @@ class CloneSetController(RevisionController[CloneSet]):
         counted: Mapping[str, CountedPod],
         revisions: Revisions,
     ) -> None:
-        world, item = self.world, self.item
+        world = self.world
+        item = self.item
         done = {key: each for key, each in counted.items() if each.new or each.leaving}
         old = sorted((live for live in pods if live.key not in done), key=self._rank)
         count = count_updates(plan, [*done.values(), *(counted[live.key] for live in old)])
@@ -295,7 +303,9 @@ class CloneSetController(RevisionController[CloneSet]):
         return state if is_open else (*state, *_youth(live))
 
     def stated_assumptions(self) -> Iterator[str]:
-        world, item, revisions = self.world, self.item, self.revisions
+        world = self.world
+        item = self.item
+        revisions = self.revisions
         yield from assumptions_of(world, item)
         if not item.partition or revisions is None or revisions.current == revisions.update:
             return
@@ -324,7 +334,8 @@ class CloneSetController(RevisionController[CloneSet]):
         order = self._deletion_order()
         keys = [rule.topology_key for rule in self.item.template.spec.topology_spread_constraints]
         left = {live.key: ((*_state(live), live.deletion_cost), _youth(live)) for live in active}
-        pods, chosen = self.world.store.pods, list[LivePod]()
+        pods = self.world.store.pods
+        chosen = list[LivePod]()
         for _ in range(count):
             on_node = _node_ranks(self.world, keys, Counter(pods[key].node for key in left))
             ranks = {key: (one, on_node[pods[key].node], two) for key, (one, two) in left.items()}

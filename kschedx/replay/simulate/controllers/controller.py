@@ -75,7 +75,8 @@ class Controller(ABC, Generic[W]):
 
         Returns False if a quota forbids the pod.
         """
-        world, item = self.world, self.item
+        world = self.world
+        item = self.item
         name = f"{item.name}-{pod_suffix(world.admission.next_serial())}"
         pod = pod_from_template(template, item, name, labels, world.timestamp())
         return world.create(world.admission.admit_replica(pod), self.owner)

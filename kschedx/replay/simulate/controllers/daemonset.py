@@ -151,11 +151,13 @@ class _IncrementalSync:
         self._snapshot = self.world.snapshot
         if not changed:
             return
-        wanted, nodes = DaemonNodes.of(self.item), self.world.cluster.nodes
+        wanted = DaemonNodes.of(self.item)
+        nodes = self.world.cluster.nodes
         self.should_run.difference_update(changed)
         self.should_run.update(n for n in changed if n in nodes and wanted.include(nodes[n]))
         self.due.update(changed)
-        before, self.limits = self.limits, self.item.limits(len(self.should_run))
+        before = self.limits
+        self.limits = self.item.limits(len(self.should_run))
         if bool(before.max_surge) != bool(self.limits.max_surge):
             self.due.update(self.should_run, self.on_node)
 
@@ -268,7 +270,8 @@ class _IncrementalSync:
 
         A node stays in the set `due` while it has a Ready pod that is not yet available.
         """
-        due, self.due = self.due, set()
+        due = self.due
+        self.due = set()
         for names in self.nodes_in.values():
             names -= due
         states = self._states_with_surge if self.limits.max_surge else self._states_without_surge

@@ -94,7 +94,8 @@ class DeletionOrder:
         fits = self._replacement is None or self._replacement.fits(
             node, _free_on(node, {}) if self._beside else after
         )
-        free, shapes = tuple(after.items()), self._other_pending
+        free = tuple(after.items())
+        shapes = self._other_pending
         if free not in self._has_room:
             self._has_room[free] = [shape.has_room(after) for shape in shapes]
         pairs = zip(shapes, self._has_room[free], strict=True)

@@ -71,7 +71,8 @@ class _ReplicaSets:
         return [r for r in self.all() if new is None or r.name != new.name]
 
     def available(self, replica_set: ReplicaSet) -> int:
-        wait, now = self.item.spec.min_ready_seconds, self.world.now
+        wait = self.item.spec.min_ready_seconds
+        now = self.world.now
         pods = self.world.store.active_pods_of(Owner.of(replica_set))
         # Without minReadySeconds, a pod is available as soon as it is Ready.
         return sum([live.available(wait, now) if wait else live.ready for live in pods])
@@ -107,7 +108,8 @@ class DeploymentController(Controller[Deployment]):
 
     def sync(self) -> None:
         """Scale the ReplicaSets by one step. Upstream: syncDeployment."""
-        world, item = self.world, self.item
+        world = self.world
+        item = self.item
         if item.metadata.deletion_timestamp is not None:
             return
         sets = _ReplicaSets(world, item)
@@ -145,7 +147,8 @@ class DeploymentController(Controller[Deployment]):
         Upstream: deployment_util.go DeploymentProgressing, DeploymentTimedOut, HasProgressDeadline.
         Differences: the Deployment's status reflects changes to its pods without delay.
         """
-        deadline, newest = self.item.spec.progress_deadline_seconds, self._new_replica_set()
+        deadline = self.item.spec.progress_deadline_seconds
+        newest = self._new_replica_set()
         if self.item.paused or newest is None or deadline is None or deadline >= _NO_DEADLINE:
             return None
         if changes == 1 and self.world.initial.count_active(newest):
@@ -252,7 +255,9 @@ def _scale_proportionally(sets: _ReplicaSets) -> None:
 
     Only ReplicaSets that have pods take part. Upstream: scale.
     """
-    every, new, wanted = sets.all(), sets.new(), sets.wanted
+    every = sets.all()
+    new = sets.new()
+    wanted = sets.wanted
     active = [r for r in every if r.replicas > 0]
     if len(active) <= 1:
         only = active[0] if active else new or (every[-1] if every else None)

@@ -73,7 +73,8 @@ class DisruptionController:
 
         The status in the snapshot may be stale or missing. One that was counted since is kept.
         """
-        world, initial = self._world, self._world.initial
+        world = self._world
+        initial = self._world.initial
         changed = []
         for key in (key for key in keys if key not in self._initial):
             budget = world.snapshot.all(PodDisruptionBudget)[key]
@@ -105,7 +106,8 @@ class DisruptionController:
             for key in world.budgets.of(live.pod):
                 covered[key].append(live)
         for key, pods in covered.items():
-            budget, names = stored[key], {live.key for live in pods}
+            budget = stored[key]
+            names = {live.key for live in pods}
             before = self._pods.get(key, set(world.initial.covered_keys(key)))
             self._pods[key] = names
             if budget.spec.selector is not None and (names != before or budget in budgets):
@@ -119,7 +121,8 @@ class DisruptionController:
         world = self._world
         current = world.snapshot.all(PodDisruptionBudget)[key]
         if key not in self._initial:
-            pods, workloads = world.initial.covered_pods(key), world.initial.store.workloads
+            pods = world.initial.covered_pods(key)
+            workloads = world.initial.store.workloads
             self._initial[key] = current, _health(current, pods, workloads)
         first, before = self._initial[key]
         current_health = _health(
@@ -164,7 +167,8 @@ def _health(
 
     Returns None if the replica count of a pod's controller is unknown.
     """
-    spec, disrupted = budget.spec, budget.status.disrupted_pods
+    spec = budget.spec
+    disrupted = budget.status.disrupted_pods
     ready = [live.view for live in pods if live.ready_since is not None]
     healthy = len([pod for pod in ready if not (pod.terminating or pod.name in disrupted)])
     if spec.max_unavailable is None and not isinstance(spec.min_available, str):

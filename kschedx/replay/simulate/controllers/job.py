@@ -60,7 +60,8 @@ class JobController(ReplicaController[Job]):
             self.failure = f"it exceeds its new activeDeadlineSeconds of {deadline}"
 
     def _count_failure(self, pod: tuple[str, str]) -> None:
-        spec, per_index = self.item.spec, self.item.spec.backoff_limit_per_index
+        spec = self.item.spec
+        per_index = self.item.spec.backoff_limit_per_index
         deleted = (e.pod for e in self.world.events if e.disruption is Disruption.DELETED)
         is_disrupted = pod not in _identities(deleted)
         action, if_killed = (spec.action_for(c, is_disrupted=is_disrupted) for c in _EXIT_CODES)
@@ -88,7 +89,8 @@ def seconds_left(old: Object | None, new: Object | None, cluster: Snapshot) -> i
     """Return the time until a running Job's deadline, if a change makes that earlier."""
     if not (isinstance(old, Job) and isinstance(new, Job) and old.status.active):
         return None
-    was, now = old.spec.active_deadline_seconds, new.spec.active_deadline_seconds
+    was = old.spec.active_deadline_seconds
+    now = new.spec.active_deadline_seconds
     if now is None or (was is not None and was <= now):
         return None
     return now - (age_of(old.status.start_time, latest_time(cluster)) or 0)

@@ -100,7 +100,8 @@ def needs_recreation(
     """Update this revision's outdated pod in place if possible, or return whether it must go."""
     if policy not in IN_PLACE:
         return True
-    old, new = revisions.templates.get(revision), revisions.templates[revisions.update]
+    old = revisions.templates.get(revision)
+    new = revisions.templates[revisions.update]
     if old is None:
         world.not_checked[str(live.owner)] = Unknown.NOT_READ.of("revision", revision)
         return False

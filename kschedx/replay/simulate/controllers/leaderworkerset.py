@@ -104,7 +104,8 @@ def _with_exclusive_topology(pod: Pod, key: str, value: str | None) -> Pod:
         term = PodAffinityTerm(label_selector=LabelSelector({}, tests), topology_key=key)
         return replace(rules, required=(*rules.required, term))
 
-    group_key, affinity = (pod.labels[GROUP_KEY_LABEL],), pod.spec.affinity or Affinity()
+    group_key = (pod.labels[GROUP_KEY_LABEL],)
+    affinity = pod.spec.affinity or Affinity()
     affinity = replace(
         affinity,
         pod_affinity=with_term(
@@ -179,7 +180,8 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         return version is not None and template in (version.template_at(0), version.template_at(1))
 
     def sync(self) -> None:
-        world, item = self.world, self.item
+        world = self.world
+        item = self.item
         if item.metadata.deletion_timestamp is not None:
             return
         if SUBGROUP_EXCLUSIVE_TOPOLOGY in item.metadata.annotations:
@@ -207,13 +209,15 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
 
     def _record_revision(self, item: LeaderWorkerSet) -> bool:
         """Make the present templates the revision of updated pods; return whether it changes."""
-        templates, known = (item.template_at(0), item.template_at(1)), self._versions.items()
+        templates = (item.template_at(0), item.template_at(1))
+        known = self._versions.items()
         same = (
             key
             for key, version in known
             if (version.template_at(0), version.template_at(1)) == templates
         )
-        before, found = self._update, next(same, None)
+        before = self._update
+        found = next(same, None)
         self._update = "".join(map(template_hash, templates)) if found is None else found
         self._versions[self._update] = item
         return self._update != before
@@ -223,7 +227,9 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
 
         Upstream: rollingUpdateParameters.
         """
-        replicas, limits, count = item.replicas, item.limits, self._count
+        replicas = item.replicas
+        limits = item.limits
+        count = self._count
         if self._record_revision(item):
             self._partition = min(replicas, count)
             surged = wanted_groups(replicas, limits, replicas)
@@ -253,7 +259,8 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
 
     def _sync_group(self, index: int, group: Mapping[int, LivePod]) -> None:
         """Delete the workers of an earlier leader, and restart a group that has lost a worker."""
-        world, leader = self.world, group.get(0)
+        world = self.world
+        leader = group.get(0)
         uid, positions = self._workers.pop(index, (None, set()))
         if leader is None or leader.uid != uid:
             positions = set()
@@ -295,7 +302,8 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
 
         A worker of an earlier leader holds up those above it.
         """
-        item, leader = self.item, group.get(0)
+        item = self.item
+        leader = group.get(0)
         if leader is None or not leader.active or index >= self._count or index in self._restarting:
             return []
         placed = leader.node or EXCLUSIVE_TOPOLOGY not in item.metadata.annotations
@@ -325,7 +333,8 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         self, index: int, position: int, revision: str, leader: LivePod | None = None
     ) -> bool:
         """Create a leader, or a worker of `leader`. Return False if a limit or quota forbids it."""
-        world, item = self.world, self.item
+        world = self.world
+        item = self.item
         if self._may_create <= 0:
             return False
         name = f"{item.name}-{index}-{position}" if position else f"{item.name}-{index}"
@@ -364,7 +373,9 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
 
     def _delete_leaders(self) -> None:
         """Delete surplus leaders, and outdated ones from the partition up, like a StatefulSet."""
-        world, limits, groups = self.world, self.item.limits, self._groups()
+        world = self.world
+        limits = self.item.limits
+        groups = self._groups()
         for index in sorted(n for n in groups if n >= self._count and 0 in groups[n]):
             world.delete(groups[index][0].key, why="one group too many")
         leaders = {n: groups[n][0] for n in self._indexes if 0 in groups.get(n, ())}
@@ -387,7 +398,8 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
             world.delete(leaders[index].key, why="its revision is old")
 
     def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
-        partition, states = self.item.partition, self._states()
+        partition = self.item.partition
+        states = self._states()
         if old and all(s.ready for s in states) and all(s.updated for s in states[partition:]):
             return f"partition {partition} keeps groups below {partition} at the old revision"
         return ""

@@ -88,7 +88,8 @@ def next_deletions(slots: Sequence[Slot], row: PodReplacement) -> Iterator[LiveP
             _follows(slot, other, row) and not _follows(other, slot, row) for other in old.values()
         ):
             continue
-        live, has_room = slot.live, len(down) < row.max_unavailable
+        live = slot.live
+        has_room = len(down) < row.max_unavailable
         outdated = live if slot.outdated and live is not None and not live.terminating else None
         if slot.down:
             if outdated and _replaces_stuck(outdated, row) and (has_room or row.counts_later_pods):
@@ -115,7 +116,8 @@ def _is_needed(
     slot: Slot, slots: Sequence[Slot], down: Sequence[Slot], off: frozenset[Guard]
 ) -> bool:
     """Whether a Ready pod must stay for now, for the sake of its role or of one of its tiers."""
-    others, gone = [each for each in slots if each is not slot], set(map(id, down))
+    others = [each for each in slots if each is not slot]
+    gone = set(map(id, down))
     if slot.role.one_at_a_time:
         left = {each.role for each in others if each.outdated and each.live is not None}
         if Guard.ONE_AT_A_TIME not in off and any(each.role == slot.role for each in down):
@@ -174,7 +176,8 @@ def _with_resources_of(spec: PodSpec, other: PodSpec) -> PodSpec:
 
 
 def _only_resources_differ(templates: Mapping[str, PodTemplate], pod: NamedPod) -> bool:
-    old, new = templates.get(pod.name, pod.template), pod.template
+    old = templates.get(pod.name, pod.template)
+    new = pod.template
     return old != new == replace(old, spec=_with_resources_of(old.spec, new.spec))
 
 
@@ -241,12 +244,14 @@ class OrderedController(Controller[NamedPods]):
 
     def _plan(self) -> None:
         """Work out the rules and the order for the workload's present version."""
-        item, row = self.item, self.row
+        item = self.item
+        row = self.row
         limit = self._setting(row.max_unavailable_path, row.max_unavailable)
         off = row.guards_off_by(self.resource.metadata.annotations if self.resource else {})
         limit = len(item.pods) if limit < 0 or Guard.BUDGET in off else limit
         row = replace(row, max_unavailable=limit, guards_off=off)
-        images, stated = self._images(), self._setting("version", "")
+        images = self._images()
+        stated = self._setting("version", "")
         rises = any(
             () < _version_of(old, stated) < _version_of(new) for old, new in images.values()
         )
@@ -264,10 +269,12 @@ class OrderedController(Controller[NamedPods]):
 
     def _why_no_rolling_update(self, images: Mapping[str, tuple[str, str]]) -> str:
         """Return why the operator would not roll out the present version; empty if it would."""
-        row, item = self.row, self.item
+        row = self.row
+        item = self.item
         changes = list(images.values())
         if self._versions:  # a rollback starts from the version before it
-            last, main = self._versions[-1], item.main_container
+            last = self._versions[-1]
+            main = item.main_container
             changes = [(_image_of(last.template.spec, main), _image_of(item.template.spec, main))]
         for old, new in changes:
             if what := _version_obstacle(row, _version_of(old), _version_of(new)):
@@ -281,7 +288,8 @@ class OrderedController(Controller[NamedPods]):
 
     def _images(self) -> dict[str, tuple[str, str]]:
         """Return the main image that each pod has in the snapshot, and the one that it will get."""
-        item, images = self.item, {}
+        item = self.item
+        images = {}
         any_first = next(iter(self._first.values()), None)
         for pod in item.pods:
             live = self.world.initial.store.pods.get(f"{item.namespace}/{pod.name}")
@@ -313,7 +321,8 @@ class OrderedController(Controller[NamedPods]):
     # The pass
 
     def sync(self) -> None:
-        world, item = self.world, self.item
+        world = self.world
+        item = self.item
         for pod in item.pods:
             if self._stateful_set(self._controller_of(pod)) is None:
                 self._recreate(pod)
@@ -361,7 +370,8 @@ class OrderedController(Controller[NamedPods]):
 
     def _write_stateful_sets(self) -> None:
         """Give each StatefulSet its template, and as much of its size as the budget allows."""
-        world, item = self.world, self.item
+        world = self.world
+        item = self.item
         templates = {self._controller_of(pod): pod.template for pod in item.pods}
         sizes = Counter(map(self._controller_of, item.pods))
         sets = [each for each in map(self._stateful_set, sorted(sizes)) if each is not None]
@@ -372,7 +382,8 @@ class OrderedController(Controller[NamedPods]):
         fewer = max(spare, 0) if self.row.max_surge_path else MAX_SET_SIZE
         for each in sorted(sets, key=lambda each: sizes[each.owner] < each.item.replicas):
             step = min(max(sizes[each.owner] - each.item.replicas, -fewer), more)
-            more, fewer = more - max(step, 0), fewer + min(step, 0)
+            more = more - max(step, 0)
+            fewer = fewer + min(step, 0)
             written = each.item.with_template(templates[each.owner])
             world.set_workload(written.with_replicas(written.replicas + step) if step else written)
             if each.owner in world.dirty or each.revisions is None:
@@ -380,7 +391,8 @@ class OrderedController(Controller[NamedPods]):
 
     def _recreate(self, pod: NamedPod) -> None:
         """Create the pod again if it has ended or is gone."""
-        world, live = self.world, self._live(pod.name)
+        world = self.world
+        live = self._live(pod.name)
         if live is not None and live.terminal and not live.terminating:
             world.delete(live.key, why="it has ended")
         if self._live(pod.name) is not None:
@@ -422,7 +434,8 @@ class OrderedController(Controller[NamedPods]):
     def _slots(self) -> list[Slot]:
         pods = self.world.store.pods_of_workload(self.owner)
         updated = {live.pod.name for live in self.updated_pods(pods)}
-        named, slots = {pod.name: pod for pod in self.item.pods}, []
+        named = {pod.name: pod for pod in self.item.pods}
+        slots = []
         if self._may_recover and sum(live.ready and live.active for live in pods) >= len(named):
             self._recovered = True
         kept = self._kept if self.world.keeps_waiting and not self._recovered else ()
@@ -475,7 +488,8 @@ class OrderedController(Controller[NamedPods]):
     def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
         if self._pause or not healthy:
             return self._pause
-        row, roles = self.row, dict(self._order)
+        row = self.row
+        roles = dict(self._order)
         for owner in sorted({live.owner for live in old if live.owner is not None}):
             controller = self._stateful_set(owner)
             if controller is not None and controller.item.replaces_pods:
@@ -496,7 +510,8 @@ class OrderedController(Controller[NamedPods]):
         )
 
     def method(self) -> str:
-        row, item = self._rules, self.item
+        row = self._rules
+        item = self.item
         if not item.deletes_pods:
             return f"{row.operator} leaves the update to the StatefulSet controller"
         if self._resized:
@@ -514,7 +529,8 @@ class OrderedController(Controller[NamedPods]):
         return f"{row.operator} replaces {pace} at a time{order}"
 
     def stated_assumptions(self) -> Iterator[str]:
-        row, item = self.row, self.item
+        row = self.row
+        item = self.item
         if not item.deletes_pods:
             return
         if row is UNLISTED:

@@ -45,7 +45,8 @@ class ReplicaController(Controller[W]):
 
     def scale_to(self, count: int) -> None:
         """Create or delete pods, so that this many are active."""
-        world, item = self.world, self.item
+        world = self.world
+        item = self.item
         active = world.store.active_pods_of(self.owner)
         missing = count - len(active)
         for _ in range(cap_pods_to_create(world, self.owner, len(active), max(missing, 0))):
@@ -108,7 +109,8 @@ def choose_pods_to_delete(
 
     Upstream: ActivePodsWithRanks.Less.
     """
-    this_set, parent = Owner.of(item), owner_of(item.metadata)
+    this_set = Owner.of(item)
+    parent = owner_of(item.metadata)
     related = (this_set,) if parent is None else world.store.replica_sets_of(parent) or (this_set,)
     ranks = Counter([live.node for owner in related for live in world.store.active_pods_of(owner)])
     phases = {"Pending": 0, "Unknown": 1, "Running": 2}

@@ -91,7 +91,8 @@ class StatefulSetSync:
         self.deletes_claims = deletes_claims_when_scaled(item)
         self.refused = False
         """Whether the creation of a pod has failed in this sync."""
-        start, end = self.spec.start, self.spec.start + self.spec.replicas
+        start = self.spec.start
+        end = self.spec.start + self.spec.replicas
         replicas: dict[int, LivePod] = {}
         self.condemned: list[LivePod] = []
         for live in world.store.pods_of(self.owner):
@@ -196,7 +197,8 @@ class StatefulSetSync:
         until a quota rejects a pod.
         Upstream: processReplica, runForAll.
         """
-        done, batch = 0, 1
+        done = 0
+        batch = 1
         while done < self.spec.replicas:
             for index in range(done, min(done + batch, self.spec.replicas)):
                 if index not in self.replicas and self.may_create <= 0:
@@ -205,7 +207,8 @@ class StatefulSetSync:
                     return False
             if self.refused:
                 return False
-            done, batch = done + batch, 2 * batch
+            done = done + batch
+            batch = 2 * batch
         return True
 
     def _process_replica(self, index: int) -> bool:
@@ -246,7 +249,8 @@ class StatefulSetSync:
 
     def _revision_for(self, index: int) -> str:
         """Return the revision for a new pod at this index. Upstream: newVersionedStatefulSetPod."""
-        current, held = self.revisions.current, self.spec.partition
+        current = self.revisions.current
+        held = self.spec.partition
         if not self.spec.has_rolling_update:
             staying = (live for live in self.replicas.values() if not live.terminating)
             held = sum(self.revision(live) == current for live in staying)

@@ -93,7 +93,8 @@ def log_steps(evidence: Evidence) -> Iterator[ManualStep]:
 
 def restart_step(evidence: Evidence, missed: str) -> ManualStep:
     """Return the advice to restart the scheduler, so that it reads the `missed` objects again."""
-    scheduler, notes = scheduler_pod(evidence), [NO_LEADER]
+    scheduler = scheduler_pod(evidence)
+    notes = [NO_LEADER]
     if scheduler is not None and MIRROR in scheduler.metadata.annotations:
         note = "stop its container on the node, as deleting a static pod restarts nothing"
         notes.append(Row(Label.NOTE, note))
@@ -213,7 +214,8 @@ def rule_not_replayed_steps(found: RuleNotReplayed, evidence: Evidence) -> Itera
 
 
 def gated_steps(found: Gated, evidence: Evidence) -> Iterator[ManualStep]:
-    gate, pod = found.known, evidence.pod
+    gate = found.known
+    pod = evidence.pod
     if not pod.metadata.uid:
         return
     if gate is not None and found.missing_label:
@@ -286,7 +288,8 @@ def gang_not_checked_steps(found: GangNotChecked, evidence: Evidence) -> Iterato
 
 
 def _check(found: FargateRefuses, evidence: Evidence) -> Check:
-    code, pod = found.restrictions[0], evidence.pod
+    code = found.restrictions[0]
+    pod = evidence.pod
     if field := RESTRICTIONS[code].field:
         return spec_check(evidence, field, "the values to change")
     if code in ("ebs", "storage", "unbound-claim"):

@@ -43,9 +43,11 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 def _advice(found: NotReplayed, evidence: Evidence) -> list[ManualStep]:
     """Return the steps for the state that the input shows, and else the usual ones."""
-    shown, usual = shown_state(evidence), list(usual_steps(evidence))
+    shown = shown_state(evidence)
+    usual = list(usual_steps(evidence))
     if shown is None:
-        pod, snapshot = evidence.pod, evidence.snapshot
+        pod = evidence.pod
+        snapshot = evidence.snapshot
         is_bare = snapshot.unknown_fields_of(pod) and not (
             found.reasons or events_of(snapshot, pod)
         )
@@ -56,7 +58,8 @@ def _advice(found: NotReplayed, evidence: Evidence) -> list[ManualStep]:
 
 
 def nodes_not_read_steps(found: NodesNotRead, evidence: Evidence) -> Iterator[ManualStep]:
-    steps, pods = _advice(found, evidence), ("pods", "-n", evidence.pod.namespace, "-o", "wide")
+    steps = _advice(found, evidence)
+    pods = ("pods", "-n", evidence.pod.namespace, "-o", "wide")
     own = checks.get(*pods, look_for="the nodes that take your pods, and pods that can go")
     if found.forbidden:  # a note of the report names the missing rights
         yield from (step if " -n " in step.confirm else step.with_check(own) for step in steps)
@@ -143,8 +146,10 @@ def _field(evidence: Evidence, path: str) -> str:
 def _claim_steps(
     state: ShownState, claim: PersistentVolumeClaim, evidence: Evidence
 ) -> Iterator[ManualStep]:
-    snapshot, name = evidence.snapshot, state.name
-    volumes, by_hand = snapshot.all(PersistentVolume).values(), _volume_steps(claim, evidence)
+    snapshot = evidence.snapshot
+    name = state.name
+    volumes = snapshot.all(PersistentVolume).values()
+    by_hand = _volume_steps(claim, evidence)
     match state.kind:
         case StateKind.WAITS_FOR_PROVISIONER:
             yield provisioner_step(

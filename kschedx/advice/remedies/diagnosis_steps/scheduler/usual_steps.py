@@ -99,7 +99,9 @@ def _step(reason: str, recorded: RecordedMessage, evidence: Evidence) -> ManualS
 
 def _command(words: list[str], evidence: Evidence) -> str:
     """Return the command that shows more; empty if the input has its output."""
-    snapshot, pod, kind = evidence.snapshot, evidence.pod, find_kind("".join(words[1:2]))
+    snapshot = evidence.snapshot
+    pod = evidence.pod
+    kind = find_kind("".join(words[1:2]))
     has_nodes = snapshot.all(Node) and unknown.TAINTS not in snapshot.unknown_fields_in(Node)
     if kind is None or (kind.type is Node and has_nodes):
         return ""
@@ -111,7 +113,8 @@ def _command(words: list[str], evidence: Evidence) -> str:
 
 def save_step(snapshot: Snapshot, resources: str = "nodes,pods") -> ManualStep:
     """Return the step that adds missing objects to the input, and replaces the incomplete ones."""
-    listed, partial = resources.split(","), {kind for kind, _ in snapshot.unknown}
+    listed = resources.split(",")
+    partial = {kind for kind, _ in snapshot.unknown}
     names = (
         (*kind.short, kind.plural)
         for kind in ALL

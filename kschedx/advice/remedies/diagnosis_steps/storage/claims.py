@@ -58,7 +58,8 @@ def class_step(action: str, claim: str, storage_class: str, evidence: Evidence) 
 
 def start_empty(claim: str, evidence: Evidence, *notes: Row) -> ManualStep:
     """Return the advice to recreate a claim. That loses its data, so it has no command to copy."""
-    pod, item = evidence.pod, evidence.snapshot.get(PersistentVolumeClaim, claim)
+    pod = evidence.pod
+    item = evidence.snapshot.get(PersistentVolumeClaim, claim)
     has_owner = bool(item and item.metadata.controller and pod.metadata.controller)
     is_recreated = has_owner or is_from_template(claim, evidence)
     then = "then the pod" if is_recreated else "create it again"

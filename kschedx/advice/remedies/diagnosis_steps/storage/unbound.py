@@ -111,7 +111,8 @@ class ClassProposer(ClaimProposer):
 
     def unreplayed_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         """Yield the edits as steps, if the pod only stands in for a claim that no pod uses."""
-        pod, cluster = evidence.pod, evidence.cluster
+        pod = evidence.pod
+        cluster = evidence.cluster
         if evidence.planned or pod.key in evidence.snapshot.all(Pod):
             return
         for edit, *_ in self.edits(evidence):
@@ -217,7 +218,8 @@ class ClassTopologyProposer(Proposer):
         item = evidence.snapshot.get(StorageClass, self.diagnosis.storage_class)
         terms = item.allowed_topologies if item is not None else ()
         for rule in (rule for term in terms for rule in term.match_label_expressions):
-            found, noun = label_values(rule.key, evidence), topology_word(rule.key)
+            found = label_values(rule.key, evidence)
+            noun = topology_word(rule.key)
             if not found.isdisjoint(rule.values):
                 continue
             for wrong in rule.values:
@@ -248,7 +250,8 @@ class NoMatchingVolumeProposer(ClassProposer):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         found = self.diagnosis
-        claim, snapshot = found.item(evidence), evidence.snapshot
+        claim = found.item(evidence)
+        snapshot = evidence.snapshot
         if found.binds_soon(evidence) or not snapshot.read(PersistentVolume):
             yield self.claim_events_step("Read the claim's events, if it stays unbound")
             return
@@ -305,7 +308,8 @@ def almost_matching(claim: PersistentVolumeClaim, evidence: Evidence) -> Persist
     Released. It must be in reach of a node that could take the pod, and match no other claim that
     waits.
     """
-    snapshot, nodes = evidence.snapshot, evidence.cluster.nodes
+    snapshot = evidence.snapshot
+    nodes = evidence.cluster.nodes
     usable = [nodes[name] for name in nodes_lacking_only_a_volume(evidence)]
     waiting = [c for c in snapshot.all(PersistentVolumeClaim).values() if c.status.phase != "Bound"]
     for volume, found in nearest_volumes(claim, snapshot):
@@ -516,7 +520,8 @@ class ProvisioningFailedProposer(ClaimProposer):
 def _zone_diff(name: str, zone: str, evidence: Evidence) -> Diff:
     """Return the change of a class to the nearest zone with nodes."""
     other = next(iter(nearest_first(zone, zones_with_nodes(evidence))), "ZONE")
-    item, owner = evidence.snapshot.get(StorageClass, name), f"StorageClass {name}"
+    item = evidence.snapshot.get(StorageClass, name)
+    owner = f"StorageClass {name}"
     if item is not None and item.allowed_topologies:
         path = "allowedTopologies[*].matchLabelExpressions[*].values"
         return field_diff(owner, path, [zone], [other])

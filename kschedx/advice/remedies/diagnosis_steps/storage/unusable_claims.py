@@ -100,10 +100,8 @@ class ClaimTerminatingProposer(ClaimProposer):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         found = self.diagnosis
-        volume, is_finished = (
-            volume_of(found.claim, evidence.snapshot),
-            found.all_finished(evidence),
-        )
+        volume = volume_of(found.claim, evidence.snapshot)
+        is_finished = found.all_finished(evidence)
         if found.data_lost and volume is not None:
             copy = Row(Label.NOTE, "or copy the data while a pod still mounts the claim")
             patch = '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
@@ -187,15 +185,18 @@ class VolumeLostProposer(ClaimProposer):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         found = self.diagnosis
-        claim, command = found.item(evidence), ""
+        claim = found.item(evidence)
+        command = ""
         action = f"Create PersistentVolume {found.volume} again, if its disk still exists"
         diff = create_volume(claim).diff
         if found.exists(evidence):
             owner = {"namespace": claim.namespace, "name": claim.name, "uid": claim.metadata.uid}
             patch = compact_json({"spec": {"claimRef": owner}})
-            command, diff = kubectl("patch", "pv", found.volume, "-p", patch), None
+            command = kubectl("patch", "pv", found.volume, "-p", patch)
+            diff = None
             action = f"Correct the claimRef of volume {found.volume}, if it has this claim's data"
-        result, look_for = "the claim is bound again, with its data", "the status Bound afterwards"
+        result = "the claim is bound again, with its data"
+        look_for = "the status Bound afterwards"
         step = ManualStep(
             action,
             confirm=self.describe,

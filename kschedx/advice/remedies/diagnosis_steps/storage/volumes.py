@@ -98,7 +98,8 @@ class VolumeOnNodeProposer(Proposer):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         for group in other_groups(evidence, out_of_reach(evidence)):
-            node, cause = group.nodes[0], group.cause
+            node = group.nodes[0]
+            cause = group.cause
             if is_down(group):
                 yield _repair_step(group.nodes[:1])
             elif isinstance(cause, InsufficientResource) and group.stage is FunnelStage.CAPACITY:
@@ -155,7 +156,8 @@ class VolumeNodeGoneProposer(ClaimProposer):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         found = self.diagnosis
-        names, result = join_few_names(found.nodes, "or"), "the pod can reach its volume"
+        names = join_few_names(found.nodes, "or")
+        result = "the pod can reach its volume"
         if found.may_be_misnamed(evidence):
             meant = likely_intended_node(found.nodes[0], evidence.cluster)
             node = meant or "a real node"

@@ -125,7 +125,8 @@ def namespace_terminating_steps(
 
 
 def refusal_ended_steps(found: RefusalEnded, evidence: Evidence) -> Iterator[ManualStep]:
-    item, snapshot = subject_of(evidence).item, evidence.snapshot
+    item = subject_of(evidence).item
+    snapshot = evidence.snapshot
     if not isinstance(item, APPLIED):
         return
     # Any update of the object that creates the pods ends its controller's backoff.
@@ -207,7 +208,8 @@ def _against_violations(found: PodSecurityViolated, evidence: Evidence) -> str:
 def pod_security_violated_steps(
     found: PodSecurityViolated, evidence: Evidence
 ) -> Iterator[ManualStep]:
-    namespace, selector = evidence.pod.namespace, "--field-selector=reason=FailedCreate"
+    namespace = evidence.pod.namespace
+    selector = "--field-selector=reason=FailedCreate"
     step = injected_step(cause_of(evidence, found.code), evidence)
     step = step or _step(_against_violations(found, evidence), remedy=RemedyKind.CORRECT_VALUE)
     check = checks.get(
@@ -242,7 +244,8 @@ class NoSecurityConstraintProposer(NoSecurityPolicyProposer):
     diagnosis: NoSecurityConstraint
 
     def completed(self, step: ManualStep, evidence: Evidence) -> ManualStep:
-        namespace, item = evidence.pod.namespace, subject_of(evidence).item
+        namespace = evidence.pod.namespace
+        item = subject_of(evidence).item
         named = names_in(evidence.pod.spec, item, evidence.snapshot)[NO_SERVICE_ACCOUNT]
         account = "SERVICE_ACCOUNT" if named is None else named or "default"
         role = "--clusterrole=system:openshift:scc:SCC", f"--serviceaccount={namespace}:{account}"
@@ -261,10 +264,12 @@ class QuotaExceededProposer(RefusedProposer):
 
     def completed(self, step: ManualStep, evidence: Evidence) -> ManualStep:
         refusal = self.diagnosis.refusal(evidence)
-        before, after = {}, {"FULL_RESOURCE": "HIGHER_LIMIT"}
+        before = {}
+        after = {"FULL_RESOURCE": "HIGHER_LIMIT"}
         if isinstance(refusal, QuotaRefusal) and refusal.need and not refusal.injected:
             hard = format_exact(counted_resource(refusal.resource), refusal.hard)
-            before, after = {refusal.resource: hard}, {refusal.resource: "HIGHER_LIMIT"}
+            before = {refusal.resource: hard}
+            after = {refusal.resource: "HIGHER_LIMIT"}
         elif isinstance(refusal, QuotaRefusal) or demands(evidence):
             return step
         return replace(
@@ -287,7 +292,8 @@ class QuotaExceededProposer(RefusedProposer):
             return
         action = "Set these requests or limits in every container, or add a LimitRange"
         is_omission = not replayed.need if isinstance(replayed, QuotaRefusal) else demands(evidence)
-        item, defaults = subject_of(evidence).item, None
+        item = subject_of(evidence).item
+        defaults = None
         if is_omission and isinstance(item, Workload):
             defaults = limit_range_step(item, found.name, evidence.snapshot)
         if injected_step(replayed, evidence) or not is_omission:
@@ -301,7 +307,8 @@ def refusal_not_read_steps(found: RefusalNotRead, evidence: Evidence) -> Iterato
 
 
 def creation_refused_steps(found: CreationRefused, evidence: Evidence) -> Iterator[ManualStep]:
-    recorded, item = recorded_refusal(evidence), subject_of(evidence).item
+    recorded = recorded_refusal(evidence)
+    item = subject_of(evidence).item
     if recorded is not None and lacks_permission(recorded.text):
         kind, dot, group = ObjectIdentity.of(item).kind.lower().partition(".")
         step = permission_step(recorded.text, item.namespace, f"{kind}s{dot}{group}")
@@ -324,7 +331,8 @@ class DeniedProposer(RefusedProposer):
 
     def advice(self, evidence: Evidence) -> str:
         # An index in the message counts injected containers too, so it does not show which one.
-        spec, template = evidence.pod.spec, "the pod template"
+        spec = evidence.pod.spec
+        template = "the pod template"
         images = sorted({c.image for c in (*spec.init_containers, *spec.containers) if c.image})
         if images and re.search(r"(?i)\bimages?\b", self.diagnosis.message(evidence)):
             template += f", with {noun_and_names('image', images)},"
@@ -356,9 +364,12 @@ def injected_step(refusal: NotCreated | None, evidence: Evidence) -> ManualStep 
     if isinstance(refusal, SecurityRefusal):
         product = INJECTOR_OF[name].product
         return _step(f"Install the CNI plugin of {product}, so that pods need no {name}")
-    side, resource, value = REQUESTS, CPU, "AMOUNT"
+    side = REQUESTS
+    resource = CPU
+    value = "AMOUNT"
     if isinstance(refusal, ResourceRefusal):
-        side, resource = refusal.side, refusal.resource
+        side = refusal.side
+        resource = refusal.resource
         value = str(refusal.accepted.get(side, value))
     elif isinstance(refusal, QuotaRefusal):
         side, _, resource = refusal.resource.rpartition(".")
@@ -382,7 +393,8 @@ def injected_step(refusal: NotCreated | None, evidence: Evidence) -> ManualStep 
 
 def _kept_amounts(name: str, pods: Iterable[Pod]) -> dict[str, str]:
     """Return the annotations that keep the amounts which the injector drops at any override."""
-    injector, kept = INJECTOR_OF[name], dict[str, str]()
+    injector = INJECTOR_OF[name]
+    kept = dict[str, str]()
     if not injector.override_drops_defaults:
         return kept
     containers = (c for pod in pods for c in (*pod.spec.containers, *pod.spec.init_containers))
@@ -409,13 +421,17 @@ def permission_step(message: str, namespace: str, owners: str) -> ManualStep:
     `owners` is the resource of the workload, such as "statefulsets". Anyone who may write events
     can forge the message, so the commands wait for an administrator.
     """
-    user, verb, resource = "CONTROLLER_USER", "VERB", "RESOURCE"
+    user = "CONTROLLER_USER"
+    verb = "VERB"
+    resource = "RESOURCE"
     if found := _FORBIDDEN.search(message):
-        user, verb = found["user"], found["verb"]
+        user = found["user"]
+        verb = found["verb"]
         resource = f"{found['resource']}.{found['group']}".rstrip(".") + (found["part"] or "")
     elif NO_FINALIZERS in message:
         is_of_replica_set = owners == "deployments" and "replicasets" not in message
-        verb, resource = "update", f"{'replicasets' if is_of_replica_set else owners}/finalizers"
+        verb = "update"
+        resource = f"{'replicasets' if is_of_replica_set else owners}/finalizers"
     name = f"{verb}-{resource.replace('/', '-')}".lower()
     place = name, "-n", namespace
     commands = (
@@ -449,7 +465,8 @@ def webhook_steps(
     if not blocking[1:]:
         blocking = [] if named[1:] else named
     items = _by_configuration(blocking)
-    command, check = join_commands(_ignoring(items)), checks.webhooks("its Service")
+    command = join_commands(_ignoring(items))
+    check = checks.webhooks("its Service")
     if need:
         namespace, _, short = service.partition("/")
         check = Check(kubectl("describe", "service", short, "-n", namespace), "its Endpoints")

@@ -99,8 +99,10 @@ def suspended_steps(found: Suspended, evidence: Evidence) -> Iterator[ManualStep
 
 
 def selects_no_node_steps(found: SelectsNoNode, evidence: Evidence) -> Iterator[ManualStep]:
-    remedy, result = found.why(evidence)[1], f"it gets a pod on {found.node}"
-    item, node = subject_of(evidence).item, evidence.cluster.nodes[found.node]
+    remedy = found.why(evidence)[1]
+    result = f"it gets a pod on {found.node}"
+    item = subject_of(evidence).item
+    node = evidence.cluster.nodes[found.node]
     assert isinstance(item, DaemonSet)
     if found.is_finding(evidence):
         yield from inclusion_steps(remedy, item, node, result)
@@ -141,7 +143,8 @@ def _stop_old_pod_first(new: Pod, evidence: Evidence) -> Iterator[ManualStep]:
 
     Several replicas would show that the app can share the claim.
     """
-    item, pods = subject_of(evidence).item, progress.active_pods(subject_of(evidence).pods)
+    item = subject_of(evidence).item
+    pods = progress.active_pods(subject_of(evidence).pods)
     if not (isinstance(item, Deployment) and item.desired_pods == 1):
         return
     held = {claim for pod in pods if pod.ready for claim in writable_claims(pod.spec)}
@@ -186,7 +189,8 @@ def pods_missing_steps(found: PodsMissing, evidence: Evidence) -> Iterator[Manua
 
 
 def wants_no_pods_steps(found: WantsNoPods, evidence: Evidence) -> Iterator[ManualStep]:
-    item, state = subject_of(evidence).item, subject_of(evidence).state
+    item = subject_of(evidence).item
+    state = subject_of(evidence).state
     if isinstance(item, OtherObject):
         yield _read_more(evidence)
     elif isinstance(item, Scalable) and not (state.remark or item.metadata.controller):
@@ -197,7 +201,8 @@ def wants_no_pods_steps(found: WantsNoPods, evidence: Evidence) -> Iterator[Manu
 
 
 def no_pending_pod_steps(found: NoPendingPod, evidence: Evidence) -> Iterator[ManualStep]:
-    item, pods = subject_of(evidence).item, progress.active_pods(subject_of(evidence).pods)
+    item = subject_of(evidence).item
+    pods = progress.active_pods(subject_of(evidence).pods)
     node = item.name if isinstance(item, Node) else next((p.spec.node_name for p in pods), "")
     waiting = sorted(evidence.cluster.waiting.items()) if isinstance(item, Node) else ()
     may_use = (

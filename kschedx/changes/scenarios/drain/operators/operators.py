@@ -57,7 +57,9 @@ class Managed(Record):
         return OWNER_KINDS[self.resource.group, self.resource.kind].fields[REPLICAS]
 
     def stored(self, snapshot: Snapshot) -> CustomResource | None:
-        group, kind, name = self.resource.group, self.resource.kind, self.resource.name
+        group = self.resource.group
+        kind = self.resource.kind
+        name = self.resource.name
         return snapshot.custom_resource(group, kind, self.namespace, name)
 
     def writes(self, budget: PodDisruptionBudget) -> bool:
@@ -150,7 +152,8 @@ class Operators:
 
         Some operators, such as Longhorn, set no owner, but name the budget after their resource.
         """
-        budget, initial = self._budget(key), self._world.initial
+        budget = self._budget(key)
+        initial = self._world.initial
         owner = operator_of(budget)
         pods = initial.covered_pods(key)[:1]
         top = operator_of_pod(pods[0].pod, initial.snapshot) if pods and owner is None else None
@@ -229,7 +232,9 @@ class Operators:
 
     def _start(self, simulation: Simulation, managed: Managed) -> Iterator[Reaction]:
         """Remove the budgets that the resource switches off, and yield its operator's reactions."""
-        rules, owner, stored = managed.rules, managed.owner, managed.stored(self._world.snapshot)
+        rules = managed.rules
+        owner = managed.owner
+        stored = managed.stored(self._world.snapshot)
         if rules.switchover is not None:
             wanted = stored.value(managed.instances_field, 0) if stored is not None else 0
             instances = max(wanted, len(self._world.store.pods_of_workload(owner)))

@@ -105,7 +105,8 @@ class SwitchoverReaction(Reaction):
         for live in self.pods():
             labels = live.pod.labels
             if marks := {key: labels[key] for key in row.labels if labels.get(key) in row.primary}:
-                self._primary, self._marks = live.key, marks
+                self._primary = live.key
+                self._marks = marks
         primary = self.world.store.pods.get(self._primary)
         self._missed = primary if row.acts_once and primary and self._is_leaving(primary) else None
         """The primary, if the operator has left it on a node that was cordoned before the drain."""
@@ -130,7 +131,8 @@ class SwitchoverReaction(Reaction):
         return self._relabel()
 
     def obstacle(self, blocked: LivePod) -> OperatorHold | None:
-        operator, row = self.rules.operator, self._row
+        operator = self.rules.operator
+        row = self._row
         cause = f"keeps the primary, and {operator} cannot switch over"
         replicas = [live for live in self.pods() if live.key != self._primary]
         ready = [live for live in replicas if is_up(live)]
@@ -183,7 +185,8 @@ class SwitchoverReaction(Reaction):
         return spec.unschedulable or any(taint.key in self._row.taints for taint in spec.taints)
 
     def _promote(self, live: LivePod, what: str) -> None:
-        old, self._primary = self._primary.partition("/")[2], live.key
+        old = self._primary.partition("/")[2]
+        self._primary = live.key
         self.world.record("operator", live, sentence=f"{what} from {old} to {live.pod.name}")
 
     def _move(self, candidates: list[LivePod]) -> bool:
@@ -201,7 +204,8 @@ class SwitchoverReaction(Reaction):
 
     def _relabel(self) -> bool:
         """Give each pod the labels of its role, and return whether any pod has changed."""
-        replica, changed = dict.fromkeys(self._marks, self._row.replica), False
+        replica = dict.fromkeys(self._marks, self._row.replica)
+        changed = False
         for live in self.pods():
             role = self._marks if live.key == self._primary else replica
             if not live.terminal and not role.items() <= live.pod.labels.items():
@@ -226,12 +230,14 @@ class HealthReaction(Reaction):
         """`health` is the resource's `status.health`; empty if the snapshot does not have it."""
         super().__init__(simulation, resource, rules)
         assert rules.health is not None
-        self._row, self._key = rules.health, key
+        self._row = rules.health
+        self._key = key
         self._health = health if health in GUARD_WORDS else ""  # redaction may have replaced it
         pods = self.pods()
         self._count = len(pods)
         spec = self._budget.spec
-        limit, tests = spec.min_available, spec.selector.match_expressions if spec.selector else ()
+        limit = spec.min_available
+        tests = spec.selector.match_expressions if spec.selector else ()
         by_role = spec.max_unavailable == 0 and any(
             requirement.key == self._row.set_label for requirement in tests
         )
@@ -260,16 +266,19 @@ class HealthReaction(Reaction):
     def sync(self) -> bool:
         if not self._is_default or self._lone_role or self._unhealthy:
             return False
-        budget, healthy = self._budget, sum(map(is_up, self.pods())) >= self._count
+        budget = self._budget
+        healthy = sum(map(is_up, self.pods())) >= self._count
         spec = replace(budget.spec, min_available=self._count - healthy)
         if budget.spec.min_available is None:  # once a budget by role is open, its numbers decide
-            spec, self._is_default = replace(budget.spec, max_unavailable=int(healthy)), not healthy
+            spec = replace(budget.spec, max_unavailable=int(healthy))
+            self._is_default = not healthy
         if spec != budget.spec:
             self.disruption.rewrite(budget.namespace, [replace(budget, spec=spec)])
         return spec != budget.spec
 
     def obstacle(self, blocked: LivePod) -> OperatorHold | None:
-        operator, healthy = self.rules.operator, self._row.healthy
+        operator = self.rules.operator
+        healthy = self._row.healthy
         if self._lone_role:
             alone = f"{self.resource} has only one {self._lone_role} node"
             reason = f"{operator} allows none while {alone}"
@@ -342,7 +351,8 @@ class DomainReaction(Reaction):
         super().__init__(simulation, resource, rules)
         assert rules.domains is not None
         self._row = row = rules.domains
-        store, namespace = self.world.store, resource.namespace
+        store = self.world.store
+        namespace = resource.namespace
         self._daemons = {
             owner: live.pod.labels
             for live in store.pods.in_namespace(namespace)
@@ -388,12 +398,14 @@ class DomainReaction(Reaction):
         down = [owner for owner in self._down() if owner not in self._down_before]
         if not self._is_managed or bool(down) == bool(self._blocking):
             return False
-        row, label = self._row, self._row.prefix + self._type
+        row = self._row
+        label = self._row.prefix + self._type
         pairs = (pair for labels in self._daemons.values() for pair in labels.items())
         app = next(pair for pair in pairs if pair[1] == row.app)
         default = self._default or self._budget(row.budget, app, 1)
         if not down:
-            changed, self._blocking = [default, *map(lifted, self._blocking)], []
+            changed = [default, *map(lifted, self._blocking)]
+            self._blocking = []
         else:
             domain = self._daemons[down[0]].get(label, "")
             others = {labels.get(label, "") for labels in self._daemons.values()} - {domain, ""}
@@ -421,7 +433,8 @@ class DomainReaction(Reaction):
         )
 
     def obstacle(self, blocked: LivePod) -> OperatorHold | None:
-        operator, awaited = self.rules.operator, self._awaited()
+        operator = self.rules.operator
+        awaited = self._awaited()
         if self._healing:
             return OperatorHold(
                 "waits until the data has healed",

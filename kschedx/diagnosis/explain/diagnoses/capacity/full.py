@@ -73,7 +73,8 @@ class RoomReserved(LacksRoom):
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         """Yield a remark if a node is nominated for this pod, which reserves capacity there."""
-        pod, cluster = evidence.attempt.pod, evidence.cluster
+        pod = evidence.attempt.pod
+        cluster = evidence.cluster
         node = cluster.nodes.get(pod.pod.status.nominated_node_name)
         if node is None or not evidence.replayed or evidence.placement or pod.terminating:
             return
@@ -130,7 +131,8 @@ class PreemptionRefused(LacksRoom):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        shortage, by_hand = evidence.shortage, evidence.what_if.by_hand
+        shortage = evidence.shortage
+        by_hand = evidence.what_if.by_hand
         if shortage is None or by_hand is None or by_hand.nodes[0] not in shortage.nodes:
             return None
         if is_worth_waiting(evidence) or evidence.situation is not Situation.PREEMPTION_BY_HAND:
@@ -233,8 +235,10 @@ class ResourceUsedUp(LacksRoom):
         return ""
 
     def lack(self, evidence: Evidence) -> str:
-        shortage, model = shortage_of(evidence), self._model(evidence)
-        lack, size = f"{self._free(evidence)}{model}", shortage.allocatable(self.resource)
+        shortage = shortage_of(evidence)
+        model = self._model(evidence)
+        lack = f"{self._free(evidence)}{model}"
+        size = shortage.allocatable(self.resource)
         if len(shortage.nodes) == 1 and size > 1 and not self.most_free:
             lack = f"none of its {evidence.unit(self.resource).amount(size)}{model} free"
         return describe_nodes_without_room(evidence, f"has {lack}", f"have {lack}")
@@ -257,7 +261,8 @@ class ResourceUsedUp(LacksRoom):
 
 def _scattered_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
     """Yield a row if the nodes together have enough free, unless `room_rows` says so."""
-    resource, total = shortage.resource, shortage.total_free(shortage.resource)
+    resource = shortage.resource
+    total = shortage.total_free(shortage.resource)
     if not shortage.is_mixed and resource not in (CPU, MEMORY) and total >= shortage.need(resource):
         free = f"{evidence.unit(resource).amount(total)} on {len(shortage.nodes)} nodes together"
         text = f"{free}, but a pod needs all of its request on one"
@@ -266,7 +271,8 @@ def _scattered_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
 
 def _competitor_rows(shortage: Shortage, evidence: Evidence) -> Iterator[Row]:
     """Yield a row if many pods of others wait for this resource, and may use these nodes."""
-    resource, controller = shortage.resource, evidence.pod.metadata.controller
+    resource = shortage.resource
+    controller = evidence.pod.metadata.controller
     waiting: dict[object, list[PodView]] = {}
     for other in evidence.cluster.waiting.values():
         owner = other.pod.metadata.controller
@@ -319,7 +325,8 @@ class NodesFull(LacksRoom):
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        attempt, cluster = evidence.attempt, evidence.cluster
+        attempt = evidence.attempt
+        cluster = evidence.cluster
         yield from _equal_priority(attempt, cluster)
         yield from _never_preempts(attempt, cluster)
         yield from _victims(attempt, cluster)
@@ -341,7 +348,8 @@ class NodesFull(LacksRoom):
         yield from _scattered_rows(shortage, evidence)
         yield from _competitor_rows(shortage, evidence)
         if defaults := deciding_defaults(shortage, evidence):
-            unit, node = evidence.unit(self.resource), evidence.cluster.nodes[shortage.closest]
+            unit = evidence.unit(self.resource)
+            node = evidence.cluster.nodes[shortage.closest]
             share = (
                 f"{unit.number(defaults[1])} of the {unit.number(node.requested[self.resource])}"
             )
@@ -353,7 +361,8 @@ def deciding_defaults(shortage: Shortage, evidence: Evidence) -> tuple[str, int]
 
     They must make up half of the node's requests, and more than the pod lacks.
     """
-    resource, node = shortage.resource, evidence.cluster.nodes[shortage.closest]
+    resource = shortage.resource
+    node = evidence.cluster.nodes[shortage.closest]
     if resource not in (CPU, MEMORY) or shortage.resources != (resource,):
         return None
     sums = Counter[str]()
@@ -424,7 +433,8 @@ def _equal_priority(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
     """
     if attempt.narrowed_to is None or attempt.preemption is None:
         return
-    names, pod_priority = attempt.preemption.no_victims, attempt.pod.priority
+    names = attempt.preemption.no_victims
+    pod_priority = attempt.pod.priority
     nodes = [cluster.nodes[name] for name in names]
     priorities = [pod.priority for node in nodes for pod in node.pods]
     if priorities and min(priorities) == pod_priority:
@@ -440,7 +450,8 @@ def _equal_priority(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
 
 def _never_preempts(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
     """Yield a remark if the pod gets preemptionPolicy Never from its PriorityClass."""
-    spec, preemption = attempt.pod.pod.spec, attempt.preemption
+    spec = attempt.pod.pod.spec
+    preemption = attempt.preemption
     if preemption is None or preemption.eligible or spec.preemption_policy != PREEMPT_NEVER:
         return
     priority_class = cluster.snapshot.get(PriorityClass, spec.priority_class_name)

@@ -31,7 +31,8 @@ def shortage_of(evidence: Evidence) -> Shortage:
 def describe_nodes_without_room(evidence: Evidence, singular: str, plural: str) -> str:
     """Say which nodes lack room, such as "all 3 nodes are too small"."""
     shortage = shortage_of(evidence)
-    count, predicate = len(shortage.nodes), inflect(len(shortage.nodes), singular, plural)
+    count = len(shortage.nodes)
+    predicate = inflect(len(shortage.nodes), singular, plural)
     if others := shortage.others:
         rest = inflect(sum(len(group.nodes) for group in others), others[0].nodes[0], "the others")
         why = describe_obstacle(others, evidence) if _verdict_covers_others(evidence) else ""
@@ -84,7 +85,8 @@ class LacksRoom(Diagnosis):
         raise NotImplementedError
 
     def reason(self, evidence: Evidence) -> str:
-        lack, scale_up = self.lack(evidence), evidence.scale_up
+        lack = self.lack(evidence)
+        scale_up = evidence.scale_up
         if scale_up is not None and scale_up.adds:
             if scale_up.has_joined:
                 return f"{lack}, but a new node has joined and is still starting"

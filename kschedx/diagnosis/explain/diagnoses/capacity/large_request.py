@@ -64,10 +64,8 @@ class MeantRequest(Record):
     def corrected(self, evidence: Evidence, container: Container) -> Container:
         """Return a container of the pod as it would be with the amount that was meant."""
         followers = followers_of(evidence.pod, self.container, evidence.snapshot)
-        current, meant = (
-            container.resources,
-            {self.resource: format_exact(self.resource, self.after)},
-        )
+        current = container.resources
+        meant = {self.resource: format_exact(self.resource, self.after)}
         is_wrong = (
             scheduler_amount(self.resource, current.requests.get(self.resource, 0)) == self.before
         )
@@ -137,7 +135,8 @@ class PodTooLarge(LacksRoom):
             )
         is_one_amount = names == [self.resource] and self.requested > self.largest
         if is_one_amount and not refusal_clause(evidence):  # with that, the verdict is too long
-            size, less = evidence.unit(self.resource).amount(self.largest), "less than it requests"
+            size = evidence.unit(self.resource).amount(self.largest)
+            less = "less than it requests"
             return describe_nodes_without_room(
                 evidence, f"has {size}, {less}", f"have at most {size} each, {less}"
             )
@@ -161,7 +160,8 @@ class PodTooLarge(LacksRoom):
             for group in evidence.funnel.excluded
             for node in group.nodes
         )
-        unit, node = evidence.unit(self.resource), f"the largest {'usable ' if larger else ''}node"
+        unit = evidence.unit(self.resource)
+        node = f"the largest {'usable ' if larger else ''}node"
         has = unit.number(self.largest)
         if self.requested <= self.largest:
             has = f"{unit.number(self.usable)} beside its DaemonSets"
@@ -188,7 +188,8 @@ class PodTooLarge(LacksRoom):
         The amount comes from the workload's running pods or from an older revision. Return None if
         no such amount makes the pod small enough for a node.
         """
-        pod, snapshot = evidence.pod, evidence.snapshot
+        pod = evidence.pod
+        snapshot = evidence.snapshot
         workload = rollable_owner(pod, snapshot)
         if workload is None or VpaUpdates.of(pod).autoscaler or self.requested <= self.usable:
             return None
@@ -275,7 +276,8 @@ def _growth(resource: str, evidence: Evidence) -> int:
 def _requests(pod: PodView, causes: Causes) -> Iterator[Remark]:
     short = {cause.resource for cause in causes.examples(InsufficientResource)}
     updates = VpaUpdates.of(pod.pod)
-    autoscaler, names = updates.autoscaler, [each.name for each in pod.pod.spec.containers]
+    autoscaler = updates.autoscaler
+    names = [each.name for each in pod.pod.spec.containers]
     for resource in sorted(short):
         if any(updates.has_set(pod.pod, name, resource) for name in names):
             yield make_remark(
@@ -307,7 +309,8 @@ def _init_order(pod: PodView, resource: str, amount: int) -> Iterator[Remark]:
     reordered = pod.pod.with_spec(init_containers=(*steps, *sidecars))
     less = PodView.of(reordered, pod.accounting).spec_requests.get(resource, 0)
     if less < amount:
-        first, then = [step.name for step in steps], [sidecar.name for sidecar in sidecars]
+        first = [step.name for step in steps]
+        then = [sidecar.name for sidecar in sidecars]
         yield make_remark(
             "init-order",
             f"with {join_names(first)} before {join_names(then)} the pod would request only "
@@ -351,7 +354,8 @@ class RequestRaised(LacksRoom):
         origin = request_origin(evidence.pod, resource, evidence.snapshot)
         if origin is None or resource_request(evidence.attempt.pod, resource).init_container:
             return None
-        need, size = shortage.need(resource), shortage.allocatable(resource)
+        need = shortage.need(resource)
+        size = shortage.allocatable(resource)
         if shortage.exceeds_all(resource):
             is_suspect = need - origin.added <= size
         else:

@@ -44,7 +44,8 @@ class DeviceClaimNotCreated(Diagnosis):
 
     @classmethod
     def _all(cls, evidence: Evidence) -> Iterator[Self]:
-        snapshot, namespace = evidence.snapshot, evidence.pod.namespace
+        snapshot = evidence.snapshot
+        namespace = evidence.pod.namespace
         for cause in () if evidence.pod.terminating else early_causes(evidence):
             if isinstance(cause, devices.DeviceClaimPending):
                 templates = snapshot.all(ResourceClaimTemplate).values()
@@ -186,7 +187,8 @@ class DevicesOutOfReach(Diagnosis):
         return None if cause is None else cls(cause.claim, cause.where, cause.pods)
 
     def reason(self, evidence: Evidence) -> str:
-        claim, where = evidence.name(self.claim), join_few_names(self.where, "or")
+        claim = evidence.name(self.claim)
+        where = join_few_names(self.where, "or")
         return f"its claim {claim} has its devices on {where}, which it cannot use"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
@@ -282,7 +284,8 @@ class DeviceClaimFull(Diagnosis):
 
 
 def _full_claims(evidence: Evidence) -> dict[str, ResourceClaim]:
-    pod, full = evidence.pod, {}
+    pod = evidence.pod
+    full = {}
     if evidence.placement is not None or pod.terminating:
         return {}
     for entry in pod.spec.resource_claims:

@@ -278,7 +278,8 @@ class UnsuitableDevices(Diagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         shortage = device_shortage(evidence)
-        kind, obstacle = shortage.kind, main_obstacle(shortage)
+        kind = shortage.kind
+        obstacle = main_obstacle(shortage)
         some = "too many" if shortage.request.matching_count else "the"
         match obstacle:
             case Tainted():

@@ -73,7 +73,8 @@ class ImageNotPulled(PlacedDiagnosis):
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
-        error, container = _pull_error(progress), progress.container
+        error = _pull_error(progress)
+        container = progress.container
         if error is None or container is None:
             return None
         node = evidence.pod.spec.node_name
@@ -135,7 +136,8 @@ class WrongPlatform(PlacedDiagnosis):
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
-        error, pod = _pull_error(progress), evidence.pod
+        error = _pull_error(progress)
+        pod = evidence.pod
         if error is None or progress.container is None:
             return None
         node = evidence.snapshot.get(Node, pod.spec.node_name)
@@ -313,7 +315,8 @@ def _limited(pod: Pod, failing: Container | None) -> tuple[Container, ...]:
         return (failing,)
     if pod.spec.resources is not None and _bytes(whole := Container(resources=pod.spec.resources)):
         return (whole,)
-    inits, containers = pod.spec.init_containers, pod.spec.containers
+    inits = pod.spec.init_containers
+    containers = pod.spec.containers
     if not all(map(_bytes, (*inits, *containers))):
         return ()  # the pod's cgroup has a limit only if every container has one
     return max(
@@ -336,7 +339,9 @@ class InitContainerUnfinished(PlacedDiagnosis):
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
-        container, error, pod = progress.container, progress.error, evidence.pod
+        container = progress.container
+        error = progress.error
+        pod = evidence.pod
         if (
             progress.is_starting_normally
             or container is None
@@ -382,7 +387,8 @@ class ContainerNotCreated(PlacedDiagnosis):
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
-        error, container = progress.error, progress.container
+        error = progress.error
+        container = progress.container
         if error is None or container is None:
             return None
         root = error.meaning is Meaning.RUNS_AS_ROOT

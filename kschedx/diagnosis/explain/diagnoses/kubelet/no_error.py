@@ -55,7 +55,8 @@ class OwnNodeDown(PlacedDiagnosis):
             progress.node_ready == "False" and not explained and not progress.is_starting_normally
         )
         if progress.node_down or not_ready:
-            node, owner = evidence.pod.spec.node_name, evidence.template_owner
+            node = evidence.pod.spec.node_name
+            owner = evidence.template_owner
             pinned = owner is not None and owner.template.spec.node_name == node
             return cls(node, progress.node_ready, pinned)
         return None

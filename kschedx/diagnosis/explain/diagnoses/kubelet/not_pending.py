@@ -50,7 +50,8 @@ class RejectedByKubelet(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        pod, status = evidence.pod, evidence.pod.status
+        pod = evidence.pod
+        status = evidence.pod.status
         if not is_rejected(pod):
             return None
         resource = status.reason.removeprefix(OUT_OF) if status.reason.startswith(OUT_OF) else ""
@@ -76,7 +77,8 @@ class RejectedByKubelet(Diagnosis):
 
 
 def _status_row(evidence: Evidence) -> Row:
-    status, origin = evidence.pod.status, Origin.of(evidence.pod, "status")
+    status = evidence.pod.status
+    origin = Origin.of(evidence.pod, "status")
     report = Reported.of(status.reason or "Unknown", status.message, origin)
     return Row.of(Label.REPORTED, report.summary(evidence.cluster.calendar))
 
@@ -95,7 +97,8 @@ class Finished(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        pod, status = evidence.pod, evidence.pod.status
+        pod = evidence.pod
+        status = evidence.pod.status
         return cls(status.phase, pod.spec.node_name, status.reason) if pod.terminal else None
 
     def state(self, evidence: Evidence) -> str:
@@ -141,7 +144,8 @@ class BeingDeleted(Diagnosis):
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         if self.finalizers:
-            names, count = noun_and_names("finalizer", self.finalizers), len(self.finalizers)
+            names = noun_and_names("finalizer", self.finalizers)
+            count = len(self.finalizers)
             return waiting_outlook(f"its {names} {inflect(count, 'is', 'are')} removed")
         is_due = (evidence.seconds_since(self.deadline) or 0) > CONTROLLER_SECONDS
         return None if self.node or is_due else waiting_outlook("Kubernetes has removed it")

@@ -68,7 +68,8 @@ def phrase_of(reported: Reported | None) -> str:
 
 def failure_clause(failure: str, evidence: Evidence) -> str:
     """Return what fails, with the deciding words of the message. Of an old error, give the age."""
-    symptom, calendar = symptom_of(evidence), evidence.cluster.calendar
+    symptom = symptom_of(evidence)
+    calendar = evidence.cluster.calendar
     alike = symptom, *events_of(evidence.snapshot, evidence.pod, symptom.reason)
     is_old = all(each.is_stale(calendar) for each in alike)
     if is_old and symptom.reason != "FailedAttachVolume":  # that is sent once

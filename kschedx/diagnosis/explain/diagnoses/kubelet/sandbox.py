@@ -87,7 +87,8 @@ class VolumeNotMounted(PlacedDiagnosis):
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         if progress_of(evidence).repeated:
             return
-        event, volumes = symptom_of(evidence), bound_volumes(evidence.pod, evidence.snapshot)
+        event = symptom_of(evidence)
+        volumes = bound_volumes(evidence.pod, evidence.snapshot)
         drivers = [volume.spec.csi.driver for _, volume in volumes if volume.spec.csi is not None]
         drivers += [
             volume.csi.driver for volume in evidence.pod.spec.volumes if volume.csi is not None
@@ -135,15 +136,18 @@ class NoIpAddress(PlacedDiagnosis):
         event = _setback(progress, SANDBOX_EVENTS)
         if event is None or event.meaning is not Meaning.NO_IP_ADDRESS:
             return None
-        name, phrase = evidence.pod.spec.node_name, phrase_of(event)
-        plugin, node = ADDRESS_PLUGINS.get(phrase), evidence.cluster.nodes.get(name)
+        name = evidence.pod.spec.node_name
+        phrase = phrase_of(event)
+        plugin = ADDRESS_PLUGINS.get(phrase)
+        node = evidence.cluster.nodes.get(name)
         all_read = evidence.snapshot.complete and evidence.snapshot.only_namespace is None
         few = all_read and node is not None and len(node.pods) < _FEW_PODS
         return cls(name, phrase, plugin is not None and (few or not plugin.per_node))
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if (node := evidence.cluster.nodes.get(self.node)) is not None:
-            pods, limit = format_count(len(node.pods), "pod"), node.allocatable.get("pods", 0)
+            pods = format_count(len(node.pods), "pod")
+            limit = node.allocatable.get("pods", 0)
             yield Row(Label.FOUND, f"{pods} on the node, whose maxPods is {limit}")
         yield reported_row(evidence)
 
@@ -198,6 +202,7 @@ def failed_plugin(event: Reported) -> str:
 
 def may_be_plugin(evidence: Evidence) -> bool:
     """Return whether the pod has the name of the CNI plugin that fails to set up its network."""
-    pod, event = evidence.pod, symptom_of(evidence)
+    pod = evidence.pod
+    event = symptom_of(evidence)
     is_agent = is_one_per_node(pod) and failed_plugin(event) and failed_plugin(event) in pod.name
     return bool(is_agent) and event.meaning is not Meaning.NO_ATTACHMENT

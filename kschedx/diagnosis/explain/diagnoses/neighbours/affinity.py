@@ -54,7 +54,9 @@ class PartnerPending(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        cause, pod, cluster = unmatched_affinity(evidence), evidence.attempt.pod, evidence.cluster
+        cause = unmatched_affinity(evidence)
+        pod = evidence.attempt.pod
+        cluster = evidence.cluster
         partners = cluster.waiting_partners(pod) if cause is not None else ()
         if cause is None or not partners:
             return None
@@ -90,7 +92,8 @@ class PartnerPending(Diagnosis):
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        cluster, rejected = evidence.cluster, evidence.causes.on_nodes(NoPodToBeNear)
+        cluster = evidence.cluster
+        rejected = evidence.causes.on_nodes(NoPodToBeNear)
         if waiting := cluster.waiting_partners(evidence.attempt.pod) if rejected else ():
             yield make_remark(
                 "partner-waits",
@@ -148,7 +151,8 @@ class NoPartner(Diagnosis):
 
 
 def _needs_row(topology_key: str, selector: str, evidence: Evidence) -> Row:
-    domain, labels = topology_noun(topology_key), _with_labels(selector, evidence)
+    domain = topology_noun(topology_key)
+    labels = _with_labels(selector, evidence)
     return Row(Label.NEEDS, f"the same {domain} as a pod {labels} (pod affinity)")
 
 
@@ -170,16 +174,19 @@ def unmatched_affinity(evidence: Evidence) -> NoPodToBeNear | None:
 
 def in_other_namespace(evidence: Evidence) -> str:
     """Return a pod that has the labels that the affinity selects, but is in the wrong namespace."""
-    term, cluster = evidence.attempt.pod.affinity.required[0], evidence.cluster
+    term = evidence.attempt.pod.affinity.required[0]
+    cluster = evidence.cluster
     pods = (pod for node in cluster.nodes.values() for pod in node.select(term.selector))
     return next((pod.key for pod in pods if not matches(term, pod, cluster)), "")
 
 
 def misspelling(evidence: Evidence) -> MeantValue | None:
     """Return the correction of a label or namespace with which the affinity would find a pod."""
-    pod, cluster = evidence.pod, evidence.cluster
+    pod = evidence.pod
+    cluster = evidence.cluster
     placed = [view.pod for node in cluster.nodes.values() for view in node.pods]
-    namespaces, pairs = {neighbour.namespace for neighbour in placed}, list[tuple[str, str, str]]()
+    namespaces = {neighbour.namespace for neighbour in placed}
+    pairs = list[tuple[str, str, str]]()
     near = pod.spec.affinity and pod.spec.affinity.pod_affinity
     for term in near.required if near else ():
         for name in term.namespaces:
@@ -233,7 +240,8 @@ class PartnerMisplaced(Diagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         alone = alone_on(NoPodToBeNear, evidence)
         causes = alone or on_all_available(NoPodToBeNear, evidence)
-        cause, cluster = next(iter(causes.values()), None), evidence.cluster
+        cause = next(iter(causes.values()), None)
+        cluster = evidence.cluster
         partners = placed_partners(evidence.attempt.pod, cluster) if cause is not None else []
         if cause is None or not partners:
             return None
@@ -279,7 +287,8 @@ class PartnerMisplaced(Diagnosis):
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         """Yield a remark if the pod's affinity selects its own replicas, and one has a node."""
-        pod, cluster = evidence.attempt.pod, evidence.cluster
+        pod = evidence.attempt.pod
+        cluster = evidence.cluster
         if not evidence.causes.on_nodes(NoPodToBeNear):
             return
         itself = all(matches(term, pod, cluster) for term in pod.affinity.required)

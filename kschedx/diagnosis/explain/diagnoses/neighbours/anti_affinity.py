@@ -64,7 +64,8 @@ class MoreReplicasThanDomains(Diagnosis):
         return cls(keys.pop(), tuple(pod.key for pod in pods))
 
     def reason(self, evidence: Evidence) -> str:
-        word, taken = topology_noun(self.topology_key), every(evidence, self.topology_key)
+        word = topology_noun(self.topology_key)
+        taken = every(evidence, self.topology_key)
         return f"its anti-affinity allows one replica per {word}, and {taken} has one"
 
     def shared_reason(self, evidence: Evidence) -> str:
@@ -73,7 +74,8 @@ class MoreReplicasThanDomains(Diagnosis):
         )
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        word, owner = topology_noun(self.topology_key), evidence.template_owner
+        word = topology_noun(self.topology_key)
+        owner = evidence.template_owner
         pods = pods_named(self.pods, evidence)
         if owner is None or owner.one_per_node or owner.replicas <= len(pods):
             yield Row(Label.NEEDS, f"a {word} without another of its pods (anti-affinity)")
@@ -118,7 +120,8 @@ class KeptApart(Diagnosis):
             return None
         pods = pods_named((cause.pod for cause in causes), evidence)
         others = owners([pod for pod in pods if not is_sibling(pod, evidence)], evidence)
-        view, first = evidence.attempt.pod, causes[0]
+        view = evidence.attempt.pod
+        first = causes[0]
         itself = any(
             str(term.selector) == first.selector and matches(term, view, evidence.cluster)
             for term in view.affinity.required_anti
@@ -204,7 +207,8 @@ class Repelled(Diagnosis):
         return f"running pods have an anti-affinity to {avoided(self._selector(evidence))}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        pods, word = pods_named(self.pods, evidence), topology_noun(self.topology_key)
+        pods = pods_named(self.pods, evidence)
+        word = topology_noun(self.topology_key)
         labels = with_labels(self._selector(evidence))
         yield Row(Label.NEEDS, f"a {word} where no pod has an anti-affinity to pods {labels}")
         yield from workload_rows(pods, evidence, self.topology_key)

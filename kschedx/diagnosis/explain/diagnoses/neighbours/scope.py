@@ -44,7 +44,8 @@ def on_all_available(
 
 def every(evidence: Evidence, topology_key: str = HOSTNAME) -> str:
     """Return a phrase for all the nodes or zones that the pod may use."""
-    funnel, word = evidence.funnel, topology_noun(topology_key)
+    funnel = evidence.funnel
+    word = topology_noun(topology_key)
     unavailable = [group for group in funnel.left if group.stage is FunnelStage.STATE]
     nodes = [node for group in funnel.left if group not in unavailable for node in group.nodes]
     domains = {evidence.cluster.nodes[node].labels.get(topology_key, node) for node in nodes}
@@ -86,8 +87,10 @@ def pods_named(keys: Iterable[str], evidence: Evidence) -> list[Pod]:
 
 def is_sibling(other: Pod, evidence: Evidence) -> bool:
     """Return whether a pod has the same top controller as the pod to explain."""
-    pod, snapshot = evidence.pod, evidence.snapshot
-    ours, theirs = top_controller_of(pod, snapshot), top_controller_of(other, snapshot)
+    pod = evidence.pod
+    snapshot = evidence.snapshot
+    ours = top_controller_of(pod, snapshot)
+    theirs = top_controller_of(other, snapshot)
     if ours is None or theirs is None or other.namespace != pod.namespace:
         return False
     return (ours.kind, ours.name) == (theirs.kind, theirs.name)
@@ -105,7 +108,8 @@ def owners(pods: Sequence[Pod], evidence: Evidence) -> list[str]:
 
 def location(nodes: Iterable[str], evidence: Evidence, topology_key: str = HOSTNAME) -> str:
     """Return words such as "on n1 and n2", "on each of the 6 nodes" or "in zones a and b"."""
-    names, funnel = sorted(set(nodes)), evidence.funnel
+    names = sorted(set(nodes))
+    funnel = evidence.funnel
     if topology_key != HOSTNAME:
         views = filter(None, map(evidence.cluster.nodes.get, names))
         if domains := sorted({v.labels[topology_key] for v in views if topology_key in v.labels}):

@@ -90,7 +90,8 @@ class TopologyLabelMissing(Diagnosis):
         return meant if self.nowhere(evidence) else ""
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        key, nodes = self.meant(evidence) or self.topology_key, evidence.cluster.nodes
+        key = self.meant(evidence) or self.topology_key
+        nodes = evidence.cluster.nodes
         labelled = [name for name, node in nodes.items() if key in node.labels]
         if labelled:
             yield Row(Label.NEEDS, f"{self.topology_key} (topologyKey)")
@@ -231,7 +232,8 @@ class TooFewDomains(Diagnosis):
         return f"its spread rule asks for {wanted}, and there {exist}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        word, most = topology_noun(self.topology_key), format_count(self.max_skew, "pod")
+        word = topology_noun(self.topology_key)
+        most = format_count(self.max_skew, "pod")
         wanted = f"{format_count(self.min_domains, word)} (minDomains)"
         yield Row(Label.NEEDS, f"{wanted}, to have more than {most} (maxSkew) in a {word}")
         skews = evidence.funnel.causes(SkewTooLarge).values()
@@ -333,13 +335,15 @@ class SpreadBlocked(Diagnosis):
         elif self.domains[1:] and self.minimum:
             pods = f"{pods} each"
         others = format_range(self.others[0], self.others[-1])
-        at, word = "on" if self._by_node else "in", topology_noun(self.topology_key)
+        at = "on" if self._by_node else "in"
+        word = topology_noun(self.topology_key)
         places = self._places(evidence)
         return Row(Label.FOUND, f"{pods} {at} {places}, and {others} {at} each other {word}")
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        pod, cluster = evidence.attempt.pod, evidence.cluster
+        pod = evidence.attempt.pod
+        cluster = evidence.cluster
         skews: dict[str, SkewTooLarge] = {}
         for cause in evidence.causes.examples(SkewTooLarge):
             skews.setdefault(cause.topology_key, cause)
@@ -354,10 +358,8 @@ def _rows_on_room(group: RejectionGroup, evidence: Evidence) -> Iterator[Row]:
     causes = (evidence.causes.by_node[node] for node in group.nodes)
     short = ({c.resource for c in each if isinstance(c, InsufficientResource)} for each in causes)
     if isinstance(group.cause, SkewTooLarge) and (resources := sorted(set.intersection(*short))):
-        nodes, have = (
-            named_or_counted(group.nodes, evidence),
-            inflect(len(group.nodes), "has", "have"),
-        )
+        nodes = named_or_counted(group.nodes, evidence)
+        have = inflect(len(group.nodes), "has", "have")
         yield Row(Label.NODES, f"{nodes} also {have} too little free {join_few_names(resources)}")
 
 
@@ -398,7 +400,8 @@ def _old_pods(evidence: Evidence) -> int:
     """Count the pods from other revisions of the Deployment that affect this pod's spreading."""
     pod = evidence.pod
     label = revision_label_of(pod)
-    revision, rules = pod.labels.get(label), pod.spec.topology_spread_constraints
+    revision = pod.labels.get(label)
+    rules = pod.spec.topology_spread_constraints
     if revision is None or any(label in rule.match_label_keys for rule in rules):
         return 0
     selectors = [parse(rule.label_selector) for rule in rules if is_hard(rule)]

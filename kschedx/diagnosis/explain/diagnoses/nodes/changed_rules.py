@@ -65,7 +65,8 @@ class AddedNodeRule(Diagnosis):
         for unmet in suspects:
             if owner is not None and requires(unmet, owner.template.spec):
                 continue
-            annotation, runtime_class = _annotation(unmet, evidence), _class(unmet, evidence)
+            annotation = _annotation(unmet, evidence)
+            runtime_class = _class(unmet, evidence)
             differences = evidence.template_differences
             if any(rule.key == unmet.key for rule in differences.generated):
                 continue
@@ -159,7 +160,8 @@ class OutdatedNodeRule(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        pod, causes = evidence.pod, mismatches(evidence)
+        pod = evidence.pod
+        causes = mismatches(evidence)
         reference = pod.metadata.controller
         if not causes or reference is None or evidence.planned:  # a new pod has no old rules
             return None

@@ -141,7 +141,8 @@ def correction_of(
     requirement: FailedRequirement, among: Iterable[NodeView | Pod | PersistentVolume]
 ) -> LabelCorrection | None:
     """Return the label of these objects that an unmet requirement probably meant, if any."""
-    key, values = requirement.key, requirement.values
+    key = requirement.key
+    values = requirement.values
     if requirement.operator not in ("In", "Exists"):
         return None
     labels = {label for item in among for label in item.labels.items()}
@@ -263,7 +264,8 @@ class NoMatchingNode(Diagnosis):
     def reason(self, evidence: Evidence) -> str:
         if evidence.gap:
             return "its scheduler reports that no node matches its node affinity"
-        unmet, nodes = unmet_requirements(evidence), evidence.funnel.remaining_nodes
+        unmet = unmet_requirements(evidence)
+        nodes = evidence.funnel.remaining_nodes
         allowed = evidence.node_scope_text if evidence.funnel.excluded else ""
         if any(group.stage is FunnelStage.VOLUMES for group in evidence.funnel.excluded):
             zone, *others = {evidence.cluster.nodes[n].labels.get(ZONE, "") for n in nodes} or {""}
@@ -441,7 +443,8 @@ class NamedNodeMissing(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        nodes, allowed = evidence.cluster.nodes, evidence.attempt.narrowed_to
+        nodes = evidence.cluster.nodes
+        allowed = evidence.attempt.narrowed_to
         if allowed and "NodeAffinity" in evidence.attempt.narrowed_by:
             if any(name in nodes for name in allowed):
                 return None

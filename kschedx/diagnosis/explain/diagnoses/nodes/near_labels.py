@@ -20,7 +20,8 @@ def likely_intended_node(name: str, cluster: ClusterView, *, by_label: bool = Tr
     pods = cluster.snapshot.all(Pod).values()
     if any(pod.spec.node_name == name and not pod.pending for pod in pods):
         return ""
-    host, pool = name.partition(".")[0], name.rpartition("-")[0]
+    host = name.partition(".")[0]
+    pool = name.rpartition("-")[0]
     same_host = [other for other in names if other == host or other.startswith(f"{name}.")]
     if len(same_host) == 1:
         return same_host[0]

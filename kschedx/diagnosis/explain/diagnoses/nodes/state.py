@@ -145,7 +145,8 @@ class NodeStateDiagnosis(Diagnosis):
         yield from use_rows(evidence)
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
-        found, event = super().outlook(evidence), self.recovery(evidence)
+        found = super().outlook(evidence)
+        event = self.recovery(evidence)
         is_enough = any(
             node in evidence.what_if.recoverable
             or max(map(stage_of, evidence.causes.by_node[node])) is FunnelStage.STATE

@@ -36,7 +36,8 @@ _EMPTY: Final = '""'
 
 def tainted_nodes(evidence: Evidence) -> dict[Taint, list[NodeView]]:
     """Map each taint that the pod does not tolerate to the nodes that have it."""
-    traces, nodes = evidence.attempt.grouped, evidence.cluster.nodes
+    traces = evidence.attempt.grouped
+    nodes = evidence.cluster.nodes
     groups: dict[Taint, list[AlikeNodes]] = {}
     for group in traces.alike:
         for cause in group.example.causes:
@@ -115,7 +116,8 @@ def near_miss(evidence: Evidence) -> tuple[MeantTaint | MeantValue | None, str] 
             return meant, f"it tolerates {meant.right}, which is spelt differently"
     for taint, index, field in near_tolerations(evidence):
         toleration = evidence.pod.spec.tolerations[index]
-        ours, theirs = getattr(toleration, field), getattr(taint, field)
+        ours = getattr(toleration, field)
+        theirs = getattr(taint, field)
         place = f"tolerations/{index}/(key|effect|value)"
         change = MeantValue(f"toleration's {field}", ours, theirs, place=place)
         if field == "key":
@@ -255,7 +257,8 @@ class SelectedNodesTainted(Diagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         causes = (group.cause for group in reversed(evidence.funnel.excluded))
-        pairs, which = left_by_taint(evidence), ""
+        pairs = left_by_taint(evidence)
+        which = ""
         if self.by_label:
             failed = (each.failed for each in causes if isinstance(each, NodeAffinityMismatch))
             rules = (rule for rules in failed for rule in rules)

@@ -69,7 +69,8 @@ class DrainHeldUp(NodeStateDiagnosis):
         if not cordoned:
             return None
         closed = {key: each for key, each in budgets.items() if not each.status.disruptions_allowed}
-        index, found = BudgetIndex(closed), list[Self]()
+        index = BudgetIndex(closed)
+        found = list[Self]()
         for node in cordoned:
             pods = [
                 view.pod
@@ -92,7 +93,8 @@ class DrainHeldUp(NodeStateDiagnosis):
         return f"cordoned, and budget {evidence.name(self.budget)} would hold up a drain"
 
     def state_rows(self, evidence: Evidence) -> Iterator[Row]:
-        budget, pods = evidence.name(self.budget), name_pods(self.pods, evidence)
+        budget = evidence.name(self.budget)
+        pods = name_pods(self.pods, evidence)
         text = f"{pods} on {self.names}, which PodDisruptionBudget {budget} does not let go"
         yield Row(Label.FOUND, text)
         if self.waits_for_pod:

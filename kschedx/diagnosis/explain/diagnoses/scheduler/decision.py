@@ -71,7 +71,8 @@ def event_rows(evidence: Evidence) -> Iterator[Row]:
 
     Extenders and plugins often give their reason only in an event.
     """
-    pod, calendar = evidence.pod, evidence.cluster.calendar
+    pod = evidence.pod
+    calendar = evidence.cluster.calendar
     condition = pod.condition("PodScheduled")
     for event in events_of(evidence.snapshot, pod):
         is_verdict = event.reason in ("FailedScheduling", "Unschedulable")

@@ -130,7 +130,8 @@ class SchedulerDisagrees(Diagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield from recorded_rows(evidence)
         yield from event_rows(evidence)
-        recorded, now = self.recorded_node_count, evidence.attempt.node_count
+        recorded = self.recorded_node_count
+        now = evidence.attempt.node_count
         if last_attempt_failed(evidence.pod):
             yield fits_row(evidence)
         elif self.nodes_accounted_for < recorded:
@@ -253,7 +254,8 @@ class SchedulerOutdated(Diagnosis):
         else:
             recorded = evidence.recorded
             assert recorded is not None
-            seen, count = format_count(recorded.node_count, "node"), len(evidence.cluster.nodes)
+            seen = format_count(recorded.node_count, "node")
+            count = len(evidence.cluster.nodes)
             yield Row(Label.REPORTED, f"only {seen}", source=recorded_origin(evidence))
             text = (
                 f"{count} nodes, which had existed for at least {long} when it last refused the pod"

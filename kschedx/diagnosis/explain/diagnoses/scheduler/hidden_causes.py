@@ -25,7 +25,8 @@ _STATIC_POD: Final = "kube-apiserver-"
 
 def replica_on_every_node(evidence: Evidence) -> Iterator[ShownState]:
     """Yield a state if the pod's anti-affinity excludes as many nodes as the scheduler counts."""
-    recorded, view = evidence.recorded, evidence.attempt.pod
+    recorded = evidence.recorded
+    view = evidence.attempt.pod
     terms = [term for term in view.affinity.required_anti if term.topology_key == HOSTNAME]
     if recorded is None or not terms or evidence.cluster.nodes:
         return
@@ -50,7 +51,8 @@ def replica_on_every_node(evidence: Evidence) -> Iterator[ShownState]:
 
 def nodes_in_vain(evidence: Evidence) -> Iterator[ShownState]:
     """Yield a state if Karpenter has expected the pod on one node after another."""
-    pod, calendar = evidence.pod, evidence.cluster.calendar
+    pod = evidence.pod
+    calendar = evidence.cluster.calendar
     events = [event for event in events_of(evidence.snapshot, pod, NOMINATED) if event.nominee]
     nominees = list(dict.fromkeys(event.nominee for event in reversed(events)))
     if pod.spec.node_name or not nominees[1:]:
@@ -73,7 +75,8 @@ def nodes_in_vain(evidence: Evidence) -> Iterator[ShownState]:
 
 def no_network_plugin(evidence: Evidence) -> Iterator[ShownState]:
     """Yield a state if no node is ready, while static pods run and no network plugin does."""
-    recorded, pods = evidence.recorded, evidence.snapshot.all(Pod).values()
+    recorded = evidence.recorded
+    pods = evidence.snapshot.all(Pod).values()
     if recorded is None or not all(NOT_READY in reason.text for reason in recorded.reasons):
         return
     running = (pod.name for pod in pods if pod.status.phase == "Running")

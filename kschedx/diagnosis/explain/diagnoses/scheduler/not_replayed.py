@@ -78,14 +78,16 @@ class NotReplayed(Diagnosis):
 
     def known_reason(self, evidence: Evidence) -> str:
         """Return the state that the input shows, or else the scheduler's words; else nothing."""
-        shown, recorded = shown_state(evidence), evidence.recorded
+        shown = shown_state(evidence)
+        recorded = evidence.recorded
         if shown and shown.reason:
             return shown.reason
         return f"its scheduler reports {recorded.summary}" if recorded and recorded.reasons else ""
 
     def translation(self, evidence: Evidence) -> Iterator[Row]:
         """Yield the reasons in plain words, and the fields and states that they are about."""
-        shown, recorded = shown_state(evidence), evidence.recorded
+        shown = shown_state(evidence)
+        recorded = evidence.recorded
         is_replaced = shown is not None and shown.reason and shown.rows and not shown.keeps_message
         if recorded is not None and not is_replaced:
             yield from recorded.rows(_MAX_REASONS, recorded_origin(evidence))
@@ -94,7 +96,8 @@ class NotReplayed(Diagnosis):
         yield from recorded_preemption_rows(evidence)
 
     def _own_fields(self, evidence: Evidence) -> Iterator[Row]:
-        pod, lacks = evidence.pod, evidence.snapshot.unknown_fields_of(evidence.pod)
+        pod = evidence.pod
+        lacks = evidence.snapshot.unknown_fields_of(evidence.pod)
         labels = join_few_names([f"{key}={value}" for key, value in pod.spec.node_selector.items()])
         if self.has_reason(SELECTOR_REASON) and labels:
             yield Row(Label.NEEDS, f"a node with {labels}")
@@ -220,11 +223,10 @@ def _reasons(pod: Pod) -> tuple[str, ...]:
 
 def _amounts(recorded: RecordedMessage, evidence: Evidence) -> Iterator[Row]:
     """Yield what the pod requests of the resources that are short, and what the nodes have."""
-    pod, requests = evidence.pod, evidence.attempt.pod.spec_requests
-    lacks, short = (
-        evidence.snapshot.unknown_fields_of(pod),
-        sorted({*recorded.short_resources} - {PODS}),
-    )
+    pod = evidence.pod
+    requests = evidence.attempt.pod.spec_requests
+    lacks = evidence.snapshot.unknown_fields_of(pod)
+    short = sorted({*recorded.short_resources} - {PODS})
     stated = ((name, requests[name]) for name in short if requests.get(name))
     if asked := [
         Unit.of(name, requested, ()).amount(requested, needed=True) for name, requested in stated

@@ -108,7 +108,8 @@ class FargateRefuses(Diagnosis):
 
 def unsupported_by_fargate(evidence: Evidence) -> Iterator[str]:
     """Yield the codes of Fargate's restrictions that the pod's own spec and claims violate."""
-    pod, snapshot = evidence.pod, evidence.snapshot
+    pod = evidence.pod
+    snapshot = evidence.snapshot
     if is_one_per_node(pod):
         yield "daemon-set"
     if any(name.endswith("/gpu") and n for name, n in evidence.attempt.pod.requests.items()):
@@ -120,7 +121,8 @@ def unsupported_by_fargate(evidence: Evidence) -> Iterator[str]:
     for key in (
         f"{pod.namespace}/{claim_name(pod, pod_volume)}" for pod_volume in pod.spec.volumes
     ):
-        claim, volume = snapshot.get(PersistentVolumeClaim, key), volume_of(key, snapshot)
+        claim = snapshot.get(PersistentVolumeClaim, key)
+        volume = volume_of(key, snapshot)
         storage_class = (
             snapshot.get(StorageClass, storage_class_name(claim)) if claim is not None else None
         )
@@ -261,7 +263,8 @@ class UnknownScheduler(Diagnosis):
         cause = next((each for each in causes if isinstance(each, SchedulerNotServed)), None)
         if cause is None:
             return None
-        name, pods = cause.scheduler_name, evidence.snapshot.all(Pod).values()
+        name = cause.scheduler_name
+        pods = evidence.snapshot.all(Pod).values()
         if any(pod.spec.node_name and pod.spec.scheduler_name == name for pod in pods):
             return cls(name, "", in_use=True)
         others = {*(pod.spec.scheduler_name for pod in pods), *cause.served} - {name, ""}
@@ -272,7 +275,8 @@ class UnknownScheduler(Diagnosis):
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        found, pod = cls.recognize(evidence), evidence.pod
+        found = cls.recognize(evidence)
+        pod = evidence.pod
         if found is None:
             return
         if found.similar:

@@ -33,7 +33,8 @@ def beyond_every_node(recorded: RecordedMessage, evidence: Evidence) -> list[str
     short = [resource for resource in recorded.short_resources if resource != PODS]
     if len(short) == 1 and recorded.no_eviction_helps:
         return short
-    nodes, requests = evidence.cluster.nodes.values(), evidence.attempt.pod.spec_requests
+    nodes = evidence.cluster.nodes.values()
+    requests = evidence.attempt.pod.spec_requests
     if len(nodes) != recorded.node_count:
         return []
     return [

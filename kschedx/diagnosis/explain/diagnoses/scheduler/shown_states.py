@@ -76,7 +76,8 @@ def gated(evidence: Evidence) -> Iterator[ShownState]:
 
 def untried(evidence: Evidence) -> Iterator[ShownState]:
     """Yield a state if no scheduler has tried the pod."""
-    pod, lacks = evidence.pod, evidence.snapshot.unknown_fields_of(evidence.pod)
+    pod = evidence.pod
+    lacks = evidence.snapshot.unknown_fields_of(evidence.pod)
     if pod.spec.node_name or pod.status.conditions or not lacks or unknown.CONDITIONS in lacks:
         return
     rows = (
@@ -89,7 +90,9 @@ def untried(evidence: Evidence) -> Iterator[ShownState]:
 
 def unready_nodes(evidence: Evidence) -> Iterator[ShownState]:
     """Yield the pod's own node, or those that a taint or their state rules out."""
-    pod, nodes, recorded = evidence.pod, evidence.cluster.nodes, evidence.recorded
+    pod = evidence.pod
+    nodes = evidence.cluster.nodes
+    recorded = evidence.recorded
     reasons = [reason.text for reason in recorded.reasons] if recorded else []
     is_hidden = any(re.search(r"taint\(s\)|had taints", reason) for reason in reasons)
     is_named = any(re.search("not.ready|unreachable", reason) for reason in reasons)
@@ -117,15 +120,18 @@ def unready_nodes(evidence: Evidence) -> Iterator[ShownState]:
 
 def selected_nodes(evidence: Evidence) -> Iterator[ShownState]:
     """Yield the taint of the nodes that meet the nodeSelector, if each of them has one."""
-    pod, recorded = evidence.pod, evidence.recorded
-    wanted, selected = pod.spec.node_selector.items(), evidence.target_pools.access.selected
+    pod = evidence.pod
+    recorded = evidence.recorded
+    wanted = pod.spec.node_selector.items()
+    selected = evidence.target_pools.access.selected
     nodes = [n.node for n in evidence.cluster.nodes.values() if wanted and n.name in selected]
     taints = [untolerated_taints(node.spec.taints, pod.spec.tolerations) for node in nodes]
     if pod.spec.node_name or recorded is None or not (nodes and all(taints)):
         return
     # With a reason such as "Insufficient cpu", the pod has passed the taints of some other node.
     passes = any(rank_of(reason.text, 0, 1) == OWN_NODES for reason in recorded.reasons)
-    name, key = nodes[0].name, taints[0][0].key
+    name = nodes[0].name
+    key = taints[0][0].key
     if passes or (
         unknown.TOLERATIONS in evidence.snapshot.unknown_fields_of(pod) and key not in recorded.text
     ):

@@ -40,7 +40,8 @@ class GangWaits(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        attempt, pod = evidence.attempt, evidence.pod
+        attempt = evidence.attempt
+        pod = evidence.pod
         if attempt.batch is None or attempt.winners or attempt.held is not None:
             return None
         name = pod.metadata.annotations.get(GROUP_ANNOTATION)
@@ -78,10 +79,12 @@ class GangWaits(Diagnosis):
 
 def _deciding_cause(evidence: Evidence, key: str) -> Cause:
     """Return why Volcano does not place the pod, or the other pod of its gang that blocks it."""
-    batch, verdict = evidence.attempt.batch, evidence.attempt.prefilter
+    batch = evidence.attempt.batch
+    verdict = evidence.attempt.prefilter
     assert batch is not None
     assert verdict is not None
-    first_cause, group = verdict.causes[0], batch.groups.get(key)
+    first_cause = verdict.causes[0]
+    group = batch.groups.get(key)
     for member in (
         group.members if group is not None and isinstance(first_cause, CONSEQUENCES) else ()
     ):

@@ -221,7 +221,8 @@ def unreachable_volume(evidence: Evidence) -> VolumeOutOfReach | VolumeInOtherZo
     """Return details on a volume of the pod that no node can reach; None if there is none."""
     if not evidence.pod.spec.volumes or evidence.attempt.winners:
         return None
-    causes, nodes = evidence.causes, evidence.cluster.nodes
+    causes = evidence.causes
+    nodes = evidence.cluster.nodes
     for cause in {cause.volume: cause for cause in causes.all(VolumeOutOfReach)}.values():
         terms = parse_terms(cause.terms)
         rejecting = {n for n, c in causes.on_nodes(VolumeOutOfReach) if c.volume == cause.volume}

@@ -248,10 +248,8 @@ class ClassTopology(Diagnosis):
         yield Row(Label.FOUND, f"the class has the allowedTopologies {allowed}")
         excluded = decisive_volume_problems(evidence, TopologyNotAllowed)
         if labels := sorted({label for cause in excluded.values() for label in cause.has}):
-            nodes, have = (
-                named_or_counted([*excluded], evidence),
-                inflect(len(excluded), "has", "have"),
-            )
+            nodes = named_or_counted([*excluded], evidence)
+            have = inflect(len(excluded), "has", "have")
             yield Row(Label.NODES, f"{nodes} {have} {join_few_names(labels, 'or')}")
         yield from other_node_rows(evidence, excluded)
 
@@ -380,7 +378,8 @@ class NoMatchingVolume(ClassDiagnosis):
         return Row(Label.FOUND, f"volume {claim.spec.volume_name}, the claim's volumeName, {state}")
 
     def _existing_volume_rows(self, evidence: Evidence) -> Iterator[Row]:
-        claim, snapshot = self.item(evidence), evidence.snapshot
+        claim = self.item(evidence)
+        snapshot = evidence.snapshot
         if self.nodes_with_volume:
             without = decisive_volume_problems(evidence, NoVolumeToBind)
             nodes = [node for node in evidence.causes.by_node if node not in without]

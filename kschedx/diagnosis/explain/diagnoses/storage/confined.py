@@ -152,11 +152,13 @@ class VolumeInZone(Diagnosis):
 
     def _why_rejected(self, groups: Sequence[RejectionGroup], evidence: Evidence) -> str:
         """Return one clause about all nodes that count at the volume's place."""
-        count, which = sum(len(group.nodes) for group in groups), "there"
+        count = sum(len(group.nodes) for group in groups)
+        which = "there"
         if count < self.node_count:
             pools = evidence.target_pools.describe_nodes(evidence.funnel.remaining_nodes)
             which = f"of {pools} there" if pools else "there that it may use"
-        why, cause = describe_obstacle(groups, evidence), groups[0].cause
+        why = describe_obstacle(groups, evidence)
+        cause = groups[0].cause
         if why and isinstance(cause, NodeAffinityMismatch) and len(groups) == 1:
             if pools := _pools_elsewhere(evidence):
                 return f"no node of {pools} is there"
@@ -174,7 +176,8 @@ class VolumeInZone(Diagnosis):
         return f"{nodes.get(count, f'none of the {count} nodes {which} can')} take it"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        groups, shortage = _groups_there(evidence), evidence.shortage
+        groups = _groups_there(evidence)
+        shortage = evidence.shortage
         there = {node for group in groups for node in group.nodes}
         yield replace(place_row(self.place, self.claim, evidence), is_detail=shortage is not None)
         yield from self._room_rows(there, evidence)
@@ -216,7 +219,8 @@ class VolumeInZone(Diagnosis):
 
     def _elsewhere_rows(self, evidence: Evidence) -> Iterator[Row]:
         """Yield the nodes that only the volume rules out. A user sees their room, and wonders."""
-        by_node, shortage = evidence.causes.by_node, evidence.shortage
+        by_node = evidence.causes.by_node
+        shortage = evidence.shortage
         nodes = [
             name
             for name in out_of_reach(evidence)
@@ -228,7 +232,8 @@ class VolumeInZone(Diagnosis):
             text = f"{named_or_counted(nodes, evidence)} could take it, but cannot reach the volume"
             yield Row(Label.NODES, text, is_replayed=True)
             return
-        views, resource = (evidence.cluster.nodes[name] for name in nodes), shortage.resource
+        views = (evidence.cluster.nodes[name] for name in nodes)
+        resource = shortage.resource
         node = max(views, key=lambda view: view.free(resource))
         zone = node.labels.get(self.label) if self.place.is_zone else None
         where = f"{node.name}, which cannot reach the volume"
@@ -250,7 +255,8 @@ def _pools_elsewhere(evidence: Evidence) -> str:
 
 def _groups_there(evidence: Evidence) -> list[RejectionGroup]:
     """Return the nodes that reach the volume, by cause, without those that cannot matter."""
-    funnel, there = evidence.funnel, evidence.causes.by_node.keys() - out_of_reach(evidence)
+    funnel = evidence.funnel
+    there = evidence.causes.by_node.keys() - out_of_reach(evidence)
     ignored = (funnel.foreign | funnel.unavailable).difference(funnel.remaining_nodes)
     return only_nodes(funnel.groups, there - ignored or there)
 

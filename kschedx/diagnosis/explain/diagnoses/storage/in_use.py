@@ -90,7 +90,8 @@ class VolumeElsewhere(ClaimDiagnosis):
         return f"its volume is attached to {self.node}{user}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
-        relation, is_leaving = self.relation(evidence), self.leaving(evidence)
+        relation = self.relation(evidence)
+        is_leaving = self.leaving(evidence)
         limit = "only one node can use at a time (Multi-Attach error)"
         yield Row(Label.NEEDS, f"claim {self.name}, whose volume {limit}")
         if self.users:
@@ -130,7 +131,8 @@ class VolumeElsewhere(ClaimDiagnosis):
         return node is not None and node.node.readiness == "Unknown"
 
     def relation(self, evidence: Evidence) -> Relation:
-        pod, users = evidence.pod, self.pods(evidence)
+        pod = evidence.pod
+        users = self.pods(evidence)
         if pod.metadata.controller is None:
             return Relation.UNRELATED
         if any(user.metadata.controller == pod.metadata.controller for user in users):

@@ -216,7 +216,8 @@ class VolumeLimit(Diagnosis):
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         """Yield a remark if a chosen node lacks the pod's CSI driver, and so a volume limit."""
-        snapshot, winners = evidence.snapshot, evidence.attempt.winners
+        snapshot = evidence.snapshot
+        winners = evidence.attempt.winners
         registered = {
             (driver.name, entry.name)
             for entry in (snapshot.all(CSINode).values() if winners else ())

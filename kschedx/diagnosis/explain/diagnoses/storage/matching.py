@@ -33,10 +33,8 @@ def nearest_volumes(
     """
     ranked = []
     for volume in snapshot.all(PersistentVolume).values():
-        found, foreign = (
-            list(differences(claim, volume)),
-            volume_class(volume) != storage_class_name(claim),
-        )
+        found = list(differences(claim, volume))
+        foreign = volume_class(volume) != storage_class_name(claim)
         is_released = volume.status.phase == "Released"
         if found and (not foreign or len(found) == 1 + is_released):
             count = len(found) + len(unmet_labels(claim.spec.selector, volume.labels)[1:])
@@ -74,22 +72,26 @@ def labels_to_add(claim: PersistentVolumeClaim, volume: PersistentVolume) -> tup
 
 def differences(claim: PersistentVolumeClaim, volume: PersistentVolume) -> Iterator[Difference]:
     """Yield the reasons why a volume does not match the claim."""
-    holder, phase = volume.spec.claim_ref, volume.status.phase
+    holder = volume.spec.claim_ref
+    phase = volume.status.phase
     if holder is not None:
         other = f"{holder.namespace}/{holder.name}"
-        name, held = relative_name(other, claim.namespace), {"held_by_claim": other}
+        name = relative_name(other, claim.namespace)
+        held = {"held_by_claim": other}
         if phase == "Released":
             yield f"is Released, and still reserved for the former claim {name}", held
         elif other != key_of(claim):
             yield f"belongs to claim {name}", held
-    mode, wanted = volume.spec.volume_mode or "Filesystem", claim.spec.volume_mode or "Filesystem"
+    mode = volume.spec.volume_mode or "Filesystem"
+    wanted = claim.spec.volume_mode or "Filesystem"
     if mode != wanted:
         facts = {"volume_mode": mode, "wanted_volume_mode": wanted}
         yield f"has volumeMode {mode}, but the claim needs {wanted}", facts
     modes = [m for m in claim.spec.access_modes if m not in volume.spec.access_modes]
     if modes:
         yield f"lacks access mode {join_names(modes)}", {"missing_access_modes": modes}
-    size, need = storage_bytes(volume.spec.capacity), storage_bytes(claim.spec.resources.requests)
+    size = storage_bytes(volume.spec.capacity)
+    need = storage_bytes(claim.spec.resources.requests)
     if size < need:
         has, needs = format_amounts(STORAGE, size, need)
         sizes = {"capacity_bytes": size, "wanted_bytes": need}

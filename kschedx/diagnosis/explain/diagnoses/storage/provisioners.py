@@ -83,7 +83,8 @@ class AwaitedClaim(Record):
 
 def awaited_claims(evidence: Evidence) -> Iterator[AwaitedClaim]:
     """Yield the pod's unbound claims whose volumes a provisioner has to create."""
-    attempt, snapshot = evidence.attempt, evidence.snapshot
+    attempt = evidence.attempt
+    snapshot = evidence.snapshot
     if not attempt.traces and attempt.prefilter is None:
         return
     immediate = unbound_claims(evidence)
@@ -285,17 +286,16 @@ class ProvisionerAbsent(ClaimDiagnosis):
 
 def _meant_provisioner(storage_class: str, snapshot: Snapshot) -> str:
     """Return the provisioner that the class misspells, if its own has left no trace."""
-    name, volumes = (
-        snapshot.all(StorageClass)[storage_class].provisioner,
-        snapshot.all(PersistentVolume),
-    )
+    name = snapshot.all(StorageClass)[storage_class].provisioner
+    volumes = snapshot.all(PersistentVolume)
     known = {driver.name for node in snapshot.all(CSINode).values() for driver in node.spec.drivers}
     known |= {volume.metadata.annotations.get(PROVISIONED_BY, "") for volume in volumes.values()}
     if name in known or name in MIGRATED or snapshot.get(CSIDriver, name) is not None:
         return ""
     # The first word is a product of its own: efs.csi.aws.com is not ebs.csi.aws.com.
     meant = likely_intended_name(name, known)
-    ours, theirs = name.partition(".")[0], meant.partition(".")[0]
+    ours = name.partition(".")[0]
+    theirs = meant.partition(".")[0]
     return meant if ours == theirs or likely_intended_name(ours, [theirs]) else ""
 
 
@@ -324,7 +324,8 @@ class VolumeNotCreated(ClaimDiagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         for awaited in awaited_claims(evidence):
             if awaited.requested and awaited.node in ("", *evidence.attempt.feasible):
-                key, overdue = key_of(awaited.claim), _need(awaited, evidence).overdue
+                key = key_of(awaited.claim)
+                overdue = _need(awaited, evidence).overdue
                 return cls(key, awaited.storage_class.name, awaited.driver, overdue)
         return None
 

@@ -58,7 +58,8 @@ def shown_claims(evidence: Evidence) -> Iterator[ShownState]:
 
 def _claim_beside(evidence: Evidence) -> PersistentVolumeClaim | None:
     """Return the only failing claim of a text, if that leaves out the volumes of its only pod."""
-    snapshot, pod = evidence.snapshot, evidence.pod
+    snapshot = evidence.snapshot
+    pod = evidence.pod
     is_open = unknown.VOLUMES in snapshot.unknown_fields_of(pod) and not pod.spec.volumes
     if not is_open or pod.spec.node_name or len(snapshot.all(Pod)) > 1:
         return None
@@ -75,7 +76,8 @@ def shown_claim(
     claim: PersistentVolumeClaim, evidence: Evidence, subject: str = ""
 ) -> Iterator[ShownState]:
     """Yield what the input shows about an unbound claim, if that is more than its phase."""
-    snapshot, name = evidence.snapshot, storage_class_name(claim)
+    snapshot = evidence.snapshot
+    name = storage_class_name(claim)
     subject = subject or f"its claim {claim.name}"
     event = latest_event(snapshot, claim, *_REASONS)
     reported = [Row.of(Label.REPORTED, event.summary(evidence.cluster.calendar))] if event else []
@@ -160,7 +162,8 @@ def volume_place(volume: PersistentVolume, evidence: Evidence) -> str:
 
 def _nearest_rows(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[Row]:
     snapshot = evidence.snapshot
-    volumes, free = snapshot.all(PersistentVolume).values(), free_volumes(claim, snapshot)
+    volumes = snapshot.all(PersistentVolume).values()
+    free = free_volumes(claim, snapshot)
     if len(free) == 1 and (place := volume_place(free[0], evidence)):
         yield _found(f"volume {free[0].name} may match, but is only for nodes with {place}")
     elif free:

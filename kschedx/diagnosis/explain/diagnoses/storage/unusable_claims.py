@@ -162,7 +162,8 @@ class ClaimMissing(ClassDiagnosis):
 
 def _full_quotas(claim: str, evidence: Evidence) -> Iterator[tuple[str, str]]:
     """Yield the name of each quota that has no room for a missing claim, with a clause on it."""
-    pod, snapshot = evidence.pod, evidence.snapshot
+    pod = evidence.pod
+    snapshot = evidence.snapshot
     owner = template_owner(pod, snapshot)
     if isinstance(owner, Workload) and is_from_template(claim, evidence):
         yield from (
@@ -172,7 +173,8 @@ def _full_quotas(claim: str, evidence: Evidence) -> Iterator[tuple[str, str]]:
         yield refusal.name, refusal.clause
     for _, quota in sorted(snapshot.all(ResourceQuota).items()):
         for resource in _OF_ALL_CLAIMS if quota.namespace == pod.namespace else ():
-            used, hard = quota.status.used.get(resource), quota.spec.hard.get(resource)
+            used = quota.status.used.get(resource)
+            hard = quota.spec.hard.get(resource)
             if (
                 used
                 and hard
@@ -350,7 +352,8 @@ class ClaimNeedsScheduler(ClaimDiagnosis):
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        pod, placement = evidence.pod, evidence.placement
+        pod = evidence.pod
+        placement = evidence.placement
         if placement is None or placement.volumes or pod.status.phase != "Pending":
             return
         unbound = list(_unbound(evidence))
@@ -383,7 +386,8 @@ class ClaimNeedsScheduler(ClaimDiagnosis):
 
 def _unbound(evidence: Evidence) -> Iterator[tuple[PersistentVolumeClaim, StorageClass]]:
     """Yield the unbound WaitForFirstConsumer claims of a Pending pod that has a node."""
-    pod, snapshot = evidence.pod, evidence.snapshot
+    pod = evidence.pod
+    snapshot = evidence.snapshot
     if not pod.spec.node_name or pod.status.phase != "Pending":
         return
     for _, claim in claims_of(pod, snapshot):

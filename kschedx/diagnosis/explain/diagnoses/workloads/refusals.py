@@ -69,7 +69,8 @@ class Refused(WorkloadDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        replayed, recorded = cause_of(evidence, cls.code), recorded_refusal(evidence)
+        replayed = cause_of(evidence, cls.code)
+        recorded = recorded_refusal(evidence)
         if replayed is None and recorded is not None:
             replayed = refusal_in(recorded)
         return cls(replayed.name) if replayed is not None and replayed.code == cls.code else None
@@ -90,7 +91,8 @@ class Refused(WorkloadDiagnosis):
 
     def refusal(self, evidence: Evidence) -> CreationRefusal:
         """Return the replayed refusal, or else the one that the controller reports."""
-        replayed, recorded = cause_of(evidence, self.code), recorded_refusal(evidence)
+        replayed = cause_of(evidence, self.code)
+        recorded = recorded_refusal(evidence)
         if isinstance(replayed, CreationRefusal):
             return replayed
         assert recorded is not None
@@ -144,7 +146,8 @@ class NamespaceTerminating(Refused):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if item := finalized_objects(evidence.snapshot).get(self.name):
-            name, held = object_name(item, self.name), join_few_names(item.metadata.finalizers)
+            name = object_name(item, self.name)
+            held = join_few_names(item.metadata.finalizers)
             yield Row(Label.FOUND, f"{name} holds the namespace with the finalizer {held}")
 
     def needs(self, evidence: Evidence) -> Iterable[Need]:
@@ -257,7 +260,8 @@ class PodSecurityViolated(Refused):
         return self.fill(self.kind.cause, evidence) + (f" at the level {level}" if level else "")
 
     def refusal_rows(self, evidence: Evidence) -> Iterable[Row]:
-        refusal, recorded = self.refusal(evidence), recorded_refusal(evidence)
+        refusal = self.refusal(evidence)
+        recorded = recorded_refusal(evidence)
         if recorded and not refusal.injected and (violations := violations_in(recorded.text)):
             return [Row(Label.REPORTED, f'it objects to "{violations}"', source=recorded.source)]
         return refusal_rows(refusal)
@@ -297,7 +301,8 @@ class QuotaExceeded(Refused):
         return super().reason(evidence)
 
     def refusal_rows(self, evidence: Evidence) -> Iterator[Row]:
-        first, state = self.refusal(evidence), subject_of(evidence).state
+        first = self.refusal(evidence)
+        state = subject_of(evidence).state
         if not isinstance(first, QuotaRefusal):
             yield from super().refusal_rows(evidence)
             return
@@ -322,7 +327,8 @@ def _ends_by_itself(pod: Pod) -> bool:
 
 def _default_rows(refusal: QuotaRefusal, evidence: Evidence) -> Iterator[Row]:
     """Yield a row if the refused request is the default of a LimitRange."""
-    name, ranges = counted_resource(refusal.resource), evidence.snapshot.all(LimitRange).values()
+    name = counted_resource(refusal.resource)
+    ranges = evidence.snapshot.all(LimitRange).values()
     written = (container.resources for container in evidence.pod.spec.containers)
     is_request = refusal.need and refusal.resource in (name, f"requests.{name}")
     if is_request and any(name not in {*each.requests, *each.limits} for each in written):
@@ -345,7 +351,8 @@ class RefusalNotRead(WorkloadDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        recorded, item = recorded_refusal(evidence), subject_of(evidence).item
+        recorded = recorded_refusal(evidence)
+        item = subject_of(evidence).item
         is_unread = recorded and not recorded.text and evidence.snapshot.unknown_fields_of(item)
         return cls() if is_unread else None
 

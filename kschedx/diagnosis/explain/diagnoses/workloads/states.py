@@ -129,7 +129,8 @@ class Suspended(WorkloadDiagnosis):
         return cls("paused") if is_paused else None
 
     def reason(self, evidence: Evidence) -> str:
-        paused, kind = cause_of(evidence, "paused"), subject_of(evidence).state.kind
+        paused = cause_of(evidence, "paused")
+        kind = subject_of(evidence).state.kind
         state = "paused" if self.field == "paused" else "suspended"
         return paused.message if paused else f"the {kind} is {state}"
 
@@ -189,7 +190,8 @@ class ControllerSilent(WorkloadDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        item, snapshot = subject_of(evidence).item, evidence.snapshot
+        item = subject_of(evidence).item
+        snapshot = evidence.snapshot
         if not progress.is_behind(item, subject_of(evidence).pods, snapshot):
             return None
         age = age_of(progress.changed_at(item, snapshot), evidence.cluster.calendar)
@@ -223,7 +225,8 @@ class JobsPileUp(WorkloadDiagnosis):
         item = subject_of(evidence).item
         if not isinstance(item, CronJob):
             return None
-        forbids, jobs = item.spec.concurrency_policy == "Forbid", set()
+        forbids = item.spec.concurrency_policy == "Forbid"
+        jobs = set()
         for pod in progress.active_pods(subject_of(evidence).pods):
             lasts = not pod.spec.node_name or _is_old(pod, evidence)
             if pod.metadata.controller and lasts and (pod.pending or forbids):
@@ -248,7 +251,8 @@ class PodsNotReady(WorkloadDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        item, pods = subject_of(evidence).item, subject_of(evidence).pods
+        item = subject_of(evidence).item
+        pods = subject_of(evidence).pods
         keys = [pod.key for pod in progress.unready(pods)] if _has_own_pods(item) else []
         old = progress.outdated(item, pods, evidence.snapshot) if keys else set()
         new = [key for key in keys if old and key not in old]
@@ -272,7 +276,8 @@ class PodsNotReady(WorkloadDiagnosis):
         return "is stuck in its rollout" if self.lasts(evidence) else "is rolling out"
 
     def reason(self, evidence: Evidence) -> str:
-        count, pods = len(self.pods), "new pod" if self.in_rollout else "pod"
+        count = len(self.pods)
+        pods = "new pod" if self.in_rollout else "pod"
         crash = all(
             fault.container and fault.state != CRASHED_ONCE for _, fault in self.faults(evidence)
         )
@@ -295,7 +300,8 @@ class WaitsForOldPod(PodsNotReady):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        item, pods = subject_of(evidence).item, subject_of(evidence).pods
+        item = subject_of(evidence).item
+        pods = subject_of(evidence).pods
         if not (isinstance(item, Rollable) and item.creates_pods_in_order and item.replaces_pods):
             return None
         unready = progress.unready(pods)
@@ -314,7 +320,8 @@ class WaitsForOldPod(PodsNotReady):
         return "is stuck in its rollout"
 
     def reason(self, evidence: Evidence) -> str:
-        have, be = inflect(len(self.pods), "has", "have"), inflect(len(self.pods), "is", "are")
+        have = inflect(len(self.pods), "has", "have")
+        be = inflect(len(self.pods), "is", "are")
         pods = name_pods(self.pods, evidence)
         return f"it waits for {pods}, which {have} an old revision and {be} not Ready"
 
@@ -355,12 +362,14 @@ class PodNameTaken(WorkloadDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        item, state = subject_of(evidence).item, subject_of(evidence).state
+        item = subject_of(evidence).item
+        state = subject_of(evidence).state
         if not isinstance(item, StatefulSet) or not state.missing or not item.metadata.uid:
             return None
         wanted = range(item.first_ordinal, item.first_ordinal + item.desired_pods)
         for pod in pods_by_owner(evidence.snapshot).get(Owner.of(item), ()):
-            owner, number = pod.metadata.controller, ordinal_of(pod)
+            owner = pod.metadata.controller
+            number = ordinal_of(pod)
             is_earlier = owner is not None and owner.uid not in ("", item.metadata.uid)
             if is_earlier and number is not None and number in wanted:
                 return cls(pod.key)
@@ -386,7 +395,8 @@ class RolloutHeld(WorkloadDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        item, pods = subject_of(evidence).item, subject_of(evidence).pods
+        item = subject_of(evidence).item
+        pods = subject_of(evidence).pods
         if not isinstance(item, Rollable) or (item.replaces_pods and not item.partition):
             return None
         old = len(progress.outdated(item, pods, evidence.snapshot))
@@ -409,12 +419,14 @@ class PodsMissing(WorkloadDiagnosis):
         return cls() if subject_of(evidence).state.missing else None
 
     def is_finding(self, evidence: Evidence) -> bool:
-        item, pods = subject_of(evidence).item, subject_of(evidence).pods
+        item = subject_of(evidence).item
+        pods = subject_of(evidence).pods
         idle = progress.idle_seconds(item, pods, evidence.cluster)
         return idle is None or idle > CONTROLLER_SECONDS or any(map(is_rejected, pods))
 
     def reason(self, evidence: Evidence) -> str:
-        item, pods = subject_of(evidence).item, subject_of(evidence).pods
+        item = subject_of(evidence).item
+        pods = subject_of(evidence).pods
         groups = rejected_pods(pods, evidence.snapshot)
         rejections = (f"a kubelet rejected them, as {g.message}" for g in groups if not g.leftover)
         return next(rejections, progress.why_not_replaced(item, pods, evidence.snapshot))
@@ -436,7 +448,8 @@ class WantsNoPods(WorkloadDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        item, state = subject_of(evidence).item, subject_of(evidence).state
+        item = subject_of(evidence).item
+        state = subject_of(evidence).state
         is_empty = _has_own_pods(item) and not state.existing
         return cls() if is_empty and not isinstance(item, Job) else None
 
@@ -488,7 +501,8 @@ class NoPendingPod(WorkloadDiagnosis):
 
     def _words(self, evidence: Evidence) -> tuple[str, str]:
         """Return the state and the reason. Of a node or a budget, people ask what it allows."""
-        item, pods = subject_of(evidence).item, subject_of(evidence).pods
+        item = subject_of(evidence).item
+        pods = subject_of(evidence).pods
         summary = progress.summary_of(item, pods, evidence.cluster)
         if evidence.snapshot.lacks_pods:
             return "has no Pending pod in the input", summary

@@ -85,7 +85,8 @@ class Allocator:
         unread = _unread(cluster)
         if unread is not None:
             return Prepared(rejects=(unread,))
-        snapshot, features = cluster.snapshot, features_of(self.release)
+        snapshot = cluster.snapshot
+        features = features_of(self.release)
         classes = snapshot.all(DeviceClass)
         wanted: list[WantedClaim] = []
         placed: list[AllocatedClaim] = []

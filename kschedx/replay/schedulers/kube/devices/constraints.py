@@ -63,7 +63,8 @@ class Constraint:
         return True
 
     def _conflicts(self, value: Attribute) -> bool:
-        values, others = elements(value), map(elements, self.chosen_values())
+        values = elements(value)
+        others = map(elements, self.chosen_values())
         if self.distinct:
             return not values or not all(map(values.isdisjoint, others))
         return not values.intersection(*others)

@@ -96,7 +96,8 @@ class Features(Record):
 
 def features_of(release: Release) -> Features:
     """Return the allocator's features for a release and its feature gates."""
-    on, minor = release.enabled, release.minor
+    on = release.enabled
+    minor = release.minor
     optional = on("DRAOptionalNodeOperations")
     return Features(
         admin_access=on("DRAAdminAccess"),

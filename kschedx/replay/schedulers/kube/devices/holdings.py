@@ -228,7 +228,8 @@ class Holdings:
         return True
 
     def _hold(self, place: int, chosen: ChosenDevice) -> None:
-        request, device = chosen.request, chosen.device
+        request = chosen.request
+        device = chosen.device
         if chosen.is_share:
             self._shares[device.id].append(chosen.consumed)
         elif not device.shared:

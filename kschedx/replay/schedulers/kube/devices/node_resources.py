@@ -64,7 +64,8 @@ def check_node_resources(
     requests.update(to_thousandths(pod.spec.overhead))
     for name, amount in in_units(requests).items():
         if name in (CPU, MEMORY, EPHEMERAL_STORAGE) or name.startswith(HUGEPAGES):
-            total, used = node.allocatable.get(name, 0), node.requested.get(name, 0)
+            total = node.allocatable.get(name, 0)
+            used = node.requested.get(name, 0)
             if amount > 0 and total - used < amount:
                 yield InsufficientResource(name, amount, used, total, amount <= total)
 
@@ -95,7 +96,8 @@ class _DeviceUsage:
         self, claim: ResourceClaim, result: DeviceRequestAllocationResult, device: Device
     ) -> None:
         for name, resource in device.node_allocatable_resources.items():
-            mapping, overhead = resource.mapping, resource.overhead
+            mapping = resource.mapping
+            overhead = resource.overhead
             if mapping is not None:
                 self.mapped.add(f"{claim.namespace}/{claim.name}")
                 amount = to_nano(mapping.device_multiplier or 0)

@@ -191,7 +191,8 @@ class PodDevices(Record, eq=False, dict=True):
         The result serves as a cache key: it changes when one of these devices is allocated or
         freed.
         """
-        whole, shares = self.allocated.whole, self.allocated.shares
+        whole = self.allocated.whole
+        shares = self.allocated.shares
         return tuple(
             (whole.get(device.id), shares.get(device.id))
             for pool in self.inventory.pools(node)

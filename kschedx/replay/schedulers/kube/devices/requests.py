@@ -119,7 +119,8 @@ class WantedRequest(Record, eq=False, dict=True):
         NotCountableError if an amount cannot be computed.
         """
         if device not in self._shares:
-            amounts, capacities = self.capacity_on(device, features), device.spec.capacity
+            amounts = self.capacity_on(device, features)
+            capacities = device.spec.capacity
             if self.is_free(features):  # it needs no more than the device has, under no policy
                 named = capacities.keys() & amounts.keys()
                 capacities = {

@@ -241,7 +241,8 @@ class DeviceSearch:
         subrequest being tried. `had` is the number of devices that the request already has.
         Candidate devices before index `start` are skipped.
         """
-        where, before = (place, index, choice, had), self.steps
+        where = (place, index, choice, had)
+        before = self.steps
         steps = self._dead_ends.steps(where, start)
         self._step(steps or 1)
         if steps:
@@ -258,11 +259,14 @@ class DeviceSearch:
         again = choice
         first = start
         if every is not None:
-            candidates, first, stop = every, had, had + 1
+            candidates = every
+            first = had
+            stop = had + 1
             # 1.35 goes on with the first alternative.
             again = choice if self.features.combinations else 0
         else:
-            candidates, stop = self.candidates, len(self.candidates)
+            candidates = self.candidates
+            stop = len(self.candidates)
         for position in range(first, stop):
             if not self._take(place, request, candidates[position]):
                 continue

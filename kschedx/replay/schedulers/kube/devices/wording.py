@@ -43,11 +43,13 @@ def _selector(cause: devices.SelectorFailed, release: Release) -> str:
     owner = f"class {cause.device_class}" if cause.device_class else f"claim {cause.claim}"
     if not cause.device:
         return f"{owner}: selector #{cause.selector}: CEL compile error: {cause.error}"
-    device, error = "", cause.error
+    device = ""
+    error = cause.error
     if release.since(37):
         from kschedx.model.cel.errors import with_hint
 
-        device, error = f" on device {cause.device}", with_hint(error)
+        device = f" on device {cause.device}"
+        error = with_hint(error)
     return f"{owner}: selector #{cause.selector}{device}: CEL runtime error: {error}"
 
 

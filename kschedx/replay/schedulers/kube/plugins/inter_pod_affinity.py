@@ -483,7 +483,8 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
         )
 
     def normalize(self, state: AffinityScores, scores: Mapping[str, int]) -> Mapping[str, int]:
-        lowest, highest = min(scores.values(), default=0), max(scores.values(), default=0)
+        lowest = min(scores.values(), default=0)
+        highest = max(scores.values(), default=0)
         spread = highest - lowest
         if spread == 0:
             return dict.fromkeys(scores, 0)

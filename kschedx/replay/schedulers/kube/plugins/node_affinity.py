@@ -69,7 +69,8 @@ def _parse_preferred(
 
     Raises SelectorError for an invalid term.
     """
-    weighted, complaints = [], []
+    weighted = []
+    complaints = []
     for index, each in enumerate(terms):
         if not each.weight:
             continue

@@ -176,7 +176,8 @@ def _inline(volume: Volume) -> PodVolume | None:
 
 
 def _persistent(volume: PersistentVolume) -> Attachable | None:
-    csi, plugin = volume.spec.csi, plugin_of(volume.spec)
+    csi = volume.spec.csi
+    plugin = plugin_of(volume.spec)
     if csi is not None:
         complete = csi.driver and csi.volume_handle
         return Attachable((csi.driver, csi.volume_handle)) if complete else None
@@ -382,7 +383,8 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
         lacks: list[Cause] = list(wanted.unknown)
         new = wanted.known - used.known
         for driver in sorted({driver for driver, _ in new if driver in limits}):
-            adding, lingering = _count(new, driver), _count(attached - used.known, driver)
+            adding = _count(new, driver)
+            lingering = _count(attached - used.known, driver)
             present = _count(used.known, driver) + lingering
             room = limits[driver] - present - adding
             if room < 0:

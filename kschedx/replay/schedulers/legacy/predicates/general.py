@@ -87,12 +87,14 @@ class PodFitsResources(NodeFilter):
         return Prepared({name: asked.get(name, 0) for name in (*ALWAYS, *kept)})
 
     def filter(self, state: Mapping[str, int], node: NodeView) -> Iterator[Cause]:
-        allocatable, used = node.allocatable, node.requested
+        allocatable = node.allocatable
+        used = node.requested
         slots = allocatable.get(PODS, 0)
         if len(node.pods) >= slots:
             yield TooManyPods(len(node.pods), slots)
         for name, wanted in state.items():
-            taken, total = used.get(name, 0), allocatable.get(name, 0)
+            taken = used.get(name, 0)
+            total = allocatable.get(name, 0)
             if total < wanted + taken:
                 yield InsufficientResource(name, wanted, taken, total)
 

@@ -227,7 +227,8 @@ def _not_near(near: MatchingPods, node: NodeView) -> Iterator[Cause]:
     if not near.any and near.match(near.pod):
         return  # The first pod of a group that wants to be together can start anywhere.
     for term in near.terms:
-        selector, domain = str(term.selector), node.labels.get(term.topology_key)
+        selector = str(term.selector)
+        domain = node.labels.get(term.topology_key)
         if domain is None:
             yield AffinityLabelMissing(term.topology_key, selector)
         else:

@@ -79,7 +79,8 @@ class InterPodAffinity(Record, PriorityFunction):
         The lowest raw score becomes 0 and the highest becomes 10. If all raw scores are positive, 0
         is used as the lowest. If all are negative, 0 is used as the highest.
         """
-        lowest, highest = min(0, *scores.values()), max(0, *scores.values())
+        lowest = min(0, *scores.values())
+        highest = max(0, *scores.values())
         if lowest == highest:
             return dict.fromkeys(scores, 0)
         return {

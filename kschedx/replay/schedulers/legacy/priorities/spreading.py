@@ -74,7 +74,8 @@ class SelectorSpread(_Spreading):
 
     def normalize(self, state: _Siblings, scores: Mapping[str, int]) -> Mapping[str, int]:
         in_zone = state.in_groups(scores)
-        max_on_node, max_in_zone = max(scores.values(), default=0), max(in_zone.values(), default=0)
+        max_on_node = max(scores.values(), default=0)
+        max_in_zone = max(in_zone.values(), default=0)
         rated = {}
         for name, count in scores.items():
             rating = _rating(count, max_on_node)
@@ -138,7 +139,8 @@ class ServiceAntiAffinity(Record, _Spreading):
         return _Siblings(pod.namespace, selectors, groups)
 
     def normalize(self, state: _Siblings, scores: Mapping[str, int]) -> Mapping[str, int]:
-        in_group, total = state.in_groups(scores), sum(scores.values())
+        in_group = state.in_groups(scores)
+        total = sum(scores.values())
         return {
             name: int(_rating(in_group[state.groups[name]], total)) if name in state.groups else 0
             for name in scores

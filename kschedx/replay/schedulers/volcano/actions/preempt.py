@@ -77,7 +77,8 @@ def may_evict(preemptor: Task, victim: Task, *, within_job: bool) -> bool:
     Plugins are consulted separately. If `within_job` is true, both tasks must belong to the same
     job. Otherwise, they must belong to different jobs in the same queue.
     """
-    job, preemptor_job = victim.job, preemptor.job
+    job = victim.job
+    preemptor_job = preemptor.job
     if (
         job is None
         or preemptor_job is None

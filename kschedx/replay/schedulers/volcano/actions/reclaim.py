@@ -57,7 +57,8 @@ def may_evict(session: Session, reclaimer: Task, victim: Task) -> bool:
     It must be running, be preemptable, and belong to another queue that is `reclaimable`. Plugins
     are consulted separately.
     """
-    job, reclaimer_job = victim.job, reclaimer.job
+    job = victim.job
+    reclaimer_job = reclaimer.job
     return (
         job is not None
         and reclaimer_job is not None

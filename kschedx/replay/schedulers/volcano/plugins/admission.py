@@ -78,7 +78,8 @@ class Sla(VolcanoPlugin):
         return None if limit is None else (_seconds_of(job.created) or 0.0) + limit
 
     def job_order(self, left: JobInfo, right: JobInfo) -> float:
-        one, other = self._due(left), self._due(right)
+        one = self._due(left)
+        other = self._due(right)
         if one is None or other is None:
             return (one is None) - (other is None)
         return one - other

@@ -32,7 +32,8 @@ class Priority(VolcanoPlugin):
         return [victim for victim in candidates if self._outranks(preemptor, victim)]
 
     def _outranks(self, preemptor: Task, victim: Task) -> bool:
-        job, other = preemptor.job, victim.job
+        job = preemptor.job
+        other = victim.job
         if job is None or other is None or job is other:
             return victim.priority < preemptor.priority
         return other.priority < job.priority

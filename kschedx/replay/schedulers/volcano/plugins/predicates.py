@@ -99,9 +99,11 @@ class Predicates(VolcanoPlugin):
         for plugin in self._stable:
             if states is None:
                 known = plugin.prepare(task.view, self.world.kube)
-                state, applies = known.state, not known.skip
+                state = known.state
+                applies = not known.skip
             else:
-                state, applies = states.get(plugin.name), plugin.name in states
+                state = states.get(plugin.name)
+                applies = plugin.name in states
             causes = tuple(plugin.filter(state, view)) if applies else ()
             if causes:
                 return (*found, PluginResult(plugin.name, causes))

@@ -108,7 +108,8 @@ class QueuePlugin(VolcanoPlugin):
     def allocatable(self, queue: Queue, task: Task) -> Cause | None:
         if queue.status.state != OPEN:
             return QueueNotOpen(queue.name, queue.status.state)
-        account, asked = self.accounts[queue.name], task.request
+        account = self.accounts[queue.name]
+        asked = task.request
         limit = account.at_most if self.lends else account.deserved
         names = account.allocated.plus(asked).lacking(limit, asked)
         if not names:
@@ -176,7 +177,9 @@ class Proportion(QueuePlugin):
         unsatisfied = [account for account in self.accounts.values() if account.has_jobs]
         while weights := sum(account.queue.spec.weight for account in unsatisfied):
             before = remaining.copy()
-            grown, shrunk, still = Resources(), Resources(), []
+            grown = Resources()
+            shrunk = Resources()
+            still = []
             for account in unsatisfied:
                 old = account.deserved.copy()
                 deserved = account.deserved
@@ -243,7 +246,8 @@ class Capacity(QueuePlugin):
     def queue_order(self, left: Queue, right: Queue) -> float:
         if left.spec.priority != right.spec.priority:
             return right.spec.priority - left.spec.priority
-        one, other = self.accounts[left.name], self.accounts[right.name]
+        one = self.accounts[left.name]
+        other = self.accounts[right.name]
         if one.share != other.share:
             return one.share - other.share
         return one.deserved.empty - other.deserved.empty
@@ -252,11 +256,13 @@ class Capacity(QueuePlugin):
         refused = self.allocatable(queue, task)
         if refused is not None:
             return refused
-        account, asked = self.accounts[queue.name], task.request
+        account = self.accounts[queue.name]
+        asked = task.request
         then = account.allocated.plus(asked)
         names = [name for name, value in asked.items() if value > 0 and name != PODS]
         for name in names:
-            have, limit = then.get(name), account.deserved.get(name)
+            have = then.get(name)
+            limit = account.deserved.get(name)
             if (have >= TOLERANCE or limit >= TOLERANCE) and have < limit + TOLERANCE:
                 return None
         numbers = shortages(names, asked, account.allocated, account.deserved)

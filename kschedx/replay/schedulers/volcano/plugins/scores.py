@@ -166,7 +166,8 @@ class Binpack(VolcanoPlugin):
         return ()
 
     def node_order(self, task: Task, node: NodeInfo) -> float:
-        score, weights = 0.0, 0
+        score = 0.0
+        weights = 0
         for name, asked in task.request.items():
             weight = self._weights.get(name)
             if not asked or weight is None:

@@ -89,10 +89,12 @@ class ArgoRolloutController(Controller[ArgoRollout]):
 
         What it lacks is inferred from the ReplicaSets.
         """
-        item, sets = self._stored, replica_sets_by_age(self.world, self.owner)
+        item = self._stored
+        sets = replica_sets_by_age(self.world, self.owner)
         if item is None:
             return UpdateState()
-        status, snapshot = item.status, self.world.snapshot
+        status = item.status
+        snapshot = self.world.snapshot
         stable = status.stable_rs or next((_hash_of(each) for each in sets if each.replicas), "")
         if not sets and (stable or not snapshot.read(ReplicaSet, item.namespace)):
             self.world.not_checked[str(self.owner)] = Unknown.REPLICA_SETS_NOT_READ.of()
@@ -102,7 +104,8 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         if observed and same and item.template_source is None and not snapshot.has_what_if_changes:
             # The template counts as this ReplicaSet's, whatever a webhook did to that.
             self._hashes.append((item.template, current))
-        steps, weights = len(item.canary.steps), status.canary.weights
+        steps = len(item.canary.steps)
+        weights = status.canary.weights
         if weights is None and item.canary.routed and stable:  # all traffic goes to the stable pods
             to_stable = WeightDestination(item.canary.max_weight, stable)
             weights = TrafficWeights(WeightDestination(0, stable), to_stable)
@@ -142,7 +145,9 @@ class ArgoRolloutController(Controller[ArgoRollout]):
 
     def _moment(self) -> SyncState | None:
         """Return the Rollout with the sizes of its ReplicaSets; None if its new one is missing."""
-        item, world, sets = self.item, self.world, []
+        item = self.item
+        world = self.world
+        sets = []
         for each in replica_sets_by_age(world, self.owner):
             active = world.store.active_pods_of(Owner.of(each))
             available = sum(live.available(item.min_ready_seconds, world.now) for live in active)
@@ -163,7 +168,8 @@ class ArgoRolloutController(Controller[ArgoRollout]):
 
     def sync(self) -> None:
         """Sync once, and queue another sync if that has changed anything."""
-        world, item = self.world, self.item
+        world = self.world
+        item = self.item
         if item.not_simulated and self._under_test:
             world.not_checked[str(self.owner)] = item.not_simulated
         if item.not_simulated or item.metadata.deletion_timestamp is not None:
@@ -193,8 +199,11 @@ class ArgoRolloutController(Controller[ArgoRollout]):
 
     def _begin(self) -> SyncState | None:
         """Begin a new update if the template or the steps have changed, and return the moment."""
-        item, before, world = self.item, self._applied, self.world
-        name, self._applied = self._hash_for(item.template), item
+        item = self.item
+        before = self._applied
+        world = self.world
+        name = self._hash_for(item.template)
+        self._applied = item
         changed = name != self.state.current or item.canary.steps != before.canary.steps
         moment = self._moment()
         if name != self.state.current or moment is None:
@@ -205,8 +214,10 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         if moment is None:
             return None
         if changed:
-            self.state, self._start = restarted(moment), None
-            self._progress_at, self.timed_out = world.now, False
+            self.state = restarted(moment)
+            self._start = None
+            self._progress_at = world.now
+            self.timed_out = False
         elif moment.promoted:
             self.state = replace(self.state, abort=False)
         moment = replace(moment, state=self.state)
@@ -215,7 +226,8 @@ class ArgoRolloutController(Controller[ArgoRollout]):
 
     def _write_template(self, name: str) -> None:
         """Create the new ReplicaSet, or else point its anti-affinity at the stable pods."""
-        world, template = self.world, set_template(self.item, name, self.state.stable)
+        world = self.world
+        template = set_template(self.item, name, self.state.stable)
         existing = (
             each for each in replica_sets_by_age(world, self.owner) if _hash_of(each) == name
         )
@@ -227,7 +239,8 @@ class ArgoRolloutController(Controller[ArgoRollout]):
 
     def _write_status(self) -> None:
         """Store the state in the Rollout, from which a later simulation may start."""
-        item, state = self.item, self.state
+        item = self.item
+        state = self.state
         status = replace(
             item.status,
             stable_rs=state.stable,
@@ -276,7 +289,9 @@ class ArgoRolloutController(Controller[ArgoRollout]):
 
     def _watch_progress(self, moment: SyncState) -> None:
         """Note whether the update progresses. Upstream: RolloutProgressing, RolloutTimedOut."""
-        item, state, now = self.item, self.state, self.world.now
+        item = self.item
+        state = self.state
+        now = self.world.now
         blue_green = item.spec.strategy.blue_green is not None
         serving = [s for s in moment.sets if not blue_green or s.hash == state.active_service]
         available = sum(size.available for size in serving)
@@ -288,7 +303,8 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         healthy = moment.promoted and moment.new.available == item.replicas
         more = moment.new.existing != was_new or old < was_old or available > was_available
         if moved or more or paused or (healthy and (blue_green or not old)):
-            self._progress_at, self.timed_out = now, False
+            self._progress_at = now
+            self.timed_out = False
             if paused or healthy:
                 return
         if any(size.hash in self._deadlines for size in moment.older):
@@ -300,7 +316,8 @@ class ArgoRolloutController(Controller[ArgoRollout]):
 
     def _restart_pods(self, moment: SyncState) -> None:
         """Evict the pods that are older than restartAt, as far as maxUnavailable allows."""
-        item, world = self.item, self.world
+        item = self.item
+        world = self.world
         if item.spec.restart_at in (None, item.status.restarted_at):
             return
         if self._restart[0] != item.spec.restart_at:
@@ -331,7 +348,9 @@ class ArgoRolloutController(Controller[ArgoRollout]):
 
     def _scale_referenced_workload(self, moment: SyncState) -> None:
         """Scale down the Deployment that the Rollout takes over from, as `scaleDown` asks."""
-        reference, source, item = self.item.spec.workload_ref, self._source, self.item
+        reference = self.item.spec.workload_ref
+        source = self._source
+        item = self.item
         if reference is None or source is None or not self._is_first_revision:
             return
         missing = max(item.replicas - moment.new.available, 0)
@@ -363,7 +382,8 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         return "scaleDownDelaySeconds 0 keeps the old pods" if keeps else ""
 
     def strategy_step(self) -> StrategyStep | None:
-        moment, start = self._moment(), self._start
+        moment = self._moment()
+        start = self._start
         if moment is None or start is None:
             return None
         steps = len(self.item.canary.steps)
@@ -388,10 +408,12 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         )
 
     def update_assumptions(self) -> Iterator[str]:
-        item, start = self.item, self._start
+        item = self.item
+        start = self._start
         if start is None or start.promoted or start.stable is None or start.state.abort:
             return
-        canary, blue_green = item.canary, item.spec.strategy.blue_green
+        canary = item.canary
+        blue_green = item.spec.strategy.blue_green
         steps = canary.steps[start.state.step :]
         waits = any(step.pause is not None and step.pause.seconds is None for step in steps)
         tests = canary.analysis is not None or any(step.tests for step in steps)

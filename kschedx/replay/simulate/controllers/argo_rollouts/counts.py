@@ -28,7 +28,8 @@ def canary_counts(moment: SyncState, weights: TrafficWeights | None) -> tuple[in
 
 def step_reached(moment: SyncState, weights: TrafficWeights | None) -> bool:
     """Return whether the ReplicaSets have the pods that a setWeight step waits for."""
-    canary, stable = moment.item.canary, moment.stable
+    canary = moment.item.canary
+    stable = moment.stable
     new_count, stable_count = canary_counts(moment, weights)
     if not enough_available(moment, moment.new, new_count):
         return False
@@ -59,7 +60,8 @@ def step_weight(moment: SyncState) -> int:
 
     After an abort it is 0, except that dynamicStableScale walks back through the steps.
     """
-    canary, stable = moment.item.canary, moment.stable
+    canary = moment.item.canary
+    stable = moment.stable
     if not moment.state.abort:
         done = canary.steps[: moment.state.step + 1]
         return canary.max_weight if moment.step is None else last_weight(done)
@@ -98,7 +100,8 @@ def _canary_scale(moment: SyncState) -> SetCanaryScale:
 
 
 def _routed_counts(moment: SyncState, weights: TrafficWeights | None) -> tuple[int, int]:
-    canary, replicas = moment.item.canary, moment.item.replicas
+    canary = moment.item.canary
+    replicas = moment.item.replicas
 
     def at_least_minimum(count: int) -> int:
         return max(count, min(canary.min_pods_per_replica_set or 0, replicas)) if count > 0 else 0
@@ -120,7 +123,8 @@ def _closest_pair(replicas: int, weight: int, surge: int) -> tuple[int, int]:
     """Return the numbers of new and stable pods whose ratio is closest to a weight in percent."""
     if replicas == 0:
         return 0, 0
-    low, high = replicas * weight // 100, -(-replicas * weight // 100)
+    low = replicas * weight // 100
+    high = -(-replicas * weight // 100)
     zero_allowed = weight in (0, 100) or (replicas == 1 and surge == 0)
     options = []
     for total in (replicas, replicas + 1) if surge > 0 else (replicas,):
@@ -134,9 +138,12 @@ def _closest_pair(replicas: int, weight: int, surge: int) -> tuple[int, int]:
 
 
 def _basic_counts(moment: SyncState) -> tuple[int, int]:
-    item, new, stable = moment.item, moment.new, moment.stable
+    item = moment.item
+    new = moment.new
+    stable = moment.stable
     limits = item.limits
-    most, least = item.replicas + limits.max_surge, item.replicas - limits.max_unavailable
+    most = item.replicas + limits.max_surge
+    least = item.replicas - limits.max_unavailable
     room = max(most - sum(each.replicas for each in moment.sets), 0)
     if stable is None or stable.hash == new.hash:
         grown = new.replicas + min(room, max(item.replicas - new.replicas, 0))
@@ -178,7 +185,10 @@ def _shrink(
 
 def route_traffic(moment: SyncState) -> UpdateState:
     """Return the state after the Services and the weights have followed the available pods."""
-    state, new, stable, canary = moment.state, moment.new, moment.stable, moment.item.canary
+    state = moment.state
+    new = moment.new
+    stable = moment.stable
+    canary = moment.item.canary
     if not canary.routed or stable is None:
         return replace(state, weights=state.weights if canary.routed else None)
     leaving = _left_by_rollback(moment)
@@ -202,7 +212,8 @@ def _left_by_rollback(moment: SyncState) -> str | None:
 
     This happens when dynamicStableScale has shrunk the stable ReplicaSet and its template returns.
     """
-    weights, new = moment.state.weights, moment.new
+    weights = moment.state.weights
+    new = moment.new
     if not moment.promoted or not moment.item.canary.dynamic_stable_scale or weights is None:
         return None
     canary = weights.canary.pod_template_hash
@@ -210,7 +221,8 @@ def _left_by_rollback(moment: SyncState) -> str | None:
 
 
 def _weight(moment: SyncState, stable: SetSize) -> int:
-    state, canary = moment.state, moment.item.canary
+    state = moment.state
+    canary = moment.item.canary
     if state.abort:
         return _weight_going_back(moment, stable)
     if moment.promoted or not moment.new.available:
@@ -226,7 +238,8 @@ def _weight(moment: SyncState, stable: SetSize) -> int:
 
 def _weight_going_back(moment: SyncState, stable: SetSize) -> int:
     """Return the weight after an abort or rollback: what the stable pods cannot take yet."""
-    canary, weights = moment.item.canary, moment.state.weights
+    canary = moment.item.canary
+    weights = moment.state.weights
     if not canary.dynamic_stable_scale or not moment.item.replicas:
         return 0
     wanted = step_weight(moment)

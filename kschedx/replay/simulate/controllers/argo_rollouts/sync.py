@@ -95,7 +95,8 @@ class Sync:
     @property
     def _delays_abort(self) -> bool:
         """Whether the update is aborted, and its new pods stay for a while."""
-        moment, item = self.moment, self.item
+        moment = self.moment
+        item = self.item
         stated = item.settings.abort_scale_down_delay_seconds is not None
         delays = not item.is_basic_canary and (stated or not item.canary.dynamic_stable_scale)
         return (
@@ -108,7 +109,8 @@ class Sync:
             self.deadlines.pop(self.moment.new.hash, None)
 
     def _scale_new(self, replicas: int) -> bool:
-        new, stable = self.moment.new, self.moment.stable
+        new = self.moment.new
+        stable = self.moment.stable
         if stable is None or not self._delays_abort:
             return self._scale(new, replicas)
         if new.hash in self.deadlines:
@@ -118,7 +120,8 @@ class Sync:
         return False
 
     def _gets_traffic(self, size: SetSize) -> bool:
-        weights, state = self.moment.state.weights, self.state
+        weights = self.moment.state.weights
+        state = self.state
         routed = (weights.canary, weights.stable) if weights is not None else ()
         hashes = (state.canary_service, state.active_service, self.moment.state.active_service)
         return size.hash in (*hashes, *(each.pod_template_hash for each in routed))
@@ -164,7 +167,8 @@ class Sync:
     # Canary
 
     def _canary(self) -> None:
-        moment, step = self.moment, self.moment.step
+        moment = self.moment
+        step = self.moment.step
         self.state = route_traffic(moment)
         halted = self.item.paused
         if not halted and not self._scale_canary() and step is not None and step.pause is not None:
@@ -180,7 +184,8 @@ class Sync:
             self.state = replace(_unpaused(self.state), step=self.state.step + 1)
 
     def _canary_is_done(self) -> bool:
-        moment, replicas = self.moment, self.item.replicas
+        moment = self.moment
+        replicas = self.item.replicas
         if moment.stable is None:
             return True
         ready = moment.new.available >= replicas or enough_available(moment, moment.new, replicas)
@@ -198,7 +203,8 @@ class Sync:
 
     def _scale_canary(self) -> bool:
         """Scale the stable ReplicaSet, or else the new one, or else the older ones."""
-        moment, stable = self.moment, self.moment.stable
+        moment = self.moment
+        stable = self.moment.stable
         self._keep_wanted_sets()
         if stable is not None and stable.hash != moment.new.hash:
             _, replicas = canary_counts(moment, moment.state.weights)
@@ -208,7 +214,8 @@ class Sync:
         return self._scale_new(replicas) or self._shrink_older()
 
     def _shrink_older(self) -> bool:
-        moment, canary = self.moment, self.item.canary
+        moment = self.moment
+        canary = self.item.canary
         for size in moment.older:
             self._scale(size, min(size.available, size.replicas))
         least = self.item.replicas - self.item.limits.max_unavailable
@@ -223,7 +230,8 @@ class Sync:
             left = 0 if canary.routed else max(size.replicas - spare, 0)
             waits = moment.promoted or size.hash in self.deadlines
             if canary.routed and waits and not canary.dynamic_stable_scale:
-                left, rank = self._after_delay(size, rank, size.replicas), rank + 1
+                left = self._after_delay(size, rank, size.replicas)
+                rank = rank + 1
             self._scale(size, left)
             spare -= size.replicas - left
         return bool(self.writes)
@@ -231,7 +239,9 @@ class Sync:
     # Blue-green
 
     def _blue_green(self, strategy: BlueGreenStrategy) -> None:
-        moment, new, replicas = self.moment, self.moment.new, self.item.replicas
+        moment = self.moment
+        new = self.moment.new
+        replicas = self.item.replicas
         delayed = self.deadlines.get(new.hash, self.now) > self.now
         back = moment.promoted or _in_rollback_window(moment)
         fast = (
@@ -261,7 +271,8 @@ class Sync:
 
     def _blue_green_count(self, strategy: BlueGreenStrategy) -> int:
         """Return the size of the new ReplicaSet: previewReplicaCount until the preview is over."""
-        state, preview = self.state, strategy.preview_replica_count
+        state = self.state
+        preview = strategy.preview_replica_count
         others = {size.hash for size in self.moment.sets} - {self.moment.new.hash}
         resumed = state.past_preview and state.paused_at is None and not self.item.paused
         if preview is None or state.active_service not in others or state.promote_full or resumed:
@@ -269,7 +280,8 @@ class Sync:
         return preview
 
     def _scale_blue_green(self, count: int) -> None:
-        moment, replicas = self.moment, self.item.replicas
+        moment = self.moment
+        replicas = self.item.replicas
         self._keep_wanted_sets()
         if moment.stable is not None and moment.stable.hash != moment.new.hash:
             self._scale(moment.stable, replicas)

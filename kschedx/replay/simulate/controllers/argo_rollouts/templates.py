@@ -58,7 +58,8 @@ def comparable(template: PodTemplate, item: ArgoRollout) -> PodTemplate:
     The controller adds labels and an anti-affinity term. The API server adds defaults and rewrites
     amounts, but only in the ReplicaSet.
     """
-    template, roles = template_defaults(template), _role_metadata(item)
+    template = template_defaults(template)
+    roles = _role_metadata(item)
     added = {ROLLOUT_HASH_LABEL}.union(*({*role.labels, *role.annotations} for role in roles))
     metadata = ObjectMeta(
         labels={k: v for k, v in template.metadata.labels.items() if k not in added},
@@ -82,9 +83,11 @@ def comparable(template: PodTemplate, item: ArgoRollout) -> PodTemplate:
 
 def _role_metadata(item: ArgoRollout) -> tuple[ObjectMeta, ObjectMeta]:
     """Return the extra labels and annotations of new pods, and those of stable pods."""
-    new, stable = item.canary.canary_metadata, item.canary.stable_metadata
+    new = item.canary.canary_metadata
+    stable = item.canary.stable_metadata
     if (blue_green := item.spec.strategy.blue_green) is not None:
-        new, stable = blue_green.preview_metadata, blue_green.active_metadata
+        new = blue_green.preview_metadata
+        stable = blue_green.active_metadata
     return new or ObjectMeta(), stable or ObjectMeta()
 
 

@@ -159,7 +159,8 @@ def _parse_constraint(
     )
     if not release.enabled("NodeInclusionPolicyInPodTopologySpread"):
         return parsed
-    affinity, taints = constraint.node_affinity_policy, constraint.node_taints_policy
+    affinity = constraint.node_affinity_policy
+    taints = constraint.node_taints_policy
     return replace(
         parsed, honors_affinity=affinity in (None, _HONOR), honors_taints=taints == _HONOR
     )
@@ -178,7 +179,8 @@ def _default_selector(pod: PodView, snapshot: Snapshot) -> Selector:
     pairs: dict[str, str] = {}
     for service in services_of(pod, snapshot):
         pairs |= service.spec.selector
-    owner, kind = pod.pod.metadata.controller, _owner_kind(pod)
+    owner = pod.pod.metadata.controller
+    kind = _owner_kind(pod)
     pairs |= workload_kind(owner).member_selector(pod.pod)
     if owner is None or kind is None:
         return from_labels(pairs)

@@ -120,7 +120,8 @@ class SpreadState(Record, dict=True):
         here. Also, an empty selector matches every pod here, even in releases where it initially
         matches none.
         """
-        namespace, signed = self.pod.namespace, ((1, added), (-1, removed))
+        namespace = self.pod.namespace
+        signed = ((1, added), (-1, removed))
         changes = [(sign, p) for sign, pods in signed for p in pods if p.namespace == namespace]
         if not changes or not has_all_keys(node, self.constraints):
             return self
@@ -164,7 +165,8 @@ class SpreadState(Record, dict=True):
             return SpreadLabelMissing(constraint.topology_key)
         enough = counts.domains >= constraint.min_domains
         minimum = counts.minimum if enough else 0
-        count, itself = counts.count(domain), int(constraint.selector.matches(self.pod.labels))
+        count = counts.count(domain)
+        itself = int(constraint.selector.matches(self.pod.labels))
         if count + itself - minimum <= constraint.max_skew:
             return None
         return SkewTooLarge(
@@ -446,7 +448,8 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
     def normalize(self, state: SpreadScores, scores: Mapping[str, int]) -> Mapping[str, int]:
         """Convert raw scores to a range from 0 to 100, where higher is better."""
         counted = [score for name, score in scores.items() if name not in state.ignored]
-        lowest, highest = min(counted, default=0), max([0, *counted])
+        lowest = min(counted, default=0)
+        highest = max([0, *counted])
         if highest == 0:
             return {name: 0 if name in state.ignored else MAX_NODE_SCORE for name in scores}
         return {

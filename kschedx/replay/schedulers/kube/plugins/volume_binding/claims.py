@@ -103,7 +103,8 @@ class BoundClaim(Record):
 
     @classmethod
     def of(cls, claim: PersistentVolumeClaim, snapshot: Snapshot) -> Self:
-        key, name = f"{claim.namespace}/{claim.name}", claim.spec.volume_name
+        key = f"{claim.namespace}/{claim.name}"
+        name = claim.spec.volume_name
         if not snapshot.read(PersistentVolume):
             return cls(key, name, SnapshotLacks.named("PersistentVolume", name))
         volume = snapshot.get(PersistentVolume, name)
