@@ -24,7 +24,8 @@ from kschedx.changes.scenarios.rollout.change import (
     rollables,
 )
 from kschedx.model.api.node import Node
-from kschedx.model.api.workloads.workload import RESTART_ANNOTATION, Rollable
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import RESTART_ANNOTATION
 from kschedx.model.cluster.ownership import Owner, pods_of
 from kschedx.model.snapshot.files.load import apply_server_defaults
 from kschedx.model.snapshot.files.manifests import Manifests

@@ -22,7 +22,8 @@ from kschedx.changes.verdicts.risk import ChangeOutcome, RiskCode
 from kschedx.diagnosis.rows.row import Label, Row, fit_rows_to_card
 from kschedx.model.api.pod import Container
 from kschedx.model.api.quantity import Quantity, format_exact, scheduler_amount
-from kschedx.model.api.workloads.workload import Rollable, Scalable
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.quotas import QuotaRefusal, counted_resource, quota_use
 from kschedx.model.cluster.references import ObjectIdentity, ObjectName

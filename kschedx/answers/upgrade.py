@@ -28,7 +28,8 @@ from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.rollout.policies import compare_policies
 from kschedx.diagnosis.rows.row import Row, in_label_order
 from kschedx.model.api.meta import Object
-from kschedx.model.api.workloads.workload import Rollable, Workload, as_rollable
+from kschedx.model.api.workloads.rollable import Rollable, as_rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import Timing, format_duration
 from kschedx.model.cluster.mutations.addition import assumptions_on
 from kschedx.model.cluster.mutations.new_pod import assumption_on_webhooks

@@ -36,7 +36,7 @@ from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.rows.row import Label, in_label_order
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.operators import operator_of_pod
 from kschedx.model.cluster.ownership import (

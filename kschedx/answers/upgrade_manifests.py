@@ -31,7 +31,8 @@ from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.risk import Doubt, Verdict
 from kschedx.diagnosis.rows.row import Label, Row, in_label_order
-from kschedx.model.api.workloads.workload import Rollable, runs_to_completion
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import runs_to_completion
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.kinds import ROLLABLE_KINDS

@@ -25,8 +25,8 @@ from kschedx.changes.scenarios.rollout.change import (
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.workloads.named_pods import NamedPods
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.statefulset import StatefulSet
-from kschedx.model.api.workloads.workload import Rollable
 from kschedx.model.cluster.operated.places import ResourcePart
 from kschedx.model.cluster.operated.pod_requests import raised_limits, refused_request
 from kschedx.model.cluster.operated.pod_sets import with_value
@@ -40,7 +40,8 @@ from kschedx.model.cluster.ownership import (
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.compared_operators import COMPARED
 from kschedx.model.ecosystem.custom_resources import pod_making_kind
-from kschedx.model.ecosystem.operators import NO_SCALE_DOWN, OWNER_KINDS, RESOURCES
+from kschedx.model.ecosystem.operators import NO_SCALE_DOWN, OWNER_KINDS
+from kschedx.model.ecosystem.owner_kind import RESOURCES
 from kschedx.model.ecosystem.pod_replacement import PARTS, REPLACEMENTS
 from kschedx.model.snapshot.bare_names import full_name, matches_by_name
 from kschedx.model.snapshot.custom_resources import TYPES, CustomResource

@@ -7,7 +7,8 @@ from kschedx.changes.deploy.kubectl.reader import Script
 from kschedx.changes.deploy.manifests.plan import ManifestChange, plan_apply
 from kschedx.changes.deploy.request import Request
 from kschedx.model.api.json_patch import as_document
-from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.mutations.example import stored_workload
 from kschedx.model.snapshot.admission.requirements import requirements_of

@@ -23,7 +23,7 @@ from kschedx.changes.scenarios.rollout.change import rollables
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import format_exact, scheduler_amount
 from kschedx.model.api.release import parse_release
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.clock import Timing
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler

@@ -20,8 +20,9 @@ from kschedx.model.api.json_patch import apply_patch, as_document, patched
 from kschedx.model.api.meta import Object
 from kschedx.model.api.optional import QUEUE_LABEL
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.statefulset import StatefulSet
-from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.managed_by import ManagedBy, managed_by
 from kschedx.model.cluster.operated.pod_sets import REQUIRED, with_value
 from kschedx.model.cluster.operators import (
@@ -41,12 +42,7 @@ from kschedx.model.cluster.scalers import scaler_of
 from kschedx.model.cluster.template_differences import node_rules
 from kschedx.model.ecosystem.change_effects import TakesEffect
 from kschedx.model.ecosystem.compared_operators import COMPARED, NOT_COMPARED
-from kschedx.model.ecosystem.operators import (
-    ANTI_AFFINITY,
-    NODE_AFFINITY,
-    REPLICAS,
-    SELECTOR,
-)
+from kschedx.model.ecosystem.owner_kind import ANTI_AFFINITY, NODE_AFFINITY, REPLICAS, SELECTOR
 from kschedx.model.ecosystem.pod_replacement import REPLACEMENTS, UNLISTED
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 

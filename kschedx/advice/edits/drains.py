@@ -16,7 +16,8 @@ from kschedx.model.api.json_patch import json_patch
 from kschedx.model.api.meta import LabelSelector, LabelSelectorRequirement
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.api.workloads.workload import RESTART_ANNOTATION, Rollable, Scalable
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import RESTART_ANNOTATION, Scalable
 from kschedx.model.cluster.ownership import Owner, is_custom_workload, workload_kind
 from kschedx.model.cluster.printed_commands import (
     ResourcePatch,

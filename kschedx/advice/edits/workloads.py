@@ -14,7 +14,8 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.quantity import PODS, format_exact
 from kschedx.model.api.workloads.deployment import Deployment
-from kschedx.model.api.workloads.workload import Rollable, Scalable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Scalable, Workload
 from kschedx.model.cluster.names import relative_name
 from kschedx.model.cluster.ownership import (
     Owner,

@@ -44,7 +44,8 @@ from kschedx.diagnosis.rows.outcomes import both_or_all
 from kschedx.diagnosis.rows.row import Label, Row, result_row
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.workload import Workload, strategy_of
+from kschedx.model.api.workloads.rollable import strategy_of
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import is_custom_workload, template_owner
 from kschedx.model.cluster.printed_commands import kubectl
 from kschedx.model.cluster.references import ObjectName

@@ -25,7 +25,8 @@ from kschedx.diagnosis.explain.diagnoses.workloads.states import (
 from kschedx.diagnosis.explain.investigation import Investigation
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.job import CronJob, Job
-from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.quotas import QuotaRefusal

@@ -22,7 +22,8 @@ from kschedx.diagnosis.explain.forecasts.higher_priority import MAX_USER_PRIORIT
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY, scheduler_amount
 from kschedx.model.api.scheduling import PREEMPT_NEVER, PriorityClass
-from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import Owner, pods_of
 from kschedx.model.cluster.round_amounts import smallest_amount
 from kschedx.model.cluster.views import ClusterView

@@ -17,7 +17,7 @@ from kschedx.advice.trials.facts import ProblemFacts
 from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.diagnosis.explain.diagnoses.neighbours.anti_affinity import MoreReplicasThanDomains
 from kschedx.diagnosis.explain.diagnoses.waiting import RolloutStuck
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.mutations.example import stored_workload
 from kschedx.model.cluster.node_kinds import is_local
 from kschedx.model.cluster.node_view import NodeView

@@ -8,7 +8,7 @@ from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedies.stop_old_pod_first import strategies_without_surge
 from kschedx.advice.trials.incident import Incident, Proposal
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 
 
 def _for_attached_volume(incident: Incident) -> Iterator[Proposal]:

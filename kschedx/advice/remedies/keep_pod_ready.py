@@ -15,7 +15,7 @@ from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.api.meta import LabelSelector, ObjectMeta
 from kschedx.model.api.pod import Pod, TopologySpreadConstraint
 from kschedx.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.ownership import Owner, is_custom_workload
 from kschedx.model.cluster.placement import HOSTNAME, ZONE
 from kschedx.model.cluster.printed_commands import kubectl

@@ -37,7 +37,8 @@ from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.quantity import CPU, MEMORY, full_amount, scheduler_amount
 from kschedx.model.api.vertical_autoscaler import VpaUpdates, has_startup_boost
 from kschedx.model.api.workloads.deployment import Deployment
-from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.accounting import Accounting
 from kschedx.model.cluster.mutations.addition import additions_of
 from kschedx.model.cluster.mutations.example import stored_workload

@@ -21,7 +21,8 @@ from kschedx.advice.trials.search import Trial
 from kschedx.base.record import replace
 from kschedx.base.words import join_all
 from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
-from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.operators import followers_of, operator_of_pod
 from kschedx.model.ecosystem.schedulers import DEFAULT_NAME as DEFAULT_SCHEDULER

@@ -11,7 +11,8 @@ from kschedx.base.record import replace
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.quantity import full_amount
 from kschedx.model.api.workloads.deployment import Deployment
-from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.accounting import Accounting
 from kschedx.model.cluster.ownership import pods_of
 from kschedx.model.cluster.pod_creation import CreationRefusal

@@ -57,7 +57,8 @@ from kschedx.diagnosis.rows.row import Label, Row, result_row
 from kschedx.model.api.core import Namespace, ServiceAccount
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.scheduling import PriorityClass
-from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.named_objects import NAMED, NO_SERVICE_ACCOUNT
 from kschedx.model.cluster.ownership import Owner, pods_of
 from kschedx.model.cluster.pod_creation import CreationRefusal

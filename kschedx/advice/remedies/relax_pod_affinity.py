@@ -11,7 +11,7 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedies.stop_old_pod_first import strategies_without_surge
 from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.placement import HOSTNAME, REGION, ZONE
 from kschedx.replay.engine.causes.neighbours import (
     AffinityLabelMissing,

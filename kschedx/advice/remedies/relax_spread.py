@@ -12,7 +12,7 @@ from kschedx.base.record import replace
 from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.pod import Pod, TopologySpreadConstraint
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.names import topology_word
 from kschedx.model.cluster.ownership import revision_label_of
 from kschedx.model.cluster.placement import is_hard

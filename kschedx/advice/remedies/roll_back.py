@@ -18,7 +18,7 @@ from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.advice.trials.outcomes import Outcomes
 from kschedx.diagnosis.explain.situation import LACKS_A_NODE
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.needs import RETRY_SECONDS
 from kschedx.model.cluster.ownership import rollable_owner
 from kschedx.model.cluster.revisions import is_first_of_revision

@@ -18,8 +18,9 @@ from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.explain.diagnoses.waiting import RolloutStuck
 from kschedx.model.api.json_patch import apply_patch
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.strategy import StrategyChange
-from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.cluster.views import ClusterView
 

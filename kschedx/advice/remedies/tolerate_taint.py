@@ -14,7 +14,7 @@ from kschedx.advice.remedies.remedy import Remedy
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.diagnosis.explain.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.node import UNSCHEDULABLE, Node, Taint
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.new_nodes import permanent_taints
 from kschedx.model.cluster.placement import untolerated_taints
 from kschedx.model.ecosystem.taints import UNHEALTHY

@@ -11,7 +11,8 @@ from kschedx.base.record import Record
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodTemplate
-from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import is_one_per_node, pods_of
 from kschedx.model.cluster.revisions import template_of_revision
 from kschedx.model.cluster.views import ClusterView

@@ -9,7 +9,7 @@ from kschedx.advice.edits.rollback import UndoRollout
 from kschedx.advice.repetition import Occasion, Repetition
 from kschedx.base.work import stop_if_out_of_work
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.workload import as_rollable
+from kschedx.model.api.workloads.rollable import as_rollable
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.revisions import with_restart_annotation
 from kschedx.model.snapshot.snapshot import Snapshot

@@ -18,7 +18,8 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.workloads.job import CronJob
-from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.operators import operator_of_pod
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.views import ClusterView

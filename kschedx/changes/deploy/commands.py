@@ -20,7 +20,7 @@ from kschedx.model.api.core import Service, ServiceAccount
 from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.selectors import EVERYTHING
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.snapshot.kinds import WORKLOADS, Kind

@@ -2,7 +2,7 @@
 
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.missing_facts import unseen_pods
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem import reloader

@@ -26,7 +26,8 @@ from kschedx.changes.scenarios.drain.maintenance import (
 from kschedx.changes.scenarios.drain.operators.operators import Operators
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName

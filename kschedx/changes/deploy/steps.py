@@ -32,7 +32,8 @@ from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
-from kschedx.model.api.workloads.workload import PodOwner, Rollable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName

@@ -9,7 +9,8 @@ from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.quantity import to_nano
-from kschedx.model.api.workloads.workload import Rollable, Workload, as_rollable, strategy_of
+from kschedx.model.api.workloads.rollable import Rollable, as_rollable, strategy_of
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import (
     Owner,
     replicas_of,

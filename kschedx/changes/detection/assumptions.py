@@ -9,7 +9,8 @@ from kschedx.changes.deploy.treatments import Treatment
 from kschedx.changes.verdicts.assumption import STAYS_DOWN, Assumption
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.workload import PodOwner, Rollable
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.ownership import pods_of, templates_of
 from kschedx.model.cluster.references import ObjectName

@@ -17,7 +17,8 @@ from kschedx.changes.verdicts.risk import Risk, RiskCode
 from kschedx.model.api.core import Service, ServicePort
 from kschedx.model.api.pod import Pod, PodSpec
 from kschedx.model.api.selectors import may_match
-from kschedx.model.api.workloads.workload import Workload, as_rollable
+from kschedx.model.api.workloads.rollable import as_rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.example import stored_workload
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.ownership import (

@@ -20,7 +20,8 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim
-from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.claims import bound_volumes, named_claims
 from kschedx.model.cluster.named_objects import NO_SERVICE_ACCOUNT, names_in
 from kschedx.model.cluster.ownership import Owner, templates_of, workload_kind

@@ -11,7 +11,7 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.changes.deploy.target import Target
 from kschedx.changes.scenarios.missing_pods import why_missing, why_undecided
 from kschedx.changes.scenarios.summary import Summary
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.revisions import with_restart_annotation

@@ -15,7 +15,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.pod_fields import RuleKind
 from kschedx.model.api.quantity import show
 from kschedx.model.api.vertical_autoscaler import VpaUpdates
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.needs import Need, NeedKind
 from kschedx.model.cluster.ownership import (

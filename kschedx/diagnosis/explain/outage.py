@@ -3,7 +3,7 @@
 from kschedx.diagnosis.explain.evidence import Evidence
 from kschedx.diagnosis.explain.history.period import Period
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.ownership import pods_of
 from kschedx.model.cluster.references import ObjectName
 

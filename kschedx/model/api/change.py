@@ -1,4 +1,9 @@
-"""Helpers to hash and merge immutable API values."""
+"""Hashes immutable API values, and applies the change made to one value to a similar value.
+
+For example, the pods of one operator may each have a slightly different template. If the user
+raises the memory request in one template, `carry_over` makes the same change in another template
+and keeps its other differences.
+"""
 
 from typing import Any, TypeVar, cast
 
@@ -17,9 +22,10 @@ def fingerprint(item: Struct) -> str:
 
 
 def carry_over(before: T, after: T, current: T) -> T:
-    """Return `current` with the changes that lead from `before` to `after`.
+    """Return `current` with the changes that lead from `before` to `after`: a three-way merge.
 
-    Maps are compared by key, and lists by the names of their items or else as sets.
+    Maps are compared by key. Lists are compared by the names of their items, or as sets if some
+    item has no name. Where `after` and `current` have both changed a single value, `after` wins.
     """
     if before == after:
         return current
@@ -30,23 +36,52 @@ def carry_over(before: T, after: T, current: T) -> T:
 
 def _merge(before: Any, after: Any, current: Any) -> Any:
     if isinstance(current, Struct) and isinstance(after, Struct):
-        before = type(current)() if before is None else before
-        values = zip(*map(msgspec.structs.astuple, (before, after, current)), strict=True)
-        merged = (carry_over(*each) for each in values)
-        return type(current)(**dict(zip(current.__struct_fields__, merged, strict=True)))
+        return _merge_structs(before, after, current)
     if isinstance(current, dict):
-        kept = {key: value for key, value in current.items() if key in after or key not in before}
-        for key, value in after.items():
-            if key in kept:
-                kept[key] = carry_over(before.get(key), value, kept[key])
-            elif before.get(key) != value:
-                kept[key] = value
-        return kept
-    if not isinstance(current, tuple):
-        return after
-    if all(getattr(item, "name", "") for item in (*before, *after, *current)):
-        old, new, mine = ({item.name: item for item in items} for items in (before, after, current))
-        merged_items = _merge(old, new, mine)
-        return tuple(item for name, item in merged_items.items() if name in mine or name not in old)
-    items = [item for item in current if item in after or item not in before]
-    return (*items, *(item for item in after if item not in before and item not in items))
+        return _merge_maps(before, after, current)
+    if isinstance(current, tuple):
+        return _merge_lists(before, after, current)
+    return after
+
+
+def _merge_structs(before: Any, after: Struct, current: Struct) -> Struct:
+    struct_type = type(current)
+    if before is None:  # an optional section that the change has added
+        before = struct_type()
+    field_versions = zip(*map(msgspec.structs.astuple, (before, after, current)), strict=True)
+    merged_values = (carry_over(*versions) for versions in field_versions)
+    return struct_type(**dict(zip(current.__struct_fields__, merged_values, strict=True)))
+
+
+def _merge_maps(before: Any, after: Any, current: dict[Any, Any]) -> dict[Any, Any]:
+    # Drop the keys that the change has removed.
+    merged = {key: value for key, value in current.items() if key in after or key not in before}
+    for key, value in after.items():
+        if key in merged:
+            merged[key] = carry_over(before.get(key), value, merged[key])
+        elif before.get(key) != value:
+            merged[key] = value
+    return merged
+
+
+def _merge_lists(before: Any, after: Any, current: tuple[Any, ...]) -> tuple[Any, ...]:
+    all_have_names = all(getattr(item, "name", "") for item in (*before, *after, *current))
+    if all_have_names:
+        return _merge_named_items(before, after, current)
+    kept = [item for item in current if item in after or item not in before]
+    added = [item for item in after if item not in before and item not in kept]
+    return (*kept, *added)
+
+
+def _merge_named_items(before: Any, after: Any, current: tuple[Any, ...]) -> tuple[Any, ...]:
+    """Merge lists whose items have names, such as containers, like maps from name to item."""
+    before_by_name = {item.name: item for item in before}
+    after_by_name = {item.name: item for item in after}
+    current_by_name = {item.name: item for item in current}
+    merged = _merge_maps(before_by_name, after_by_name, current_by_name)
+    # An item that `current` lacks is added only if it is new, and not if it was merely changed.
+    return tuple(
+        item
+        for name, item in merged.items()
+        if name in current_by_name or name not in before_by_name
+    )

@@ -1,5 +1,9 @@
 """The status that Cluster Autoscaler reports for its node groups.
 
+The autoscaler publishes its status in a ConfigMap, and `AutoscalerStatus` is the root of that
+document. It helps to explain why no node is added for a Pending pod: for example, a node group is
+at its maximum size, or waits after the cloud has refused an instance.
+
 Upstream: kubernetes/autoscaler clusterstate/api (YAML since 1.30).
 """
 
@@ -17,9 +21,14 @@ DAEMON_POD: Final = "cluster-autoscaler.kubernetes.io/daemonset-pod"
 
 
 class BackoffInfo(Struct, frozen=True):
+    """The cloud's error after which the autoscaler has paused scale-ups of a node group."""
+
     error_code: str = ""
     error_message: str = ""
-    """Only the known phrases or a quota's figures, as the cloud's message may name an account."""
+    """The cloud's message, reduced to known phrases or to the figures of a quota.
+
+    The rest is dropped when the status is read, because it may name an account.
+    """
 
 
 class ScaleUpStatus(Struct, frozen=True):
@@ -32,12 +41,14 @@ class NodeCounts(Struct, frozen=True):
     unregistered: int = 0
     """The number of instances that the cloud has created, and that have no Node."""
     long_unregistered: int = 0
+    """The number of instances that have been without a Node for longer than a start may take."""
 
 
 class GroupHealth(Struct, frozen=True):
     status: str = ""
     """Health of the node group: "Healthy" or "Unhealthy"."""
     cloud_provider_target: int = 0
+    """The number of instances that the cloud has been asked to run in the node group."""
     min_size: int = 0
     max_size: int = 0
     node_counts: NodeCounts = NodeCounts()
@@ -60,6 +71,8 @@ class ClusterWide(Struct, frozen=True):
 
 
 class AutoscalerStatus(Struct, frozen=True):
+    """The whole status document."""
+
     time: str = ""
     autoscaler_status: str = ""
     """"Initializing" until the autoscaler has read its node groups from the cloud; else empty."""

@@ -1,6 +1,10 @@
-"""The small kinds of the core group. Upstream: api/core/v1 (v1.35.4).
+"""API types for ConfigMap, Namespace, ServiceAccount and Service.
 
-ConfigMaps are read for the settings of Volcano and Kueue, and the autoscaler's status.
+These kinds of the core group are too small for a module each, as only the fields that kschedx reads
+are declared. ConfigMaps are read for the settings of Volcano and Kueue, and for the status of
+Cluster Autoscaler.
+
+Upstream: api/core/v1 (v1.35.4).
 """
 
 from typing import Final, Self
@@ -21,7 +25,7 @@ class Namespace(Object, frozen=True, kw_only=True):
 
 
 class ServiceAccount(Object, frozen=True, kw_only=True):
-    """Only the name is read, and not which Secrets it refers to."""
+    """A ServiceAccount. Only its name is read, and not which Secrets it refers to."""
 
     @classmethod
     def named(cls, name: str, namespace: str) -> Self:
@@ -43,7 +47,11 @@ class ServicePort(Struct, frozen=True):
 class ServiceSpec(Struct, frozen=True):
     selector: StringMap = {}
     type: str = ""
-    """Never empty in a stored Service, except in older snapshots, which have only `selector`."""
+    """The type of the Service, such as "ClusterIP".
+
+    The API server always fills it in. It is empty in snapshot files that older versions of kschedx
+    have saved, which have only `selector`.
+    """
     cluster_ip: str = msgspec.field(name="clusterIP", default="")
     external_ips: tuple[str, ...] = msgspec.field(name="externalIPs", default=())
     ip_families: tuple[str, ...] = ()

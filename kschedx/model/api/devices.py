@@ -1,5 +1,9 @@
 """API types of dynamic resource allocation (DRA): devices and resource claims.
 
+Drivers publish their devices, such as GPUs, in ResourceSlices. A pod asks for devices through a
+ResourceClaim, whose requests each name a DeviceClass. kschedx reads these objects to tell whether a
+node has the devices that a pod needs. The classes mirror the upstream types of the same names.
+
 Upstream: api/resource/v1 (v1.37.3).
 Differences: two kinds of data are left out, because they may contain anything: driver
 configuration, and what drivers report about allocated devices.
@@ -16,6 +20,7 @@ from kschedx.model.api.pod import Toleration
 from kschedx.model.api.quantity import Quantity
 from kschedx.model.api.selectors import NodeSelector
 
+# The values of a request's `allocationMode`.
 EXACT_COUNT: Final = "ExactCount"
 ALL_DEVICES: Final = "All"
 

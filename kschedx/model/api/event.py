@@ -1,4 +1,10 @@
-"""Event, with the fields that explain a Pending pod. Upstream: api/core/v1/types.go (v1.35.4)."""
+"""The API type Event, with the fields that help to explain a Pending pod.
+
+Kubernetes has two APIs for events, which record the time, the count and the reporter in different
+fields. The properties of `Event` read whichever of these fields is set.
+
+Upstream: api/core/v1/types.go (v1.35.4).
+"""
 
 from kschedx.model.api.meta import Object, Struct
 from kschedx.model.api.numbers import Int32
@@ -32,11 +38,12 @@ class Event(Object, frozen=True, kw_only=True):
     @property
     def seen_at(self) -> str:
         """Timestamp of the event's last occurrence; empty if it has none."""
-        last = self.series.last_observed_time if self.series is not None else None
-        return last or self.last_timestamp or self.event_time or ""
+        last_in_series = self.series.last_observed_time if self.series is not None else None
+        return last_in_series or self.last_timestamp or self.event_time or ""
 
     @property
     def times(self) -> int:
+        """The number of times that the event has occurred; at least 1."""
         return max(self.count, self.series.count if self.series is not None else 0, 1)
 
     @property

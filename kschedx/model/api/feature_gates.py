@@ -1,4 +1,10 @@
-"""The defaults of Kubernetes' feature gates, and what kschedx does with each gate."""
+"""The defaults of Kubernetes' feature gates, and how far kschedx supports each gate.
+
+kschedx "replays" the scheduler: it computes what the real one would decide. A user can set feature
+gates for that, and the tables here say whether a gate is replayed, refused, or ignored because it
+does not affect scheduling. What a gate enables may also be "not checked": the answer then says that
+the result is unknown.
+"""
 
 import re
 from bisect import bisect_right
@@ -21,7 +27,7 @@ REPLAYED: Final = frozenset(
     StorageCapacityScoring TaintTolerationComparisonOperators VolumeLimitScaling
     """.split()  # noqa: SIM905 - a list would take a line for each gate
 )
-"""The gates that are replayed, whether they are on or off."""
+"""The gates whose effect kschedx reproduces, both when they are on and when they are off."""
 
 DEVICE_GATES: Final[Mapping[str, Container[int]]] = {
     "DRADerivedAttributes": (),
@@ -34,19 +40,19 @@ DEVICE_GATES: Final[Mapping[str, Container[int]]] = {
     "DRASharedConsumableCapacity": (),
     "DRAWorkloadResourceClaims": (),
 }
-"""More gates for devices, each with the minor versions in which it is replayed.
+"""Gates for dynamic resource allocation that are replayed only in the listed minor versions.
 
-If one is on in another version, the pods that need devices are not checked.
+If one of these gates is on in any other version, the pods that need devices are not checked.
 """
 
 RESIZE_PREEMPTION: Final = "InPlacePodVerticalScalingSchedulerPreemption"
-"""The gate with which a deferred resize evicts pods. Such evictions are not checked."""
+"""The gate that lets a deferred in-place resize preempt pods. Those evictions are not checked."""
 
 _GROUP_GATES: Final = ("GangScheduling", "GenericWorkload")
-"""The gates for groups of pods. A member of a group that fits alone is not checked."""
+"""The gates for gang scheduling. If a member of a pod group fits by itself, it is not checked."""
 
 RELEVANT: Final = REPLAYED.union(DEVICE_GATES, _GROUP_GATES, [RESIZE_PREEMPTION])
-"""The gates that can be set and that affect scheduling."""
+"""The gates that affect scheduling and that a user can set."""
 
 REFUSED: Final[Mapping[str, bool]] = {
     "AllAlpha": True,
@@ -56,20 +62,32 @@ REFUSED: Final[Mapping[str, bool]] = {
     "StatefulSetAutoDeletePVC": False,
     "VolumeCapacityPriority": True,
 }
-"""The settings that are a usage error. None of them is a default."""
+"""The gate values that kschedx does not replay, and so rejects as a usage error.
+
+None of these values is a default.
+"""
 
 HISTORIES: Final[Mapping[str, str]] = {
     gate: states
+    # A row of the table is a string of states, followed by one or more lines of gate names.
     for states, gates in re.findall(r"(?m)^([-01tf]+)((?: .+\n)+)", TABLE)
     for gate in gates.split()
 }
-"""The states of each feature gate, with one character for each of `COLUMNS`."""
+"""The states of each feature gate over time, with one character for each release in `COLUMNS`.
+
+"0" and "1" mean off and on by default, "f" and "t" mean locked to false and to true, and "-" means
+that the gate does not exist in that release.
+"""
 
 
 def states_until(gate: str, minor: int, patch: int | None) -> str:
-    """Return a gate's states up to a release. A `patch` of None is the newest patch release."""
-    after = (minor + 1,) if patch is None else (minor, patch)
-    return HISTORIES[gate][: bisect_right(COLUMNS, after)]
+    """Return a gate's history up to a release, so that the last character is its state there.
+
+    A `patch` of None stands for the newest patch release.
+    """
+    # The tuple (36,) sorts after every (35, patch) and before (36, 0).
+    release = (minor + 1,) if patch is None else (minor, patch)
+    return HISTORIES[gate][: bisect_right(COLUMNS, release)]
 
 
 @cache

@@ -1,12 +1,17 @@
-"""Reads and changes a field of a document by its path, in which a list's item has a name."""
+"""Reads and changes one field of a manifest, given as plain dicts and lists, by the field's path.
+
+A path such as ("spec", "containers", "[web]", "image") identifies an item of a list by its name
+where it can. It therefore finds the same container in two versions of a manifest, even if the order
+of the containers differs.
+"""
 
 from collections.abc import Iterator
 from typing import Any, Final
 
 Path = tuple[str, ...]
-"""The keys that lead to a field. A list's item is "[NAME]", or else "[INDEX]"."""
+"""The steps that lead to a field. A step is a map's key, or "[NAME]" or "[INDEX]" in a list."""
 _ITEM_KEYS: Final = ("name", "containerPort", "port", "mountPath", "devicePath", "topologyKey")
-"""The merge keys of the built-in lists."""
+"""The fields that can hold the NAME of a list's item. Kubernetes uses them as merge keys."""
 
 
 def is_item(step: str) -> bool:
@@ -14,23 +19,32 @@ def is_item(step: str) -> bool:
     return step.startswith("[")
 
 
-def _index_in(items: list[Any], step: str) -> int | None:
+def _find_index(items: list[Any], step: str) -> int | None:
+    """Return the index of the item that "[NAME]" or "[INDEX]" refers to; None if there is none."""
     name = step[1:-1]
+    # Names come first, because a name can be a number, such as a port.
     for index, item in enumerate(items):
         if isinstance(item, dict) and any(str(item.get(key)) == name for key in _ITEM_KEYS):
             return index
     return int(name) if name.isdecimal() and int(name) < len(items) else None
 
 
-def _key_in(value: Any, step: str) -> Any:
+def _find_key(value: Any, step: str) -> Any:
+    """Return the key or index in `value` that a step refers to; None if `value` lacks it."""
     if isinstance(value, list) and is_item(step):
-        return _index_in(value, step)
+        return _find_index(value, step)
     return step if isinstance(value, dict) and step in value else None
 
 
 def address_in(document: Any, path: Path) -> tuple[str | int, ...]:
-    """Return the keys and indexes that lead to a field, as far as the document has them."""
-    if not path or (key := _key_in(document, path[0])) is None:
+    """Turn a path into plain keys and indexes, such as ("spec", "containers", 0, "image").
+
+    The result ends before the first step that the document lacks.
+    """
+    if not path:
+        return ()
+    key = _find_key(document, path[0])
+    if key is None:
         return ()
     return key, *address_in(document[key], path[1:])
 
@@ -38,38 +52,56 @@ def address_in(document: Any, path: Path) -> tuple[str | int, ...]:
 def field_at(document: Any, path: Path) -> Any:
     """Return the value of a field; None if the document lacks it."""
     for step in path:
-        if (key := _key_in(document, step)) is None:
+        if (key := _find_key(document, step)) is None:
             return None
         document = document[key]
     return document
 
 
 def with_field(document: Any, path: Path, value: Any) -> Any:
-    """Return a copy with one field set. None removes it, and the parents that it leaves empty."""
+    """Return a copy of the document in which the field at `path` has this value.
+
+    Missing parent maps are created, but if the field is inside a list item that is missing, nothing
+    changes. A `value` of None removes the field, and also the parents that are then empty.
+    """
     if not path:
         return value
     step = path[0]
-    key = _key_in(document, path[0])
-    if key is None and (value is None or (is_item(step) and path[1:])):
-        return document
-    part = with_field(None if key is None else document[key], path[1:], value)
-    parts = [] if value is None and not part else [part]
+    key = _find_key(document, step)
+    if key is None:
+        is_inside_missing_item = is_item(step) and len(path) > 1
+        if value is None or is_inside_missing_item:
+            return document
+
+    old_child = None if key is None else document[key]
+    new_child = with_field(old_child, path[1:], value)
+    removes_child = value is None and not new_child
     if is_item(step):
         items = document if isinstance(document, list) else []
         index = len(items) if key is None else key
-        return [*items[:index], *parts, *items[index + 1 :]]
-    fields = {**(document if isinstance(document, dict) else {}), step: part}
-    return {name: each for name, each in fields.items() if parts or name != step}
+        replacement = [] if removes_child else [new_child]
+        return [*items[:index], *replacement, *items[index + 1 :]]
+
+    fields = dict(document) if isinstance(document, dict) else {}
+    fields[step] = new_child
+    if removes_child:
+        del fields[step]
+    return fields
 
 
 def leaves_in(value: Any, path: Path = ()) -> Iterator[tuple[Path, Any]]:
-    """Yield each single value with its path."""
+    """Yield (path, value) for each string, number and boolean in a document, at any depth.
+
+    `path` is the location of `value` itself, with which all yielded paths begin.
+    """
     if isinstance(value, dict):
-        for key, part in value.items():
-            yield from leaves_in(part, (*path, str(key)))
+        for key, child in value.items():
+            yield from leaves_in(child, (*path, str(key)))
     elif isinstance(value, list):
         for index, item in enumerate(value):
-            name = item.get("name", index) if isinstance(item, dict) and len(item) > 1 else index
+            # An item that has nothing but a name is identified by its index.
+            has_several_fields = isinstance(item, dict) and len(item) > 1
+            name = item.get("name", index) if has_several_fields else index
             yield from leaves_in(item, (*path, f"[{name}]"))
     elif value is not None:
         yield path, value

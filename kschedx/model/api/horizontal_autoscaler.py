@@ -1,4 +1,7 @@
-"""HorizontalPodAutoscaler.
+"""The API type HorizontalPodAutoscaler.
+
+An autoscaler matters to kschedx in two ways. It overwrites the number of replicas that a user sets.
+And if it scales on utilization, a lower request makes it add replicas.
 
 Upstream: api/autoscaling/v1 and v2 (v1.35.4), which share these fields except `metrics`.
 """
@@ -8,11 +11,13 @@ from kschedx.model.api.numbers import Int32
 
 
 class ScaleTarget(Struct, frozen=True):
+    """A reference to the workload that an autoscaler acts on."""
+
     kind: str = ""
     name: str = ""
 
     def names_kind(self, kind: str) -> bool:
-        """Return whether it refers to this kind. client-go also finds a kind in lower case."""
+        """Return whether the target is of this kind. client-go also accepts it in lower case."""
         return self.kind in (kind, kind.lower())
 
 
@@ -51,7 +56,12 @@ class HorizontalPodAutoscaler(Object, frozen=True, kw_only=True):
         return self.spec.max_replicas or self.minimum
 
     def may_scale_on_utilization(self, resource: str) -> bool:
-        """Return whether it compares use with the request. v1 and older snapshots do not say."""
-        sources = (each.resource or each.container_resource for each in self.spec.metrics)
-        relative = (each.name for each in sources if each and each.target.average_utilization)
-        return not self.spec.metrics or resource in relative
+        """Return whether the autoscaler may scale on the resource's use relative to its request."""
+        if not self.spec.metrics:
+            # Unknown: autoscaling/v1 has no `metrics`, and older snapshot files lack them.
+            return True
+        for metric in self.spec.metrics:
+            source = metric.resource or metric.container_resource
+            if source and source.name == resource and source.target.average_utilization:
+                return True
+        return False

@@ -1,4 +1,9 @@
-"""The JSON patch (RFC 6902) that turns one API value into another."""
+"""Computes and applies JSON patches (RFC 6902).
+
+kschedx tries a fix on its own copy of an object. The patch between the object before and after the
+fix is what the user then gets in a `kubectl patch` command. An "API value" is an instance of a
+`Struct`, such as a Pod, and a "document" is the same data as plain dicts and lists.
+"""
 
 import copy
 from collections.abc import Iterable, Iterator, Mapping
@@ -9,6 +14,7 @@ import msgspec
 from kschedx.model.api.meta import Struct
 
 Operation = Mapping[str, Any]
+"""One operation of a patch, such as {"op": "replace", "path": "/spec/replicas", "value": 3}."""
 T = TypeVar("T", bound=Struct)
 
 
@@ -31,14 +37,15 @@ def operations(before: Any, after: Any, path: str = "") -> Iterator[Operation]:
     if before == after:
         return
     if isinstance(before, dict) and isinstance(after, dict):
-        for key in [key for key in before if key not in after]:
+        removed_keys = [key for key in before if key not in after]
+        for key in removed_keys:
             yield {"op": "remove", "path": f"{path}/{escape_key(key)}"}
         for key, value in after.items():
-            place = f"{path}/{escape_key(key)}"
+            child_path = f"{path}/{escape_key(key)}"
             if key in before:
-                yield from operations(before[key], value, place)
+                yield from operations(before[key], value, child_path)
             else:
-                yield {"op": "add", "path": place, "value": value}
+                yield {"op": "add", "path": child_path, "value": value}
     elif isinstance(before, list) and isinstance(after, list):
         yield from _list_operations(list(before), after, path)
     else:
@@ -46,41 +53,55 @@ def operations(before: Any, after: Any, path: str = "") -> Iterator[Operation]:
 
 
 def _list_operations(items: list[Any], after: list[Any], path: str) -> Iterator[Operation]:
+    """Yield the operations that turn the list `items` into `after`. This modifies `items`."""
     if len(after) < len(items):
-        kept = len(after)
-        # From the last: each removal shifts the items behind it.
-        for index in reversed(range(len(items))):
-            if kept and items[index] == after[kept - 1]:
-                kept -= 1
-            else:
-                del items[index]
-                yield {"op": "remove", "path": f"{path}/{index}"}
+        yield from _remove_extra_items(items, after, path)
     elif sorted(items, key=repr) == sorted(after, key=repr):
-        for index, item in enumerate(after):
-            position = items.index(item, index)
-            if position != index:
-                items.insert(index, items.pop(position))
-                yield {"op": "move", "from": f"{path}/{position}", "path": f"{path}/{index}"}
+        yield from _reorder_items(items, after, path)
+    # Patch the remaining items in place, and append those that are still missing.
     for index, (old, new) in enumerate(zip(items, after, strict=False)):
         yield from operations(old, new, f"{path}/{index}")
     for item in after[len(items) :]:
         yield {"op": "add", "path": f"{path}/-", "value": item}
 
 
+def _remove_extra_items(items: list[Any], after: list[Any], path: str) -> Iterator[Operation]:
+    """Delete from `items` until it equals an end part of `after`, and yield each removal."""
+    unmatched = len(after)  # the items of `after` that are not found yet are after[:unmatched]
+    # Start at the end, because each removal shifts the items behind it.
+    for index in reversed(range(len(items))):
+        if unmatched and items[index] == after[unmatched - 1]:
+            unmatched -= 1
+        else:
+            del items[index]
+            yield {"op": "remove", "path": f"{path}/{index}"}
+
+
+def _reorder_items(items: list[Any], after: list[Any], path: str) -> Iterator[Operation]:
+    """Bring `items` into the order of `after`, which has the same items, and yield each move."""
+    for index, item in enumerate(after):
+        position = items.index(item, index)
+        if position != index:
+            items.insert(index, items.pop(position))
+            yield {"op": "move", "from": f"{path}/{position}", "path": f"{path}/{index}"}
+
+
 def as_merge_patch(patch: Iterable[Operation]) -> dict[str, Any] | None:
-    """Return the merge patch (RFC 7386) with the same effect; None if there may be none."""
-    merged: dict[str, Any] = {}
+    """Convert a JSON patch to a merge patch (RFC 7386); None if that might change its effect."""
+    merge_patch: dict[str, Any] = {}
     for operation in patch:
-        *parents, last = keys = [unescape_key(key) for key in operation["path"].split("/")[1:]]
+        keys = [unescape_key(key) for key in operation["path"].split("/")[1:]]
+        *parent_keys, last_key = keys
         in_list = any(key == "-" or key.isdigit() for key in keys)
-        value = operation.get("value")
+        value = operation.get("value")  # None for "remove", and null also removes in a merge patch
+        # A merge patch cannot address a list's item, and it merges a map instead of replacing it.
         if in_list or isinstance(value, Mapping) or operation["op"] in ("move", "test"):
             return None
-        place = merged
-        for key in parents:
-            place = place.setdefault(key, {})
-        place[last] = value
-    return merged
+        parent = merge_patch
+        for key in parent_keys:
+            parent = parent.setdefault(key, {})
+        parent[last_key] = value
+    return merge_patch
 
 
 def unescape_key(key: str) -> str:
@@ -103,10 +124,12 @@ def patched(document: Any, patch: Iterable[Operation]) -> Any:
         for operation in patch:
             kind = operation["op"]
             value = copy.deepcopy(operation.get("value"))
+            # A "move" or a "replace" is a removal that is followed by an addition.
             if kind in ("move", "remove", "replace"):
                 parent, key = _locate(document, operation.get("from", operation["path"]))
                 removed = parent.pop(key)
-                value = removed if kind == "move" else value
+                if kind == "move":
+                    value = removed
             if kind in ("add", "move", "replace"):
                 parent, key = _locate(document, operation["path"])
                 if isinstance(parent, list):
@@ -129,5 +152,5 @@ def _locate(document: Any, pointer: str) -> tuple[Any, Any]:
     name, slash, rest = pointer[1:].partition("/")
     key: Any = unescape_key(name)
     if isinstance(document, list):
-        key = len(document) if key == "-" else int(key)
+        key = len(document) if key == "-" else int(key)  # "-" is the position after the last item
     return _locate(document[key], slash + rest) if slash else (document, key)

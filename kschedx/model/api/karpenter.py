@@ -1,5 +1,10 @@
 """Karpenter's API objects and the instance types of a cloud provider.
 
+kschedx reads them to tell whether Karpenter will add a node for a Pending pod. A NodePool says
+which nodes Karpenter may launch, and a NodeClaim stands for one node that it has asked for.
+`InstanceType` and `Offering` are not Kubernetes objects: they come from a built-in table for EC2,
+or from a user's file.
+
 Upstream: sigs.k8s.io/karpenter pkg/apis/v1/{nodepool,nodeclaim}.go (v1.15.0).
 Differences: only the fields that affect whether Karpenter adds a node are included.
 """
@@ -19,10 +24,11 @@ from kschedx.model.api.selectors import NodeSelectorRequirement
 Amounts = dict[str, Quantity]
 
 READY_CONDITIONS: Final = ("ValidationSucceeded", "NodeClassReady", "Ready")
+"""The conditions that must all be True before Karpenter uses a NodePool."""
 REGISTRATION_HEALTHY: Final = "NodeRegistrationHealthy"
 """The condition that is False if a NodePool's latest instances failed to register as nodes."""
 REGISTRATION_FAILED: Final = "RegistrationFailed"
-"""The reason of that condition if instances started but never joined the cluster."""
+"""The reason of NodeRegistrationHealthy if instances started but never joined the cluster."""
 
 
 class NodeClassReference(Struct, frozen=True):
@@ -81,7 +87,8 @@ class NodePool(Object, frozen=True, kw_only=True):
 
     def with_requirements(self, *requirements: FlexibleRequirement) -> Self:
         template = self.spec.template
-        template = replace(template, spec=replace(template.spec, requirements=requirements))
+        claim_spec = replace(template.spec, requirements=requirements)
+        template = replace(template, spec=claim_spec)
         return replace(self, spec=replace(self.spec, template=template))
 
     def with_limits(self, limits: Mapping[str, Quantity]) -> Self:

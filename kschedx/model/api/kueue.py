@@ -1,4 +1,9 @@
-"""Kueue's Workloads, queues, cohorts and flavors, and its settings.
+"""API types for Kueue's Workloads, queues, cohorts and flavors, and for its settings.
+
+Kueue holds a job back until its queue has quota for it, which it calls admission. kschedx reads
+these objects to compute that decision, and so to explain why a job has not started. A Workload asks
+for quota through a LocalQueue, which points to a ClusterQueue. ClusterQueues in one Cohort can
+borrow quota from each other.
 
 Upstream: sigs.k8s.io/kueue apis/kueue/v1beta2, apis/config/v1beta2 (v0.19.2).
 Differences: only the fields that affect admission. The defaults are those of Kueue's CRDs.
@@ -13,7 +18,11 @@ from kschedx.model.api.pod import PodTemplate, ResourceList, Toleration
 from kschedx.model.api.quantity import Quantity
 
 NEVER: Final = "Never"
+"""The preemption policy that forbids preemption."""
 NOT_STOPPED: Final = "None"
+"""The `stopPolicy` of a queue that admits Workloads."""
+
+# The values of `whenCanBorrow` and `whenCanPreempt` in a ClusterQueue's `flavorFungibility`.
 TRY_NEXT_FLAVOR: Final = "TryNextFlavor"
 MAY_STOP_SEARCH: Final = "MayStopSearch"
 
@@ -26,6 +35,7 @@ class KueueStatus(Struct, frozen=True):
     conditions: tuple[KueueCondition, ...] = ()
 
     def condition(self, kind: str, status: str = "") -> KueueCondition | None:
+        """Return the condition of type `kind`, or None. If `status` is given, it must match too."""
         for condition in self.conditions:
             if condition.type == kind and status in ("", condition.status):
                 return condition
@@ -306,4 +316,4 @@ ADMISSION_GATES: Final = {
         False,
     ),
 }
-"""The feature gates that change what Kueue admits, with the defaults that the replay assumes."""
+"""Kueue's feature gates that change what it admits, with the defaults that kschedx assumes."""

@@ -1,5 +1,9 @@
 """Validation of label keys and values, with the error messages of the API machinery.
 
+When a selector is invalid, kschedx quotes the error that Kubernetes itself would give, so the
+messages here match upstream exactly, including its double spaces. Their wording has changed between
+releases. A parameter `minor` selects the release, such as 34 for Kubernetes 1.34.
+
 Upstream: apimachinery pkg/api/validate/content/kube.go, dns.go, errors.go (v0.35.4).
 Differences: the messages are those of 1.35, unless a caller names an older minor version.
 """
@@ -13,38 +17,42 @@ from kschedx.base.lazy_regex import lazy_compile
 
 WORDING: Final = 35
 """The minor version that has introduced the current wording of the messages."""
-_LISTS_AS_JSON: Final = 34
+_LISTS_AS_JSON_SINCE: Final = 34
 """The first minor version that shows an invalid list as JSON, and not in Go's syntax."""
-_MAX_NAME: Final = 63
-_MAX_SUBDOMAIN: Final = 253
-_NAME: Final = "([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]"
-_VALUE: Final = f"({_NAME})?"
-_LABEL: Final = "[a-z0-9]([-a-z0-9]*[a-z0-9])?"
-_SUBDOMAIN: Final = rf"{_LABEL}(\.{_LABEL})*"
-_NAME_SHAPE: Final = lazy_compile(_NAME)
-_VALUE_SHAPE: Final = lazy_compile(_VALUE)
-_SUBDOMAIN_SHAPE: Final = lazy_compile(_SUBDOMAIN)
-_ALPHANUMERIC: Final = (
+_MAX_NAME_LENGTH: Final = 63
+_MAX_SUBDOMAIN_LENGTH: Final = 253
+_NAME_PATTERN: Final = "([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]"
+_VALUE_PATTERN: Final = f"({_NAME_PATTERN})?"
+_DNS_LABEL_PATTERN: Final = "[a-z0-9]([-a-z0-9]*[a-z0-9])?"
+_SUBDOMAIN_PATTERN: Final = rf"{_DNS_LABEL_PATTERN}(\.{_DNS_LABEL_PATTERN})*"
+_NAME_REGEX: Final = lazy_compile(_NAME_PATTERN)
+_VALUE_REGEX: Final = lazy_compile(_VALUE_PATTERN)
+_SUBDOMAIN_REGEX: Final = lazy_compile(_SUBDOMAIN_PATTERN)
+
+# The rules as the error messages state them.
+_ALPHANUMERIC_RULE: Final = (
     "consist of alphanumeric characters, '-', '_' or '.', "
     "and must start and end with an alphanumeric character"
 )
 _NAME_RULE: Final = (
-    f"must {_ALPHANUMERIC} (e.g. 'MyName',  or 'my.name',  or '123-abc', "
-    f"regex used for validation is '{_NAME}')"
+    f"must {_ALPHANUMERIC_RULE} (e.g. 'MyName',  or 'my.name',  or '123-abc', "
+    f"regex used for validation is '{_NAME_PATTERN}')"
 )
 _VALUE_RULE: Final = (
-    f"a valid label must be an empty string or {_ALPHANUMERIC} (e.g. 'MyValue',  or 'my_value',  "
-    f"or '12345', regex used for validation is '{_VALUE}')"
+    f"a valid label must be an empty string or {_ALPHANUMERIC_RULE} "
+    "(e.g. 'MyValue',  or 'my_value',  or '12345', "
+    f"regex used for validation is '{_VALUE_PATTERN}')"
 )
 _SUBDOMAIN_RULE: Final = (
     "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or "
     "'.', and must start and end with an alphanumeric character (e.g. 'example.com', "
-    f"regex used for validation is '{_SUBDOMAIN}')"
+    f"regex used for validation is '{_SUBDOMAIN_PATTERN}')"
 )
 _PREFIX_RULE: Final = "with an optional DNS subdomain prefix and '/' (e.g. 'example.com/MyName')"
 
 
-def _too_long(text: str, limit: int, minor: int) -> list[str]:
+def _length_errors(text: str, limit: int, minor: int) -> list[str]:
+    """Return a list with one error if the text has more than `limit` bytes, else an empty list."""
     unit = "bytes" if minor >= WORDING else "characters"
     return [f"must be no more than {limit} {unit}"] if len(text.encode()) > limit else []
 
@@ -56,37 +64,41 @@ def label_key_error(key: str, minor: int = WORDING) -> str:
     if len(parts) > 2:  # noqa: PLR2004  # a prefix and a name
         subject = "a valid label key" if minor >= WORDING else "a qualified name"
         return f"{subject} {_NAME_RULE} {_PREFIX_RULE}"
-    name = parts[-1]
-    complaints = []
+    errors = []
     if len(parts) > 1:
-        complaints += [f"prefix part {each}" for each in _prefix_errors(parts[0], minor)]
-    named = ["must be non-empty"] if not name else _too_long(name, _MAX_NAME, minor)
-    if _NAME_SHAPE.fullmatch(name) is None:
-        named.append(_NAME_RULE)
-    return "; ".join(complaints + [f"name part {each}" for each in named])
+        errors += [f"prefix part {error}" for error in _prefix_errors(parts[0], minor)]
+    errors += [f"name part {error}" for error in _name_errors(parts[-1], minor)]
+    return "; ".join(errors)
+
+
+def _name_errors(name: str, minor: int) -> list[str]:
+    errors = _length_errors(name, _MAX_NAME_LENGTH, minor) if name else ["must be non-empty"]
+    if _NAME_REGEX.fullmatch(name) is None:
+        errors.append(_NAME_RULE)
+    return errors
 
 
 def _prefix_errors(prefix: str, minor: int) -> list[str]:
     if not prefix:
         return ["must be non-empty"]
-    complaints = _too_long(prefix, _MAX_SUBDOMAIN, minor)
-    if _SUBDOMAIN_SHAPE.fullmatch(prefix) is None:
-        complaints.append(_SUBDOMAIN_RULE)
-    return complaints
+    errors = _length_errors(prefix, _MAX_SUBDOMAIN_LENGTH, minor)
+    if _SUBDOMAIN_REGEX.fullmatch(prefix) is None:
+        errors.append(_SUBDOMAIN_RULE)
+    return errors
 
 
 @lru_cache(maxsize=4096)
 def label_value_error(value: str, minor: int = WORDING) -> str:
     """Return the validation errors of a label value, joined by "; ", or "" if it is valid."""
-    complaints = _too_long(value, _MAX_NAME, minor)
+    errors = _length_errors(value, _MAX_NAME_LENGTH, minor)
     if not has_value_shape(value):
-        complaints.append(_VALUE_RULE)
-    return "; ".join(complaints)
+        errors.append(_VALUE_RULE)
+    return "; ".join(errors)
 
 
 def has_value_shape(value: str) -> bool:
     """Return whether a label value is valid, apart from its length."""
-    return _VALUE_SHAPE.fullmatch(value) is not None
+    return _VALUE_REGEX.fullmatch(value) is not None
 
 
 def is_label(key: str, value: str) -> bool:
@@ -97,13 +109,18 @@ def is_label(key: str, value: str) -> bool:
 def invalid_value_error(
     field: str, bad: str | Sequence[str] | None, detail: str, minor: int = WORDING
 ) -> str:
-    """Format an "Invalid value" error the way Kubernetes does."""
+    """Format an "Invalid value" error the way Kubernetes does.
+
+    `bad` is the invalid string or list, where None stands for Go's nil slice. `detail` says what is
+    wrong with it.
+    """
     if isinstance(bad, str):
         shown = go_quote(bad)
-    elif minor < _LISTS_AS_JSON:
+    elif minor < _LISTS_AS_JSON_SINCE:
         shown = "[]string(nil)" if bad is None else f"[]string{{{', '.join(map(go_quote, bad))}}}"
     else:
         shown = json.dumps(bad, ensure_ascii=False, separators=(",", ":"))
+        # Go's JSON encoder escapes these characters, and Python's does not.
         for character in "<>&\u2028\u2029":
             shown = shown.replace(character, f"\\u{ord(character):04x}")
     return f"{field}: Invalid value: {shown}: {detail}"
@@ -120,13 +137,14 @@ _ESCAPES: Final = {
     "\t": "\\t",
     "\v": "\\v",
 }
-_ONE_BYTE: Final = 0x80
-_FOUR_DIGITS: Final = 0xFFFF
+_FIRST_NON_ASCII: Final = 0x80
+_MAX_FOUR_HEX_DIGITS: Final = 0xFFFF
 
 
 def go_quote(text: str) -> str:
     """Put a string in double quotes the way Go's %q does."""
-    return f'"{"".join(_escape_character(character) for character in text)}"'
+    escaped = "".join(_escape_character(character) for character in text)
+    return f'"{escaped}"'
 
 
 def _escape_character(character: str) -> str:
@@ -135,12 +153,12 @@ def _escape_character(character: str) -> str:
     if character.isprintable():
         return character
     code = ord(character)
-    if code < _ONE_BYTE:
+    if code < _FIRST_NON_ASCII:
         return f"\\x{code:02x}"
-    return f"\\u{code:04x}" if code <= _FOUR_DIGITS else f"\\U{code:08x}"
+    return f"\\u{code:04x}" if code <= _MAX_FOUR_HEX_DIGITS else f"\\U{code:08x}"
 
 
-def join_errors(complaints: Sequence[str]) -> str:
+def join_errors(errors: Sequence[str]) -> str:
     """Join error messages into one line, without duplicates. Upstream: errors.Aggregate."""
-    different = list(dict.fromkeys(complaints))
-    return different[0] if len(different) == 1 else f"[{', '.join(different)}]"
+    distinct = list(dict.fromkeys(errors))
+    return distinct[0] if len(distinct) == 1 else f"[{', '.join(distinct)}]"

@@ -1,10 +1,15 @@
-"""Lease. Upstream: api/coordination/v1 (v1.35.4)."""
+"""The API type Lease, which a kubelet or a leading controller renews while it is alive.
+
+A Lease that has not been renewed in time shows that its holder has stopped working.
+
+Upstream: api/coordination/v1 (v1.35.4).
+"""
 
 from kschedx.model.api.meta import Object, Struct
 from kschedx.model.api.numbers import Int32
 
 NODE_LEASES = "kube-node-lease"
-"""The namespace of the kubelets' heartbeats. All other Leases elect a leader."""
+"""The namespace of the kubelets' heartbeats. Any other Lease is treated as a leader election."""
 
 
 class LeaseSpec(Struct, frozen=True):

@@ -1,4 +1,7 @@
-"""The parts that all Kubernetes objects share.
+"""The parts that all Kubernetes objects share, and the base classes of kschedx's API types.
+
+`Object` is the base class of whole objects, such as a Pod. `Struct` is the base class of all API
+types, including parts such as a container. msgspec decodes them directly from Kubernetes' JSON.
 
 Upstream: apimachinery pkg/apis/meta/v1/types.go (v0.35.4).
 Differences: only fields that affect scheduling; unknown fields are ignored.
@@ -32,19 +35,21 @@ OWNER_GROUPS: Final = {
     "Rollout": "argoproj.io",
     "StatefulSet": "apps",
 }
-"""The API group that each kind of pod owner belongs to if it is named without a group."""
+"""For each kind that can own pods, the API group that is meant if the kind is named alone."""
 
 
 @lru_cache(maxsize=256)
 def kind_name(api_version: str, kind: str) -> str:
-    """Return the name that tells a kind of pod owner from those of other API groups.
+    """Return the name by which kschedx refers to a kind that owns pods. Usually that is `kind`.
 
-    That is the kind alone for the group in `OWNER_GROUPS`, and without an apiVersion. Any other
-    group is appended, as kubectl accepts it: "StatefulSet.apps.kruise.io".
+    A custom resource may reuse a kind name that `OWNER_GROUPS` assigns to another group. Its own
+    group is then appended, in the form that kubectl accepts: "StatefulSet.apps.kruise.io".
     """
     group = api_version.rpartition("/")[0]
-    built_in = "." not in group or group.endswith(".k8s.io")
-    return kind if built_in or OWNER_GROUPS.get(kind, group) == group else f"{kind}.{group}"
+    is_built_in = "." not in group or group.endswith(".k8s.io")
+    if is_built_in or OWNER_GROUPS.get(kind, group) == group:
+        return kind
+    return f"{kind}.{group}"
 
 
 class OwnerReference(Struct, frozen=True):
@@ -101,10 +106,13 @@ class LabelSelector(Struct, frozen=True):
 
 
 class Object(Struct, frozen=True, kw_only=True):
-    kind_name: ClassVar[str] = ""
-    """The name of the object's kind in answers, owners and snapshots; by default that of its class.
+    """Base class of whole API objects, which have metadata."""
 
-    For a workload it must be what the function `kind_name` returns, such as "Rollout".
+    kind_name: ClassVar[str] = ""
+    """The name of the kind in output, owner references and snapshots; by default the class name.
+
+    A workload class must use the name that the function `kind_name` gives its kind. For example,
+    the class ArgoRollout uses "Rollout".
     """
     metadata: ObjectMeta = ObjectMeta()
 

@@ -1,4 +1,7 @@
-"""PodMetrics: one short sample of what a pod's containers use.
+"""The API type PodMetrics: one short sample of the cpu and memory that a pod's containers use.
+
+It comes from the metrics API, or from output of `kubectl top pods` that the user has pasted.
+kschedx compares the use with what the pod requests.
 
 Upstream: metrics/pkg/apis/metrics/v1beta1, as metrics-server fills it in pkg/storage.
 """
@@ -12,20 +15,26 @@ from kschedx.model.api.pod import ResourceList
 
 class ContainerMetrics(Struct, frozen=True):
     name: str = ""
-    """The container's name; empty for the sum of a pod, as `kubectl top pods` prints it."""
+    """The container's name; empty for the total of a pod, as `kubectl top pods` prints it."""
     usage: ResourceList = {}
-    """The mean cpu during the window, such as "20481337n", and the working set of memory."""
+    """The mean cpu use during the sample, such as "20481337n", and the working set of memory."""
 
 
 class PodMetrics(Object, frozen=True, kw_only=True):
-    """The use of the pod with the same name. A container whose sample was faulty is left out."""
+    """The resource use of the pod that has the same name as this object.
+
+    A container whose sample was faulty is left out.
+    """
 
     timestamp: str | None = None
-    """The end of the window. Pasted text has neither."""
+    """The time at which the sample ended; None for pasted text."""
     window: str = ""
-    """The length of the sample, such as "15.021s"."""
+    """The length of the sample, such as "15.021s"; empty for pasted text."""
     containers: tuple[ContainerMetrics, ...] = ()
 
     def without_metadata(self) -> Self:
-        """Keep only the names. The server adds the pod's labels, and the time of the request."""
+        """Return a copy whose metadata has only the name and the namespace.
+
+        The rest is of no use: metrics-server fills in the pod's labels and the time of the request.
+        """
         return replace(self, metadata=ObjectMeta(self.name, self.namespace))

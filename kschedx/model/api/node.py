@@ -1,4 +1,10 @@
-"""Node, with the fields that affect scheduling. Upstream: api/core/v1/types.go (v1.35.4)."""
+"""The API type Node, with the fields that affect scheduling.
+
+A Node is immutable. Its `with_...` methods return changed copies, with which kschedx tries out
+changes such as a cordon or a new label.
+
+Upstream: api/core/v1/types.go (v1.35.4).
+"""
 
 from typing import Final, Self
 
@@ -46,10 +52,11 @@ class ContainerImage(Struct, frozen=True):
 
 def reported_name(image: str) -> str:
     """Return the image name as nodes report it, with ":latest" if it has no tag or digest."""
-    return image if image.rfind(":") > image.rfind("/") else f"{image}:latest"
+    has_tag_or_digest = image.rfind(":") > image.rfind("/")  # an earlier colon is before a port
+    return image if has_tag_or_digest else f"{image}:latest"
 
 
-_WITH_DIGEST: Final = lazy_compile(r"([^@]*@sha256:[0-9a-f]{12})[0-9a-f]{52}")
+_IMAGE_WITH_DIGEST: Final = lazy_compile(r"([^@]*@sha256:[0-9a-f]{12})[0-9a-f]{52}")
 
 
 def short_name(image: str) -> str:
@@ -57,7 +64,7 @@ def short_name(image: str) -> str:
 
     Large snapshots use this form for unused images in a node's image cache.
     """
-    match = _WITH_DIGEST.fullmatch(image)
+    match = _IMAGE_WITH_DIGEST.fullmatch(image)
     return image if match is None else match[1]
 
 
@@ -70,7 +77,10 @@ _NOT_READY_PHRASES: Final = (
     "node is shutting down",
     NO_NETWORK_PLUGIN,
 )
-"""Why a kubelet is not Ready, the gravest first. Upstream: pkg/kubelet/runtime.go (v1.35.4)."""
+"""The phrases with which a kubelet says why it is not Ready, the most serious first.
+
+Upstream: pkg/kubelet/runtime.go (v1.35.4).
+"""
 
 
 class NodeCondition(Condition, frozen=True):
@@ -80,13 +90,17 @@ class NodeCondition(Condition, frozen=True):
     last_heartbeat_time: str | None = None
 
     def __post_init__(self) -> None:
-        if self.message:  # the full text may quote anything
-            known = next((phrase for phrase in _NOT_READY_PHRASES if phrase in self.message), "")
-            force_setattr(self, "message", known)
+        if self.message:
+            known_phrases = (phrase for phrase in _NOT_READY_PHRASES if phrase in self.message)
+            force_setattr(self, "message", next(known_phrases, ""))
 
 
 JUST_FAILED: Final = NodeCondition("Ready", "Unknown")
-"""The condition of a node that fails in a simulation. No autoscaler's status knows of that yet."""
+"""The Ready condition that a simulation gives to a node when it makes the node fail.
+
+Code recognizes this object by identity. It marks a failure that is newer than the snapshot, so the
+status that Cluster Autoscaler has reported does not include it.
+"""
 
 
 class NodeSystemInfo(Struct, frozen=True):
@@ -109,15 +123,15 @@ class Node(Object, frozen=True, kw_only=True):
     @property
     def lacks_network(self) -> bool:
         """Whether the kubelet reports that it finds no network plugin."""
-        return any(each.message == NO_NETWORK_PLUGIN for each in self.status.conditions)
+        return any(condition.message == NO_NETWORK_PLUGIN for condition in self.status.conditions)
 
     @property
     def readiness(self) -> str:
-        """The status of the condition Ready: "True", "False", "Unknown", or empty without it."""
-        return next(
-            (condition.status for condition in self.status.conditions if condition.type == "Ready"),
-            "",
-        )
+        """The status of the Ready condition: "True", "False" or "Unknown"; empty without one."""
+        for condition in self.status.conditions:
+            if condition.type == "Ready":
+                return condition.status
+        return ""
 
     @property
     def is_unready(self) -> bool:
@@ -125,15 +139,15 @@ class Node(Object, frozen=True, kw_only=True):
         return self.readiness in ("False", "Unknown")
 
     def with_cordon(self, *, unschedulable: bool) -> Self:
-        """Return a cordoned or uncordoned copy of the node, with or without the taint for that."""
+        """Return a cordoned or uncordoned copy, with the taint `UNSCHEDULABLE` added or removed."""
         taints = tuple(taint for taint in self.spec.taints if taint.key != UNSCHEDULABLE.key)
         if unschedulable:
             taints += (UNSCHEDULABLE,)
         return replace(self, spec=replace(self.spec, unschedulable=unschedulable, taints=taints))
 
     def without_taint(self, taint: Taint) -> Self:
-        left = tuple(other for other in self.spec.taints if other != taint)
-        return replace(self, spec=replace(self.spec, taints=left))
+        remaining = tuple(other for other in self.spec.taints if other != taint)
+        return replace(self, spec=replace(self.spec, taints=remaining))
 
     def with_label(self, key: str, value: str) -> Self:
         labels = {**self.metadata.labels, key: value}

@@ -1,6 +1,7 @@
-"""The 32-bit and 64-bit integer types of API fields.
+"""The 32-bit and 64-bit integer types of API fields, and parsers for integers and percentages.
 
-Decoding rejects a number that is out of range, as an API server does.
+Python's integers have no limit, but those of Kubernetes do. Decoding a field of the type `Int32` or
+`Int64` rejects a number that is out of range, as an API server does.
 """
 
 import math
@@ -18,6 +19,7 @@ Int32 = Annotated[int, msgspec.Meta(ge=-(2**31), le=MAX_INT32)]
 Int64 = Annotated[int, msgspec.Meta(ge=MIN_INT64, le=MAX_INT64)]
 
 _INTEGER: Final = lazy_compile(r"([+-]?)0*(\d{1,19})", re.ASCII)
+"""A sign, any leading zeros, and up to 19 digits, which is the length of `MAX_INT64`."""
 
 
 def parse_integer(text: str) -> int | None:
@@ -41,5 +43,6 @@ def scaled_value(value: int | str | None, total: int, *, default: int | str, rou
     value = default if value is None else value
     if isinstance(value, int):
         return value
-    hundredths = max(parse_integer(value.removesuffix("%")) or 0, 0) * total
+    percent = parse_integer(value.removesuffix("%")) or 0
+    hundredths = max(percent, 0) * total
     return math.ceil(hundredths / 100) if round_up else hundredths // 100

@@ -1,5 +1,8 @@
 """The arguments of scheduler plugins in a KubeSchedulerConfiguration.
 
+A user can give kschedx the configuration of their scheduler. Each subclass of `PluginArgs` is the
+`args` of one plugin in its `pluginConfig`. As in kube-scheduler, an unknown field is an error.
+
 Upstream: kube-scheduler config/v1/types_pluginargs.go (v0.35.4).
 """
 
@@ -58,8 +61,8 @@ class NodeAffinityArgs(PluginArgs, frozen=True, kw_only=True):
     added_affinity: NodeAffinity | None = None
 
 
-_DURATION: Final = r"\+?(?:0|(?:[0-9]+(?:\.[0-9]*)?(?:h|ms|m|s|us|µs|ns))+)"
-Duration = Annotated[str, msgspec.Meta(pattern=rf"^{_DURATION}$")]
+_DURATION_PATTERN: Final = r"\+?(?:0|(?:[0-9]+(?:\.[0-9]*)?(?:h|ms|m|s|us|µs|ns))+)"
+Duration = Annotated[str, msgspec.Meta(pattern=rf"^{_DURATION_PATTERN}$")]
 """A Go duration, such as "1m30s" or "20ms"."""
 
 
@@ -97,7 +100,9 @@ def unusable_args(plugin: str, problem: str) -> KschedxError:
 
 def read_args(kind: type[T], plugin: str, args: Mapping[str, Any]) -> T:
     """Decode the arguments of a plugin. Raises KschedxError for wrong types and unknown fields."""
+    # A null counts as an unset field, which gets its default.
+    non_null_args = {name: value for name, value in args.items() if value is not None}
     try:
-        return msgspec.convert({k: v for k, v in args.items() if v is not None}, kind)
+        return msgspec.convert(non_null_args, kind)
     except msgspec.ValidationError as problem:
         raise unusable_args(plugin, str(problem)) from None

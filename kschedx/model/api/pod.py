@@ -1,4 +1,11 @@
-"""Pod, with the fields that affect scheduling. Upstream: api/core/v1/types.go (v1.35.4)."""
+"""The API type Pod, with the fields that affect scheduling.
+
+The classes mirror the upstream types, and `Pod` itself is near the end. They are immutable: the
+`with_...` and `without_...` methods return changed copies, with which kschedx tries out fixes. The
+`__post_init__` methods save memory, which matters in large clusters.
+
+Upstream: api/core/v1/types.go (v1.35.4).
+"""
 
 from collections.abc import Callable
 from functools import lru_cache
@@ -17,6 +24,7 @@ from kschedx.model.api.storage import PersistentVolumeClaimTemplate
 ResourceList = dict[str, Quantity]
 
 _JOB_FINALIZER: Final = "batch.kubernetes.io/job-tracking"
+# The phases of a pod that has ended.
 SUCCEEDED = "Succeeded"
 FAILED = "Failed"
 MIRROR = "kubernetes.io/config.mirror"
@@ -29,13 +37,15 @@ class ResourceClaimUse(Struct, frozen=True):
 
 
 @lru_cache(maxsize=16384, typed=True)
-def _amounts(*parts: str | float) -> dict[str, str | int | float]:
+def _intern_resources(*names_then_quantities: str | float) -> dict[str, str | int | float]:
     """Build a resource map from arguments such as ("cpu", "memory", "1", "2Gi").
 
-    Equal maps share one object, because large clusters repeat them often.
+    Equal maps share one object, because large clusters repeat them often. The arguments are flat
+    because a dict cannot be the key of a cache. Raises ValueError for an invalid quantity.
     """
-    names = parts[: len(parts) // 2]
-    quantities = parts[len(parts) // 2 :]
+    count = len(names_then_quantities) // 2
+    names = names_then_quantities[:count]
+    quantities = names_then_quantities[count:]
     if not all(map(is_quantity, quantities)):
         raise ValueError("not a quantity")
     return dict(zip(map(str, names), quantities, strict=True))
@@ -48,9 +58,11 @@ class ResourceRequirements(Struct, frozen=True):
 
     def __post_init__(self) -> None:
         if self.requests:
-            force_setattr(self, "requests", _amounts(*self.requests, *self.requests.values()))
+            requests = _intern_resources(*self.requests, *self.requests.values())
+            force_setattr(self, "requests", requests)
         if self.limits:
-            force_setattr(self, "limits", _amounts(*self.limits, *self.limits.values()))
+            limits = _intern_resources(*self.limits, *self.limits.values())
+            force_setattr(self, "limits", limits)
 
 
 class ContainerPort(Struct, frozen=True):
@@ -94,13 +106,12 @@ class Container(Struct, frozen=True):
     host_cgroup_namespace: bool | None = None
 
     def without_host_port(self, port: int, protocol: str) -> Self:
-        kept = tuple(
-            replace(exposed, host_port=0)
-            if exposed.host_port == port and (exposed.protocol or "TCP") == protocol
-            else exposed
-            for exposed in self.ports
-        )
-        return replace(self, ports=kept)
+        """Return a copy that no longer binds this host port. The container port stays."""
+        ports = []
+        for exposed in self.ports:
+            matches = exposed.host_port == port and (exposed.protocol or "TCP") == protocol
+            ports.append(replace(exposed, host_port=0) if matches else exposed)
+        return replace(self, ports=tuple(ports))
 
     @property
     def restartable(self) -> bool:
@@ -162,6 +173,7 @@ class Affinity(Struct, frozen=True):
     pod_anti_affinity: PodAffinity | None = None
 
     def without_required_nodes(self) -> Self:
+        """Return a copy without the required part of the node affinity."""
         affinity = self.node_affinity
         return replace(self, node_affinity=affinity and replace(affinity, required=None))
 
@@ -174,24 +186,29 @@ class Affinity(Struct, frozen=True):
         return replace(self, node_affinity=replace(affinity, required=required))
 
     def without_required_pods(self, topology_key: str, *, anti: bool) -> Self:
-        """Return a copy without the required affinity or anti-affinity terms for this key."""
-        side = self.pod_anti_affinity if anti else self.pod_affinity
-        if side is None:
+        """Return a copy without the required pod affinity terms that have this topology key.
+
+        With `anti`, the terms are removed from the anti-affinity instead.
+        """
+        rules = self.pod_anti_affinity if anti else self.pod_affinity
+        if rules is None:
             return self
-        kept = tuple(term for term in side.required if term.topology_key != topology_key)
-        changed = replace(side, required=kept)
-        return replace(self, **{"pod_anti_affinity" if anti else "pod_affinity": changed})
+        remaining = tuple(term for term in rules.required if term.topology_key != topology_key)
+        rules = replace(rules, required=remaining)
+        if anti:
+            return replace(self, pod_anti_affinity=rules)
+        return replace(self, pod_affinity=rules)
 
     def with_wider_topology(self, topology_key: str, wider: str) -> Self:
-        """Return a copy whose required pod affinity uses another topology key."""
-        side = self.pod_affinity
-        if side is None:
+        """Return a copy whose required pod affinity uses `wider` in place of `topology_key`."""
+        rules = self.pod_affinity
+        if rules is None:
             return self
         terms = tuple(
             replace(term, topology_key=wider) if term.topology_key == topology_key else term
-            for term in side.required
+            for term in rules.required
         )
-        return replace(self, pod_affinity=replace(side, required=terms))
+        return replace(self, pod_affinity=replace(rules, required=terms))
 
 
 class TopologySpreadConstraint(Struct, frozen=True):
@@ -407,9 +424,10 @@ class PodExtendedResourceClaimStatus(Struct, frozen=True):
     resource_claim_name: str = ""
 
 
-_PART_OF_READY: Final = frozenset(
+_IMPLIED_BY_READY: Final = frozenset(
     ("PodScheduled", "PodReadyToStartContainers", "Initialized", "ContainersReady")
 )
+"""The conditions that are True in every Ready pod."""
 
 
 class PodStatus(Struct, frozen=True):
@@ -431,7 +449,7 @@ class PodStatus(Struct, frozen=True):
         """Drop the conditions that Ready implies. That saves memory, as most pods are Ready."""
         for condition in self.conditions:
             if condition.type == "Ready" and condition.status == "True":
-                kept = [other for other in self.conditions if other.type not in _PART_OF_READY]
+                kept = [other for other in self.conditions if other.type not in _IMPLIED_BY_READY]
                 force_setattr(self, "conditions", tuple(kept))
                 break
 
@@ -452,15 +470,16 @@ class Pod(Object, frozen=True, kw_only=True):
 
     @property
     def runs_its_containers(self) -> bool:
-        """Whether the status has all containers as running, whatever the phase is."""
-        states = (each.state for each in self.status.container_statuses)
+        """Whether the status shows all containers as running, whatever the pod's phase is."""
+        states = (status.state for status in self.status.container_statuses)
+        # ContainerState has no field `running`, so that is what remains.
         running = sum(state.waiting is None and state.terminated is None for state in states)
-        return 0 < len(self.spec.containers) == running
+        return running > 0 and running == len(self.spec.containers)
 
     @property
     def has_started_container(self) -> bool:
         """Whether the status has a container that runs or has run, apart from init containers."""
-        return any(each.state.waiting is None for each in self.status.container_statuses)
+        return any(status.state.waiting is None for status in self.status.container_statuses)
 
     @property
     def terminal(self) -> bool:
@@ -469,7 +488,10 @@ class Pod(Object, frozen=True, kw_only=True):
 
     @property
     def holding_finalizers(self) -> tuple[str, ...]:
-        """The finalizers that can block its deletion. A Job removes its own from stopped pods."""
+        """The finalizers that can block the pod's deletion.
+
+        The Job controller's finalizer does not count, as it is removed once the pod has stopped.
+        """
         return tuple(name for name in self.metadata.finalizers if name != _JOB_FINALIZER)
 
     @property
@@ -485,7 +507,10 @@ class Pod(Object, frozen=True, kw_only=True):
 
     @property
     def ready(self) -> bool:
-        """Whether the pod is Ready. Without that condition, it is if no container waits."""
+        """Whether the pod is Ready.
+
+        A started pod that lacks the Ready condition counts as Ready unless a container is waiting.
+        """
         if self.pending or self.terminal:
             return False
         if (reported := self.reports_ready) is None:
@@ -500,6 +525,7 @@ class Pod(Object, frozen=True, kw_only=True):
         return replace(self, spec=replace(self.spec, **changes))
 
     def with_containers(self, change: Callable[[Container], Container]) -> Self:
+        """Return a copy with `change` applied to every container and init container."""
         return self.with_spec(
             containers=tuple(map(change, self.spec.containers)),
             init_containers=tuple(map(change, self.spec.init_containers)),
@@ -515,6 +541,10 @@ class Pod(Object, frozen=True, kw_only=True):
         )
 
     def condition(self, kind: str) -> PodCondition | None:
+        """Return the condition of type `kind`; None if the pod has none.
+
+        A Ready pod lacks the conditions in `_IMPLIED_BY_READY`, such as PodScheduled.
+        """
         for condition in self.status.conditions:
             if condition.type == kind:
                 return condition

@@ -1,4 +1,8 @@
-"""The fields of a pod spec that affect scheduling, and how the rest of kschedx treats each.
+"""A table of the pod spec's fields that affect scheduling, and how kschedx treats each.
+
+Many parts of kschedx need a list of such fields, such as "the fields that `kubectl describe` does
+not print". Each row of `POD_FIELDS` has a set of traits, and `fields_with` derives such a list from
+a trait. A new field therefore needs only one new row here.
 
 Upstream: api/core/v1/types.go (v1.35.4, compared with v1.11.10), kubectl pkg/describe/describe.go
 (1.34), and SpecShape in kueue pkg/util/pod (v0.19.2).
@@ -14,30 +18,51 @@ from kschedx.model.api.scheduling import PREEMPT_NEVER
 
 
 class Trait(enum.Enum):
-    """A fact about a field. The docstring of each says what follows from it."""
+    """A fact about a field of the pod spec, from which it follows how kschedx treats the field."""
 
     HAS_OTHER_PARTS = enum.auto()
-    """Only some of its parts affect scheduling. Others may hold secrets, and are never shown."""
+    """Only parts of the field affect scheduling, such as the resources in `containers`.
+
+    The other parts, such as `env`, may hold secrets, so the field is never shown as a whole.
+    """
     ONLY_FOR_SCHEDULER = enum.auto()
-    """Its change is not blamed for what happens to a pod that has a node."""
+    """The field matters for scheduling only.
+
+    A change of the field is not blamed for the problems of a pod that already has a node.
+    """
     WEBHOOKS_REPLACE = enum.auto()
-    """It is one name. A new pod gets the name that admission has given the newest pod."""
+    """The field holds a single name, which a mutating webhook may replace.
+
+    kschedx predicts that a new pod gets the same name as admission gave the newest existing pod.
+    """
     WEBHOOKS_EXTEND = enum.auto()
-    """A new pod gets the entries that admission has added to the newest pod."""
+    """The field holds entries, to which a mutating webhook may add.
+
+    kschedx predicts that a new pod gets the entries that were added to the newest existing pod.
+    """
     OPERATORS_COPY = enum.auto()
-    """Its change in a custom resource is applied to the pods. Otherwise that is not checked."""
+    """Operators copy the field from their custom resource to their pods.
+
+    kschedx simulates a change of such a field. It reports changes of other fields as not checked.
+    """
     IN_KUEUE_SHAPE = enum.auto()
-    """Kueue compares it as a whole, to tell whether two templates are equivalent."""
+    """Kueue compares the whole field to tell whether two pod templates are equivalent."""
     NEWER_THAN_1_11 = enum.auto()
-    """Only later schedulers read it, so an answer for 1.11 says that it is ignored."""
+    """kube-scheduler 1.11, which kschedx also models, does not know the field and ignores it."""
     NOT_DESCRIBED = enum.auto()
-    """It is unknown in the text of `kubectl describe`."""
+    """`kubectl describe` does not print the field, so it is unknown if the input is that text."""
     NOT_DESCRIBED_IN_TEMPLATE = enum.auto()
-    """The description of a workload lacks it, so its template gets the value of a pod."""
+    """`kubectl describe` prints the field for a pod, but not for a workload's pod template.
+
+    kschedx takes the template's value from one of the workload's pods.
+    """
 
 
 class RuleKind(enum.Enum):
-    """A kind of placement rule. The value names such a rule, with {} for its key."""
+    """A kind of rule that limits where a pod may run.
+
+    The value is how messages name such a rule. {} stands for its label key, port or the like.
+    """
 
     NODE_SELECTOR = "nodeSelector for {}"
     NODE_AFFINITY = "node affinity for {}"
@@ -59,14 +84,18 @@ class PodField(Record):
     """The name in a manifest, such as "nodeSelector"."""
     traits: set[Trait]
     rules: Mapping[RuleKind, str] = {}
-    """The rules that it states, each with a pattern for its part of the field; empty for all."""
+    """The kinds of placement rule that the field can contain.
+
+    Each has a regular expression for the part of the field that holds the rule. An empty expression
+    means the whole field.
+    """
     has_effect: Callable[[Any], object] = bool
-    """A test of whether a value makes a difference."""
+    """A test of whether a value of the field affects scheduling; by default, whether it is set."""
 
     @property
     def attribute(self) -> str:
         """The name in `PodSpec`, such as "node_selector"."""
-        return _ATTRIBUTES[self.name]
+        return _ATTRIBUTES_BY_NAME[self.name]
 
     @property
     def path(self) -> str:
@@ -76,9 +105,10 @@ class PodField(Record):
         return getattr(spec, self.attribute)
 
 
-_ATTRIBUTES: Final = dict(
+_ATTRIBUTES_BY_NAME: Final = dict(
     zip(PodSpec.__struct_encode_fields__, PodSpec.__struct_fields__, strict=True)
 )
+"""The attribute of `PodSpec` for each field name in a manifest."""
 
 POD_FIELDS: Final = (
     PodField(
@@ -214,10 +244,13 @@ def fields_without(*traits: Trait) -> tuple[PodField, ...]:
 
 
 def paths_of_rules(*kinds: RuleKind) -> str:
-    """Return a pattern for the paths in a pod spec that state rules of these kinds."""
-    return "|".join(
-        rf"^{field.name}\b.*({part})"
-        for field in POD_FIELDS
-        for kind, part in field.rules.items()
-        if kind in kinds
-    )
+    """Return a regular expression for the paths in a pod spec that hold rules of these kinds.
+
+    For example, the one for HOST_PORT matches "containers[web].ports[0].hostPort".
+    """
+    patterns = []
+    for field in POD_FIELDS:
+        for kind, part_pattern in field.rules.items():
+            if kind in kinds:
+                patterns.append(rf"^{field.name}\b.*({part_pattern})")
+    return "|".join(patterns)

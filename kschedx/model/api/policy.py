@@ -1,4 +1,11 @@
-"""Disruption budgets, limit ranges and quotas. Upstream: api/policy/v1, api/core/v1 (v1.35.4)."""
+"""API types for PodDisruptionBudget, LimitRange and ResourceQuota.
+
+These policies can stop a change although the nodes have room: a disruption budget can block an
+eviction, and a limit range or a quota can make the API server refuse a new pod. The classes mirror
+the upstream types, with only the fields that kschedx reads.
+
+Upstream: api/policy/v1, api/core/v1 (v1.35.4).
+"""
 
 from typing import Final
 
@@ -7,7 +14,10 @@ from kschedx.model.api.numbers import Int32, Int64
 from kschedx.model.api.quantity import Quantity
 
 OF_STORAGE_CLASS: Final = ".storageclass.storage.k8s.io/"
-"""The text between a StorageClass and a resource, in a quota that applies only to that class."""
+"""The middle part of a quota's resource name that applies to only one StorageClass.
+
+An example is "gold.storageclass.storage.k8s.io/requests.storage", for the class "gold".
+"""
 
 
 class PodDisruptionBudgetSpec(Struct, frozen=True):

@@ -1,4 +1,9 @@
-"""Release: a version of Kubernetes with its feature gates."""
+"""A version of Kubernetes together with its feature gates.
+
+The scheduler and the API server behave differently from one release to the next. kschedx "replays"
+their decisions, that is, it computes what they would decide, so it has to know which release to
+imitate. Versions are handled as minor numbers: 35 stands for Kubernetes 1.35.
+"""
 
 import math
 from collections.abc import Mapping
@@ -17,11 +22,15 @@ from kschedx.model.api.feature_gates import (
     states_until,
 )
 
+# The range of minor versions that kschedx supports, and the one that it assumes by default.
 OLDEST: Final = 30
 NEWEST: Final = 38
 DEFAULT: Final = 35
 OLDEST_TYPED: Final = 18
-"""The oldest minor version that a user may ask for. "1.3" is more likely a mistake for 1.30."""
+"""The oldest minor version that a user may ask for on the command line.
+
+Anything older is probably a mistake, such as "1.3" for 1.30.
+"""
 _VERSION: Final = lazy_compile(r"v?1\.([0-9]{1,9})(?:\.([0-9]{1,9}))?")
 
 
@@ -32,10 +41,11 @@ class Release(Record):
     patch: int | None = None
     """Patch version. None means the newest patch release."""
     overrides: Mapping[str, bool] = field(default_factory=dict)
+    """The feature gates that have been set explicitly, with their values."""
     instead_of: str = ""
-    """The requested version, if kschedx does not support it and uses this one; else empty."""
+    """The unsupported version that was requested and that this release stands in for, or empty."""
     is_assumed: bool = False
-    """Whether neither the user nor the input has stated a version."""
+    """Whether the version is a guess, because neither the user nor the input has stated one."""
 
     def enabled(self, gate: str) -> bool:
         """Return whether a gate is on. Raises KeyError if no release has it."""
@@ -43,9 +53,12 @@ class Release(Record):
 
     @property
     def unreplayed_device_gates(self) -> list[str]:
-        """The gates for devices that are on and that kschedx does not replay in this release."""
-        others = (gate for gate, minors in DEVICE_GATES.items() if self.minor not in minors)
-        return list(filter(self.enabled, others))
+        """The gates for devices that are on, but that kschedx does not replay in this release."""
+        return [
+            gate
+            for gate, replayed_minors in DEVICE_GATES.items()
+            if self.minor not in replayed_minors and self.enabled(gate)
+        ]
 
     def since(self, minor: int, patch: int = 0) -> bool:
         """Return whether this release is 1.<minor>.<patch> or newer."""
@@ -61,26 +74,27 @@ class Release(Record):
 def parse_release(
     version: str, gates: Mapping[str, bool] | None = None, oldest: int = 1
 ) -> Release:
-    """Parse a Kubernetes version such as "1.35" or "v1.35.4-gke.1".
+    """Parse a Kubernetes version such as "1.35" or "v1.35.4-gke.1", and apply feature gates.
 
-    Return the nearest supported release if that one is not supported. Raises KschedxError for a
-    minor version before `oldest`, or if the release does not accept one of the `gates`.
+    For a version that kschedx does not support, return the nearest supported release. Gates that do
+    not affect scheduling are checked and then dropped. Raises KschedxError for a minor version
+    before `oldest`, or if the release does not accept one of the `gates`.
     """
     match = _VERSION.match(version.strip())
-    wanted = int(match.group(1)) if match else -1
-    if match is None or wanted < oldest:
+    requested_minor = int(match.group(1)) if match else -1
+    if match is None or requested_minor < oldest:
         raise KschedxError(
             "unknown-version",
             f"Kubernetes version {version!r} is not 1.{oldest} or newer",
             hint=f"--k8s-version 1.{DEFAULT} replays another version",
         )
-    minor = min(max(wanted, OLDEST), NEWEST)
-    patch = int(match.group(2)) if match.group(2) and minor == wanted else None
-    given = gates or {}
-    for gate, on in given.items():
+    minor = min(max(requested_minor, OLDEST), NEWEST)
+    patch = int(match.group(2)) if match.group(2) and minor == requested_minor else None
+    given_gates = gates or {}
+    for gate, on in given_gates.items():
         _validate_gate(gate, minor, patch, on=on)
-    overrides = {gate: on for gate, on in given.items() if gate in RELEVANT}
-    instead_of = "" if minor == wanted else match.group().removeprefix("v")
+    overrides = {gate: on for gate, on in given_gates.items() if gate in RELEVANT}
+    instead_of = "" if minor == requested_minor else match.group().removeprefix("v")
     return Release(minor, patch, overrides, instead_of)
 
 
@@ -94,19 +108,27 @@ def _validate_gate(gate: str, minor: int, patch: int | None, *, on: bool) -> Non
     """Raise UsageError if the release or kschedx does not accept the gate's value."""
     setting = f"{gate}={str(on).lower()}"
     if gate not in HISTORIES:
-        near = closest_names(gate, sorted(HISTORIES))
-        known = f"gates that affect scheduling: {', '.join(sorted(RELEVANT))}"
-        hint = f"did you mean {' or '.join(near)}?" if near else known
+        similar_gates = closest_names(gate, sorted(HISTORIES))
+        if similar_gates:
+            hint = f"did you mean {' or '.join(similar_gates)}?"
+        else:
+            hint = f"gates that affect scheduling: {', '.join(sorted(RELEVANT))}"
         raise UsageError("unknown-feature-gate", f"unknown feature gate {gate!r}", hint=hint)
+
+    # "0" or "1": the gate can be set. "t" or "f": it is locked to true or false. "-": it is absent.
     state = states_until(gate, minor, patch)[-1]
-    if state not in ("0", "1", "t" if on else "f"):
-        locked = f"feature is locked to {str(not on).lower()}"
-        problem = "unrecognized feature gate" if state == "-" else locked
+    accepting_states = ("0", "1", "t" if on else "f")
+    if state not in accepting_states:
+        if state == "-":
+            problem = "unrecognized feature gate"
+        else:
+            problem = f"feature is locked to {str(not on).lower()}"
         version = Release(minor, patch).version
         raise UsageError(
             "feature-gate-refused",
             f"kube-scheduler {version} does not start with {setting}: {problem}",
         )
+
     if REFUSED.get(gate) is on:
         raise UsageError(
             "feature-gate-not-replayed",

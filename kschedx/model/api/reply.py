@@ -1,4 +1,8 @@
-"""Reply: what the API server says to one request."""
+"""The reply of a real API server to one request, such as a server-side dry run.
+
+The server's message may quote secrets from the request. Before such a message is shown, those are
+masked (replaced by a placeholder), and the original text is kept only for pattern matching.
+"""
 
 import re
 from typing import Any, Final
@@ -8,25 +12,32 @@ from kschedx.base.record import Record
 _SUCCESS: Final = (200, 201)
 _FORBIDDEN: Final = 403
 _CONFLICT: Final = 409
-_FAULTS: Final = (429, *range(500, 600))
+_SERVER_FAULTS: Final = (429, *range(500, 600))
+"""The statuses Too Many Requests and all server errors."""
 
 
 class Reply(Record):
-    """What the server says to one request. It may hold secrets."""
+    """The API server's reply to a request. It may hold secrets, so `repr` has only the status."""
 
     status: int
-    """The HTTP status; 0 if there was no answer."""
+    """The HTTP status; 0 if the request was not sent or got no usable answer."""
     message: str = ""
+    """The reason why the request has failed."""
     value: Any = None
+    """The decoded JSON body of a successful reply."""
     warnings: tuple[str, ...] = ()
     unmasked: str = ""
-    """The message before it was masked. Only `says` reads it."""
+    """The original of a `message` that has been masked; else empty. Only `says` reads it."""
 
     def __repr__(self) -> str:
         return f"Reply({self.status})"
 
     def says(self, pattern: str) -> bool:
-        """Return whether the message has a pattern. A masked word may be one of the server's."""
+        """Return whether the server's message matches a regular expression.
+
+        This searches the unmasked text, because masking may also hide one of the server's own
+        words.
+        """
         return bool(re.search(pattern, self.unmasked or self.message))
 
     @property
@@ -35,7 +46,8 @@ class Reply(Record):
 
     @property
     def is_admitted(self) -> bool:
-        """The server finds that a name is taken only after validation and admission."""
+        """Whether the object has passed the server's validation and admission."""
+        # The server finds that a name is taken only after those steps, so that conflict counts too.
         return self.succeeds or (self.status == _CONFLICT and self.says("already exists"))
 
     @property
@@ -45,4 +57,4 @@ class Reply(Record):
     @property
     def is_fault(self) -> bool:
         """Whether the server is too busy or has failed, so that it has not judged the request."""
-        return self.status in _FAULTS
+        return self.status in _SERVER_FAULTS

@@ -1,5 +1,8 @@
 """The Policy file that configured kube-scheduler up to and including 1.22.
 
+kschedx reads such a file for its model of kube-scheduler 1.11. A Policy lists the predicates that
+filter nodes and the priority functions that score them. `read_policy` is the entry point.
+
 Upstream: pkg/scheduler/api/v1/types.go (v1.11.10).
 Differences: only fields that affect a decision. Unknown fields are ignored, as upstream does.
 """
@@ -63,16 +66,17 @@ class PriorityPolicy(Struct, frozen=True):
     argument: PriorityArgument | None = None
 
 
-def _lower(field: str) -> str:
+def _lower_case_key(field: str) -> str:
+    """Return a field's key as it is after `_with_lower_case_keys`: "urlprefix" for `url_prefix`."""
     return field.replace("_", "")
 
 
-class ManagedResource(msgspec.Struct, frozen=True, rename=_lower):
+class ManagedResource(msgspec.Struct, frozen=True, rename=_lower_case_key):
     name: str = ""
     ignored_by_scheduler: bool = False
 
 
-class ExtenderConfig(msgspec.Struct, frozen=True, rename=_lower):
+class ExtenderConfig(msgspec.Struct, frozen=True, rename=_lower_case_key):
     """A scheduler extender in a Policy file. Its field names are case-insensitive."""
 
     url_prefix: str = ""
@@ -99,10 +103,11 @@ def read_policy(value: Mapping[str, Any], source: str) -> Policy:
 
     Raises KschedxError for values of the wrong type.
     """
-    stated = {name: _without_nulls(inside) for name, inside in value.items() if inside is not None}
-    stated["extenders"] = _with_lower_names(stated.get("extenders", []))
+    # A null counts as an unset field, which gets its default.
+    fields = {name: _without_nulls(child) for name, child in value.items() if child is not None}
+    fields["extenders"] = _with_lower_case_keys(fields.get("extenders", []))
     try:
-        return msgspec.convert(stated, Policy)
+        return msgspec.convert(fields, Policy)
     except msgspec.ValidationError as problem:
         raise unusable_policy(source, str(problem)) from None
 
@@ -117,12 +122,18 @@ def unusable_policy(source: str, problem: str, hint: str = "") -> KschedxError:
 
 
 def _without_nulls(value: Any) -> Any:
+    """Return JSON data without the keys whose value is null, at any depth."""
     if isinstance(value, dict):
-        return {key: _without_nulls(inside) for key, inside in value.items() if inside is not None}
-    return [_without_nulls(inside) for inside in value] if isinstance(value, list) else value
+        return {key: _without_nulls(child) for key, child in value.items() if child is not None}
+    if isinstance(value, list):
+        return [_without_nulls(item) for item in value]
+    return value
 
 
-def _with_lower_names(value: Any) -> Any:
+def _with_lower_case_keys(value: Any) -> Any:
+    """Return JSON data with all keys in lower case, at any depth."""
     if isinstance(value, dict):
-        return {str(key).lower(): _with_lower_names(inside) for key, inside in value.items()}
-    return [_with_lower_names(inside) for inside in value] if isinstance(value, list) else value
+        return {str(key).lower(): _with_lower_case_keys(child) for key, child in value.items()}
+    if isinstance(value, list):
+        return [_with_lower_case_keys(item) for item in value]
+    return value

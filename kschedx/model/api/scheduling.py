@@ -1,4 +1,7 @@
-"""Priority classes, runtime classes, and the gangs that are built into kube-scheduler.
+"""API types for PriorityClass, RuntimeClass, and kube-scheduler's built-in gang scheduling.
+
+A gang is a group of pods that is scheduled only if a minimum number of them fit together. The
+classes for gangs have the prefix "Kube", because Volcano and Kueue have kinds of the same names.
 
 Upstream: api/scheduling/v1, api/node/v1 (v1.35.4); for gangs, api/scheduling (v1alpha1 on).
 """
@@ -10,6 +13,7 @@ from kschedx.model.api.pod import ResourceList, Toleration
 PREEMPT_NEVER = "Never"
 """The preemptionPolicy of pods that never preempt other pods."""
 SYSTEM_PRIORITIES = {"system-node-critical": 2000001000, "system-cluster-critical": 2000000000}
+"""The values of the two PriorityClasses that every cluster has."""
 
 
 class PriorityClass(Object, frozen=True, kw_only=True):

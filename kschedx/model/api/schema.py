@@ -1,7 +1,11 @@
-"""The fields of Kubernetes' own kinds, with their types and the way in which they are merged.
+"""The fields of Kubernetes' built-in kinds, with their types and how an apply merges them.
 
-`python -m tests.judges.api_fields` generates the table from the API's OpenAPI schemas. It has the
-fields of all supported releases.
+kschedx imitates the API server when it checks and applies a manifest, so it has to know every
+field, and not only those that affect scheduling. `schema_of` returns the type of a whole object,
+from which `Schema.of` and `Schema.item` lead to the types of its parts.
+
+The data is in `api_fields.tsv`, which has the fields of all supported releases. `python -m
+tests.judges.api_fields` generates that table from the API's OpenAPI schemas.
 """
 
 from __future__ import annotations
@@ -18,14 +22,18 @@ Value = dict[str, Any]
 
 
 class Schema(Record, dict=True):
-    """The type of a value. Nothing is known of a custom kind, so all its values have `ANY`."""
+    """The type of a value in a manifest. All values in a custom resource have the type `ANY`."""
 
     type: str
     """A scalar such as "int32", an object such as "PodSpec", a list "[]TYPE" or a map "{}TYPE"."""
     keys: tuple[str, ...] = ()
-    """The fields that identify an item, if it is a list that a server-side apply merges."""
+    """For a list that a server-side apply merges, the fields that identify an item; else empty."""
     options: frozenset[str] = frozenset()
-    """The strategies of a patch (merge, replace, retainKeys), and "atomic" for an apply."""
+    """How the value is merged when it is changed.
+
+    "merge", "replace" and "retainKeys" are the strategies of a strategic merge patch. "atomic"
+    means that a server-side apply replaces the value as a whole.
+    """
 
     @property
     def is_list(self) -> bool:
@@ -37,34 +45,43 @@ class Schema(Record, dict=True):
 
     @cached_property
     def fields(self) -> Mapping[str, Schema]:
-        """The fields of an object; none for other types."""
-        pairs = (each.partition(":") for each in _types().get(self.type, "").split())
-        return {name: _parsed(text) for name, _, text in pairs}
+        """The type of each field of an object; empty for other types."""
+        fields: dict[str, Schema] = {}
+        for entry in _fields_by_type().get(self.type, "").split():
+            name, _, field_type = entry.partition(":")
+            fields[name] = _parse_schema(field_type)
+        return fields
 
     @cached_property
     def item(self) -> Schema:
         """The type of the values in a list or a map."""
         if not (self.is_list or self.is_map):
             return ANY
-        return replace(_parsed(self.type[2:]), options=self.options & {"retainKeys"})
+        item_type = self.type[2:]  # without "[]" or "{}"
+        # retainKeys is declared on a list, but it applies to each of the items.
+        return replace(_parse_schema(item_type), options=self.options & {"retainKeys"})
 
     def of(self, key: str) -> Schema:
         """Return the type of a field, or of a value in a map."""
         return self.item if self.is_map else self.fields.get(key, ANY)
 
     def merges_items(self, *, client_side: bool) -> bool:
-        """Return whether it is a list that an apply merges item by item."""
+        """Return whether this is a list that an apply merges item by item, and does not replace.
+
+        A client-side apply sends a strategic merge patch, so it also needs the strategy "merge".
+        """
         return bool(self.keys) and ("merge" in self.options or not client_side)
 
 
 ANY: Final = Schema("any")
+"""The type of a value of which nothing is known."""
 _BASE64: Final = r"([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?"
 
 
 def schema_of(api_version: str, kind: str) -> Schema:
     """Return the schema of a kind; `ANY` unless it is built in."""
     name = f"{api_version}/{kind}"
-    return _parsed(name) if name in _types() else ANY
+    return _parse_schema(name) if name in _fields_by_type() else ANY
 
 
 def is_base64(text: str) -> bool:
@@ -73,21 +90,28 @@ def is_base64(text: str) -> bool:
 
 
 @cache
-def _parsed(text: str) -> Schema:
+def _parse_schema(text: str) -> Schema:
+    """Parse a type as the table writes it, such as "[]Container;keys=name;merge"."""
     name, *options = text.split(";")
-    keys = (each.removeprefix("keys=").split(",") for each in options if each.startswith("keys="))
-    return Schema(name, tuple(next(keys, ())), frozenset(options))
+    keys: tuple[str, ...] = ()
+    for option in options:
+        if option.startswith("keys="):
+            keys = tuple(option.removeprefix("keys=").split(","))
+            break
+    return Schema(name, keys, frozenset(options))
 
 
 @cache
-def _types() -> dict[str, str]:
+def _fields_by_type() -> dict[str, str]:
+    """Return the fields of each object type, as text such as "name:string optional:boolean"."""
     return {row[0]: row[1] for row in read_generated_table(__name__, "api_fields.tsv")}
 
 
 @cache
 def read_generated_table(module: str, table: str) -> list[list[str]]:
-    """Return the rows of a generated table that lies beside a module."""
-    import pkgutil  # importlib.resources takes longer to import than a table to read
+    """Return the rows of the tab-separated file `table`, which is in the folder of `module`."""
+    import pkgutil  # importlib.resources takes longer to import than the table takes to read
 
-    text = (pkgutil.get_data(module.rpartition(".")[0], table) or b"").decode()
+    package = module.rpartition(".")[0]
+    text = (pkgutil.get_data(package, table) or b"").decode()
     return [line.split("\t") for line in text.splitlines()]

@@ -1,4 +1,9 @@
-"""Label selectors and node selectors.
+"""Parses, validates and matches label selectors and node selectors.
+
+API types such as `LabelSelector` and `NodeSelector` hold a selector as a manifest writes it.
+`parse` and `node_terms` turn them into a `Selector` and into `NodeTerm`s, which are validated once
+and can then be matched quickly against many pods or nodes. Errors have Kubernetes' own wording, for
+the release that a parameter `minor` selects, such as 34 for 1.34.
 
 Upstream: apimachinery pkg/labels/selector.go, component-helpers
 scheduling/corev1/nodeaffinity/nodeaffinity.go (v0.35.4).
@@ -50,13 +55,10 @@ class NodeSelector(Struct, frozen=True):
         """Return a copy with `value` added to every "key in (...)" requirement for `key`."""
 
         def widen(requirement: NodeSelectorRequirement) -> NodeSelectorRequirement:
-            lacks = (requirement.key, requirement.operator) == (
-                key,
-                IN,
-            ) and value not in requirement.values
-            return (
-                replace(requirement, values=(*requirement.values, value)) if lacks else requirement
-            )
+            lists_values_of_key = requirement.key == key and requirement.operator == IN
+            if lists_values_of_key and value not in requirement.values:
+                return replace(requirement, values=(*requirement.values, value))
+            return requirement
 
         terms = tuple(
             replace(term, match_expressions=tuple(map(widen, term.match_expressions)))
@@ -95,7 +97,7 @@ _NEEDS_ONE_VALUE: Final = "for 'Gt', 'Lt' operators, exactly one value is requir
 _NEEDS_INTEGER: Final = "for 'Gt', 'Lt' operators, the value must be an integer"
 
 
-@lru_cache(maxsize=4096)  # each replay parses the same selectors
+@lru_cache(maxsize=4096)  # the same selectors are parsed again for every scheduling attempt
 def _is_valid(key: str, operator: str, values: tuple[str, ...]) -> bool:
     return not _requirement_errors(key, operator, values)
 
@@ -106,29 +108,30 @@ def _requirement_errors(
     """Return the errors that labels.NewRequirement reports, in the same order."""
     if operator not in _OPERATORS:
         return [_unsupported_operator_error(operator, _OPERATORS)]
-    complaints = []
-    if complaint := label_key_error(key, minor):
-        complaints.append(invalid_value_error("key", key, complaint))
-    complaints += _operator_errors(operator, values, minor)
+    errors = []
+    if detail := label_key_error(key, minor):
+        errors.append(invalid_value_error("key", key, detail))
+    errors += _operator_errors(operator, values, minor)
     for index, value in enumerate(values):
-        if complaint := label_value_error(value, minor):
-            complaints.append(invalid_value_error(f"values[{index}][{key}]", value, complaint))
-    return complaints
+        if detail := label_value_error(value, minor):
+            errors.append(invalid_value_error(f"values[{index}][{key}]", value, detail))
+    return errors
 
 
 def _operator_errors(operator: str, values: tuple[str, ...], minor: int) -> list[str]:
+    """Return the errors for values that do not suit the operator."""
     if operator in (IN, NOT_IN):
         return [] if values else [invalid_value_error("values", None, _NEEDS_VALUES, minor)]
     if operator in (EXISTS, DOES_NOT_EXIST):
         return [invalid_value_error("values", values, _TAKES_NO_VALUES, minor)] if values else []
-    complaints = []
+    # The operator is Gt or Lt.
+    errors = []
     if len(values) != 1:
-        complaints.append(invalid_value_error("values", values or None, _NEEDS_ONE_VALUE, minor))
-    return complaints + [
-        invalid_value_error(f"values[{index}]", value, _NEEDS_INTEGER)
-        for index, value in enumerate(values)
-        if parse_integer(value) is None
-    ]
+        errors.append(invalid_value_error("values", values or None, _NEEDS_ONE_VALUE, minor))
+    for index, value in enumerate(values):
+        if parse_integer(value) is None:
+            errors.append(invalid_value_error(f"values[{index}]", value, _NEEDS_INTEGER))
+    return errors
 
 
 def _unsupported_operator_error(operator: str, supported: tuple[str, ...]) -> str:
@@ -137,6 +140,8 @@ def _unsupported_operator_error(operator: str, supported: tuple[str, ...]) -> st
 
 
 class Requirement:
+    """One validated condition on a label, such as "disk in (ssd)"."""
+
     __slots__ = ("bound", "key", "operator", "values")
 
     def __init__(self, key: str, operator: str, values: tuple[str, ...]) -> None:
@@ -147,6 +152,7 @@ class Requirement:
         self.operator = operator
         self.values = frozenset(values)
         self.bound = parse_integer(values[0]) if operator in (GREATER_THAN, LESS_THAN) else None
+        """The number that Gt or Lt compares with; None for other operators."""
 
     def matches(self, labels: Mapping[str, str]) -> bool:
         value = labels.get(self.key)
@@ -171,7 +177,11 @@ class Requirement:
 
 
 class Selector:
-    """A parsed label selector. `requirements` is None for the selector that matches nothing."""
+    """A parsed label selector.
+
+    `exact` holds the (key, value) pairs of `matchLabels`, and `requirements` holds
+    `matchExpressions`. `requirements` is None for the selector that matches nothing.
+    """
 
     __slots__ = ("_text", "exact", "requirements")
 
@@ -188,7 +198,8 @@ class Selector:
         for key, value in self.exact:
             if labels.get(key) != value:
                 return False
-        for requirement in self.requirements:  # noqa: SIM110  # called for every pod: a generator is slower
+        # This is called for every pod, and all() with a generator is slower.
+        for requirement in self.requirements:  # noqa: SIM110
             if not requirement.matches(labels):
                 return False
         return True
@@ -197,17 +208,17 @@ class Selector:
         """Return a selector that requires both this one and `other`. Upstream: Selector.Add."""
         if self.requirements is None or other.requirements is None:
             return NOTHING
-        both = Selector({}, self.requirements + other.requirements)
-        both.exact = tuple(dict.fromkeys(self.exact + other.exact))
-        return both
+        combined = Selector({}, self.requirements + other.requirements)
+        combined.exact = tuple(dict.fromkeys(self.exact + other.exact))
+        return combined
 
     def __str__(self) -> str:
         """Format the selector as for kubectl -l, or as "nothing" or "everything"."""
         if self._text is None:
-            self._text = self._words()
+            self._text = self._format_text()
         return self._text
 
-    def _words(self) -> str:
+    def _format_text(self) -> str:
         if self.requirements is None:
             return "nothing"
         parts = [f"{key}={value}" for key, value in sorted(self.exact)]
@@ -224,16 +235,21 @@ EVERYTHING: Final = Selector({}, ())
 
 
 def shared(selector: Selector) -> Selector:
-    """Return one object for equal selectors, so that they can be the key of a cache."""
-    parts = [(r.key, r.operator, r.values) for r in selector.requirements or ()]
-    known = _place_for((selector.exact, selector.requirements is None, *parts))
-    if not known:
-        known.append(selector)
-    return known[0]
+    """Return the same object for all equal selectors, so that it can be the key of a cache.
+
+    A `Selector` is compared by identity.
+    """
+    requirements = [(r.key, r.operator, r.values) for r in selector.requirements or ()]
+    matches_nothing = selector.requirements is None
+    slot = _cache_slot((selector.exact, matches_nothing, *requirements))
+    if not slot:
+        slot.append(selector)
+    return slot[0]
 
 
 @lru_cache(maxsize=4096)
-def _place_for(content: Hashable) -> list[Selector]:
+def _cache_slot(content: Hashable) -> list[Selector]:
+    """Return the same list for the same content. `shared` stores the first selector in it."""
     return []
 
 
@@ -247,10 +263,13 @@ def parse(selector: LabelSelector | None) -> Selector:
     for key, value in selector.match_labels.items():
         if not _is_valid(key, IN, (value,)):
             raise _RequirementError(key, IN, (value,))
-    return Selector(selector.match_labels, tuple(map(_expression, selector.match_expressions)))
+    return Selector(
+        selector.match_labels, tuple(map(_parse_expression, selector.match_expressions))
+    )
 
 
-def _expression(expression: LabelSelectorRequirement) -> Requirement:
+def _parse_expression(expression: LabelSelectorRequirement) -> Requirement:
+    # Unlike a node selector, a label selector does not allow Gt and Lt.
     if expression.operator not in (IN, NOT_IN, EXISTS, DOES_NOT_EXIST):
         operator = go_quote(expression.operator)
         raise SelectorError(f"{operator} is not a valid label selector operator")
@@ -270,29 +289,41 @@ class NodeTerm:
     def __init__(self, term: NodeSelectorTerm) -> None:
         self.term = term
         self.labels: tuple[Requirement, ...] = ()
+        """The term's `matchExpressions`."""
         self.valid = bool(term.match_expressions or term.match_fields)
+        """Whether the term can match at all. In Kubernetes, an empty term matches no node."""
         self.fields: tuple[tuple[str, bool, str], ...] = ()
         """The term's `matchFields`, as (field, whether the operator is In, value)."""
         try:
             self.labels = tuple(
                 Requirement(e.key, e.operator, e.values) for e in term.match_expressions
             )
-            self.fields = tuple(_field(e) for e in term.match_fields)
+            self.fields = tuple(_parse_field(e) for e in term.match_fields)
         except SelectorError:
             self.valid = False
 
     def matches(self, name: str, labels: Mapping[str, str]) -> bool:
-        return (
-            self.valid
-            and all(r.matches(labels) for r in self.labels)
-            and all(
-                ((name if field == "metadata.name" else "") == value) is equal
-                for field, equal, value in self.fields
-            )
-        )
+        """Return whether the node with this name and these labels satisfies the term."""
+        if not self.valid:
+            return False
+        for requirement in self.labels:
+            if not requirement.matches(labels):
+                return False
+        for field, must_equal, value in self.fields:
+            # The name is the only field of a node that the scheduler offers for matching.
+            actual = name if field == "metadata.name" else ""
+            if (actual == value) is not must_equal:
+                return False
+        return True
 
 
-def _field(requirement: NodeSelectorRequirement, minor: int = WORDING) -> tuple[str, bool, str]:
+def _parse_field(
+    requirement: NodeSelectorRequirement, minor: int = WORDING
+) -> tuple[str, bool, str]:
+    """Parse an entry of `matchFields` into (field, whether the operator is In, value).
+
+    Raises SelectorError if the entry is invalid.
+    """
     if requirement.operator not in (IN, NOT_IN):
         raise SelectorError(_unsupported_operator_error(requirement.operator, (IN, NOT_IN)))
     if len(requirement.values) != 1:
@@ -306,12 +337,13 @@ def _field(requirement: NodeSelectorRequirement, minor: int = WORDING) -> tuple[
 
 def term_errors(term: NodeSelectorTerm, minor: int = WORDING) -> Iterator[str]:
     """Yield all validation errors of a node selector term, each with its field path."""
-    for index, each in enumerate(term.match_expressions):
-        for complaint in _requirement_errors(each.key, each.operator, each.values, minor):
-            yield f"matchExpressions[{index}].{complaint}"
-    for index, each in enumerate(term.match_fields):
+    for index, expression in enumerate(term.match_expressions):
+        errors = _requirement_errors(expression.key, expression.operator, expression.values, minor)
+        for message in errors:
+            yield f"matchExpressions[{index}].{message}"
+    for index, requirement in enumerate(term.match_fields):
         try:
-            _field(each, minor)
+            _parse_field(requirement, minor)
         except SelectorError as error:
             yield f"matchFields[{index}].{error}"
 
@@ -327,7 +359,7 @@ def matches_any_term(terms: tuple[NodeTerm, ...], name: str, labels: Mapping[str
     return any(term.matches(name, labels) for term in terms)
 
 
-_PART: Final = lazy_compile(
+_REQUIREMENT_TEXT: Final = lazy_compile(
     r"""\s*(?:
         (?P<absent>!)\s*(?P<missing>[^\s=!,()]+)
       | (?P<set_key>[^\s=!,()]+)\s+(?P<set>in|notin)\s*\((?P<values>[^()]*)\)
@@ -336,6 +368,10 @@ _PART: Final = lazy_compile(
     )\s*(?:,|$)""",
     re.VERBOSE,
 )
+"""One requirement in a selector's text, with the comma after it.
+
+The four alternatives are "!key", "key in (a, b)", "key=value" and "key".
+"""
 
 
 def parse_selector_text(text: str) -> Selector:
@@ -348,10 +384,10 @@ def parse_selector_text(text: str) -> Selector:
     if text.rstrip().endswith(","):
         raise _selector_usage_error(text, "it ends in a comma")
     while position < len(text.rstrip()):
-        part = _PART.match(text, position)
+        part = _REQUIREMENT_TEXT.match(text, position)
         if part is None:
             raise _selector_usage_error(text, f"unexpected {text[position:].strip()!r}")
-        expressions.append(_requirement_of(part))
+        expressions.append(_requirement_from_match(part))
         position = part.end()
     try:
         return parse(LabelSelector(match_expressions=tuple(expressions)))
@@ -359,7 +395,8 @@ def parse_selector_text(text: str) -> Selector:
         raise _selector_usage_error(text, str(error)) from error
 
 
-def _requirement_of(part: re.Match[str]) -> LabelSelectorRequirement:
+def _requirement_from_match(part: re.Match[str]) -> LabelSelectorRequirement:
+    """Convert a match of `_REQUIREMENT_TEXT` to a requirement. "=" and "!=" become In and NotIn."""
     if part["missing"]:
         return LabelSelectorRequirement(part["missing"], DOES_NOT_EXIST)
     if part["present"]:
@@ -385,7 +422,7 @@ def show_requirement(requirement: LabelSelectorRequirement) -> str:
     key = requirement.key
     operator = requirement.operator
     values = ", ".join(value or '""' for value in requirement.values)
-    words = {
+    text_by_operator = {
         IN: f"{key} in ({values})",
         NOT_IN: f"{key} not in ({values})",
         EXISTS: f"{key} exists",
@@ -393,7 +430,7 @@ def show_requirement(requirement: LabelSelectorRequirement) -> str:
         GREATER_THAN: f"{key} > {values}",
         LESS_THAN: f"{key} < {values}",
     }
-    return words.get(operator, f"{key} {operator} ({values})")
+    return text_by_operator.get(operator, f"{key} {operator} ({values})")
 
 
 def show_node_term(term: NodeSelectorTerm) -> str:
@@ -402,7 +439,7 @@ def show_node_term(term: NodeSelectorTerm) -> str:
 
 
 def may_match(selector: LabelSelector | None, labels: Mapping[str, str]) -> bool:
-    """Return False only if there is a valid selector that rejects these labels."""
+    """Return whether these labels may match: always True for a missing or invalid selector."""
     try:
         return selector is None or parse(selector).matches(labels)
     except SelectorError:

@@ -1,4 +1,9 @@
-"""The kinds that each release serves, as `python -m tests.judges.updates record` has found them."""
+"""The built-in kinds and API versions that each release of Kubernetes serves.
+
+This tells whether an API server would know a manifest's `apiVersion` and `kind`, and which version
+to suggest if it does not. A release is given by its minor number, such as 35 for 1.35. `python -m
+tests.judges.updates record` writes the table.
+"""
 
 from collections.abc import Mapping
 from functools import cache
@@ -7,14 +12,14 @@ from typing import Final
 from kschedx.model.api.schema import read_generated_table
 
 SERVED: Final = "served_kinds.tsv"
-"""The table with the columns apiVersion, kind, scope and releases."""
+"""The file name of the table, whose columns are apiVersion, kind, scope and minor versions."""
 
 
 @cache
 def served_kinds(minor: int | None = None) -> Mapping[tuple[str, str], bool]:
     """Return each (apiVersion, kind) that a release can serve, and whether it is namespaced.
 
-    Without a release, return those of all.
+    If `minor` is None, return the kinds that any supported release can serve.
     """
     return {
         (version, kind): scope == "Namespaced"
@@ -25,21 +30,28 @@ def served_kinds(minor: int | None = None) -> Mapping[tuple[str, str], bool]:
 
 @cache
 def is_namespaced(kind: str) -> bool:
-    """Return False for a built-in kind whose objects have no namespace."""
-    return all(has_one for (_, served), has_one in served_kinds().items() if served == kind)
+    """Return whether objects of a kind have a namespace. Unknown kinds count as namespaced."""
+    return all(
+        namespaced for (_, served_kind), namespaced in served_kinds().items() if served_kind == kind
+    )
 
 
 def is_stable(api_version: str) -> bool:
-    """Return whether a version is neither alpha nor beta. Only those are ever removed."""
+    """Return whether an API version is neither alpha nor beta. A stable one is never removed."""
     return "alpha" not in api_version and "beta" not in api_version
 
 
 def best_version(kind: str, minor: int) -> str:
-    """Return the newest API version of a kind, a stable one if possible; empty if it has none."""
-    versions = [version for version, served in served_kinds(minor) if served == kind]
-    return max(list(filter(is_stable, versions)) or versions, default="")
+    """Return the newest API version of a kind in a release, and prefer a stable version.
+
+    The result is empty if the release does not serve the kind.
+    """
+    versions = [version for version, served_kind in served_kinds(minor) if served_kind == kind]
+    stable_versions = [version for version in versions if is_stable(version)]
+    return max(stable_versions or versions, default="")
 
 
 def kind_with_group(api_version: str, kind: str) -> str:
-    """Return the name of a kind in any version, such as "Job.batch" or "Secret"."""
-    return f"{kind}.{api_version.rpartition('/')[0]}".removesuffix(".")
+    """Return a kind's name with its API group but no version, such as "Job.batch" or "Secret"."""
+    group = api_version.rpartition("/")[0]
+    return f"{kind}.{group}".removesuffix(".")  # the core group has no name

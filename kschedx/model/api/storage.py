@@ -1,4 +1,8 @@
-"""PersistentVolumes, PersistentVolumeClaims, StorageClasses and CSI objects.
+"""API types for PersistentVolumes, PersistentVolumeClaims, StorageClasses and CSI objects.
+
+Storage can keep a pod Pending: its claim may be unbound, its volume may be in another zone, or a
+node may have no attachment left. The classes mirror the upstream types, with only the fields that
+kschedx reads. A field of the bare type `Struct`, such as `local`, matters only by being present.
 
 Upstream: api/core/v1 and api/storage/v1 (v1.35.4).
 """
@@ -12,11 +16,13 @@ from kschedx.model.api.numbers import Int64
 from kschedx.model.api.quantity import Quantity
 from kschedx.model.api.selectors import NodeSelector
 
+# The values of a StorageClass's `volumeBindingMode`.
 WAIT_FOR_FIRST_CONSUMER = "WaitForFirstConsumer"
 IMMEDIATE = "Immediate"
+
 BETA_CLASS = "volume.beta.kubernetes.io/storage-class"
 """Annotation that overrides `spec.storageClassName` of a PVC or PersistentVolume."""
-_DEFAULT_CLASS: Final = (
+_DEFAULT_CLASS_ANNOTATIONS: Final = (
     "storageclass.kubernetes.io/is-default-class",
     "storageclass.beta.kubernetes.io/is-default-class",
 )
@@ -141,7 +147,7 @@ class StorageClass(Object, frozen=True, kw_only=True):
     @property
     def is_default(self) -> bool:
         annotations = self.metadata.annotations
-        return any(annotations.get(key) == "true" for key in _DEFAULT_CLASS)
+        return any(annotations.get(key) == "true" for key in _DEFAULT_CLASS_ANNOTATIONS)
 
 
 class VolumeNodeResources(Struct, frozen=True):
@@ -149,8 +155,9 @@ class VolumeNodeResources(Struct, frozen=True):
 
 
 SELECTED_NODE = "volume.kubernetes.io/selected-node"
-"""Annotation on a PersistentVolumeClaim that holds a node name."""
+"""Annotation of a claim with the node that the scheduler has chosen for its new volume."""
 PROVISIONED_BY = "pv.kubernetes.io/provisioned-by"
+"""Annotation of a PersistentVolume with the name of the provisioner that has created it."""
 
 
 class CSINodeDriver(Struct, frozen=True):
@@ -215,3 +222,4 @@ SHARED_MODES: Final = frozenset({"ReadWriteMany", "ReadOnlyMany"})
 
 
 NO_PROVISIONER: Final = "kubernetes.io/no-provisioner"
+"""The provisioner of a StorageClass that creates no volumes, so that they must exist already."""

@@ -1,4 +1,9 @@
-"""The result of the API server's validation of an object."""
+"""Types that describe why the API server would reject a manifest, and what to do about it.
+
+kschedx imitates the API server's validation, so that a user learns of a refusal before applying a
+change. Each problem is an `InvalidField`, such as "spec.selector cannot be changed", which may
+carry a `RefusalAdvice`. Messages quote a field's old and new value unless these may be secret.
+"""
 
 from collections.abc import Iterable
 from enum import Enum, auto
@@ -10,11 +15,12 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
 
 IMMUTABLE: Final = "cannot be changed"
-_FREE_TEXT: Final = frozenset(
+_FREE_TEXT_FIELDS: Final = frozenset(
     {"annotations", "binaryData", "data", "opaque", "options", "volumeAttributes"}
 )
-"""The fields that can hold anything, such as credentials."""
+"""The fields that can hold anything, including credentials. Their values are never quoted."""
 _SECRET_PARAMETER: Final = lazy_compile(r"(?i)secret|passw|token|key|credential|url")
+"""A pattern for the keys in a map `parameters` whose values may be secret."""
 
 
 class RefusalAdvice(Record):
@@ -23,13 +29,15 @@ class RefusalAdvice(Record):
     action: str
     """The instruction, without a full stop."""
     note: str = ""
-    """What one must know before one follows it."""
+    """What the user must know before following the instruction."""
     harm: str = ""
+    """The damage that following the instruction does, such as recreating pods; else empty."""
     command: str = ""
+    """A shell command that carries out the instruction; empty if there is none."""
     values: tuple[tuple[str, str | int | None], ...] = ()
-    """The new values of the refused field or of those beside it. None removes one."""
+    """(name, new value) for the refused field or its sibling fields. None removes the field."""
     or_keep: bool = False
-    """Whether keeping the field's old value is the other way out."""
+    """Whether the user can instead avoid the refusal by keeping the field's old value."""
 
 
 RECREATE_IT: Final = RefusalAdvice("Recreate the object", or_keep=True)
@@ -43,7 +51,7 @@ class ValidationFault(Enum):
     RESOURCES = auto()
     """A request does not agree with its limit, so no such pod can be created."""
     OF_PODS = auto()
-    """The server takes the workload, but refuses the pods or claims that it then creates."""
+    """The server accepts the workload, but refuses the pods or claims that it then creates."""
     VALUE = auto()
     """The field has a wrong type or format, or is missing."""
     UNKNOWN_FIELD = auto()
@@ -56,7 +64,7 @@ class ValidationFault(Enum):
 class InvalidField(Record):
     """A field that the API server rejects, and why.
 
-    The two parts form a sentence, such as "spec.strategy.type" + "must be RollingUpdate or
+    `field` and `why` form a sentence, such as "spec.strategy.type" + "must be RollingUpdate or
     Recreate".
     """
 
@@ -65,16 +73,22 @@ class InvalidField(Record):
     remedy: RefusalAdvice | None = None
     """Advice on how to correct the field; None if that is obvious."""
     path: tuple[str | int, ...] = ()
-    """The steps to the value at fault, in or below `field`. An item is its index or "[NAME]"."""
+    """The keys that lead from the object's root to the invalid value, at or below `field`.
+
+    An item of a list is given by its index or as "[NAME]".
+    """
     is_certain: bool = True
     """Whether the refusal is known. If not, `why` says what it depends on."""
     needs_recreation: bool = False
     """Whether the value is valid, but only for a new object."""
     fault: ValidationFault = ValidationFault.COMBINATION
     meant: tuple[str | int, ...] = ()
-    """Where the value belongs. If that is where it is, it only needs other quotes."""
+    """The path that the author probably meant, for a misspelt or misplaced field; else empty.
+
+    If it equals `path`, the value is in the right place and only needs quotes added or removed.
+    """
     is_superfluous: bool = False
-    """Whether the object means the same without the value."""
+    """Whether the value can be removed without changing the object's meaning, like a duplicate."""
 
     @property
     def has_workaround(self) -> bool:
@@ -84,7 +98,7 @@ class InvalidField(Record):
 
     @property
     def top_field(self) -> str:
-        """The field of the spec that holds the value, or that of the object if it has no spec."""
+        """The first part of `field` after any "spec.": "strategy" for "spec.strategy.type"."""
         return self.field.removeprefix("spec.").partition(".")[0]
 
     @property
@@ -93,22 +107,24 @@ class InvalidField(Record):
 
     @classmethod
     def immutable(cls, field: str) -> Self:
+        """Return the refusal of a change to an immutable field, without quoting its values."""
         return cls(field, IMMUTABLE, RECREATE_IT, needs_recreation=True)
 
     @classmethod
     def changed(
         cls, path: tuple[str, ...], old: Any, new: Any, remedy: RefusalAdvice | None = None
     ) -> Self:
-        """Return the refusal of an immutable value. None stands for no value.
+        """Return the refusal of a change to the immutable value at `path`. None means unset.
 
-        It has both values, unless they may be secret.
+        The message quotes the old and the new value, unless they may be secret or contain maps.
         """
-        private = _private_part(path)
+        secret_prefix = _secret_prefix(path)
         values = f" from {shown(old)} to {shown(new)}"
-        if private or not (_is_plain(old) and _is_plain(new)):
-            path = private or path
+        if secret_prefix or _contains_map(old) or _contains_map(new):
+            path = secret_prefix or path
             values = ""
-        return cls(".".join(path[:2]), IMMUTABLE + values, remedy, path, needs_recreation=True)
+        field = ".".join(path[:2])  # such as "spec.selector"
+        return cls(field, IMMUTABLE + values, remedy, path, needs_recreation=True)
 
 
 def format_path(path: Iterable[str | int]) -> str:
@@ -117,25 +133,30 @@ def format_path(path: Iterable[str | int]) -> str:
     return ".".join(steps).replace(".[", "[")
 
 
-def _private_part(path: tuple[str, ...]) -> tuple[str, ...]:
-    """Return the start of a path below which nothing is quoted; empty if all of it may be."""
+def _secret_prefix(path: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the path up to the first field that may hold secrets; empty if there is none."""
     for length, key in enumerate(path, 1):
-        below = "".join(path[length:])
-        if key in _FREE_TEXT or (key == "parameters" and _SECRET_PARAMETER.search(below)):
+        keys_below = "".join(path[length:])
+        if key in _FREE_TEXT_FIELDS or (
+            key == "parameters" and _SECRET_PARAMETER.search(keys_below)
+        ):
             return path[:length]
     return ()
 
 
-def _is_plain(value: Any) -> bool:
-    return not any(
-        isinstance(member, dict) for member in (value if isinstance(value, list) else [value])
-    )
+def _contains_map(value: Any) -> bool:
+    """Return whether the value is a map, or a list that has a map as an item."""
+    if isinstance(value, list):
+        return any(isinstance(item, dict) for item in value)
+    return isinstance(value, dict)
 
 
 def shown(value: Any) -> str:
     """Return a value as messages show it, such as "[IPv4]" or "unset"."""
     if isinstance(value, list | tuple) and all(isinstance(item, str) for item in value):
         return f"[{', '.join(value)}]"
-    if value is None or (value and isinstance(value, str)):
-        return value or "unset"
+    if value is None:
+        return "unset"
+    if isinstance(value, str) and value:  # an empty string is shown as JSON, with its quotes
+        return value
     return msgspec.json.encode(value, enc_hook=str).decode()

@@ -1,4 +1,9 @@
-"""VerticalPodAutoscaler, and the annotations that it leaves on pods.
+"""The API type VerticalPodAutoscaler (VPA), and the annotations that a VPA leaves on pods.
+
+A VPA overwrites the requests of a pod when it is created, so a Pending pod may request more than
+its template says. kschedx reads these types to explain where such a request comes from, and to try
+a lower `maxAllowed` as a fix. "Older snapshots" are files in which an earlier version of kschedx
+has saved a cluster's objects.
 
 Upstream: autoscaler/vertical-pod-autoscaler, pkg/apis/autoscaling.k8s.io/v1 and
 pkg/admission-controller/resource/pod/patch (1.8.1).
@@ -20,19 +25,22 @@ VPA_UPDATES: Final = "vpaUpdates"
 STARTUP_BOOST: Final = "vpaCpuStartupBoost"
 """The annotation of a pod with a startup boost. Upstream appends "/" and the container's name."""
 OFF: Final = "Off"
+"""The mode in which a VPA, or its policy for one container, changes no requests."""
 VPA_WEBHOOK: Final = "vpa.k8s.io"
 """The name of the webhook that applies the recommendations."""
 ALL_CONTAINERS: Final = "*"
-_DOUBTING: Final = (
+_UNRELIABLE_CONDITIONS: Final = (
     ("ConfigUnsupported", "True"),
     ("FetchingHistory", "True"),
     ("LowConfidence", "True"),
     ("NoPodsMatched", "True"),
     ("RecommendationProvided", "False"),
 )
-"""The conditions with which an autoscaler may still show an old or unreliable recommendation."""
+"""The conditions, as (type, status), under which a recommendation may be old or unreliable."""
+
+# The parts of the annotation `vpaUpdates`. `VpaUpdates` has an example.
 _UPDATED_BY: Final = lazy_compile(r"Pod resources updated by ([a-z0-9.-]{1,253}):")
-_CONTAINER: Final = lazy_compile(r"(?<!init )container ([0-9]{1,4}): ([^;]*)")
+_CONTAINER_ENTRY: Final = lazy_compile(r"(?<!init )container ([0-9]{1,4}): ([^;]*)")
 
 
 class CpuBoost(Struct, frozen=True):
@@ -59,15 +67,16 @@ class ContainerPolicy(Struct, frozen=True):
         return self.mode != OFF and resource in names
 
     def bounds(self, resource: str) -> tuple[int, int]:
-        """Return `minAllowed` and `maxAllowed` in whole units. One that is not set is 0."""
-        least = self.min_allowed.get(resource, 0)
-        most = self.max_allowed.get(resource, 0)
-        return scheduler_amount(resource, least), scheduler_amount(resource, most)
+        """Return `minAllowed` and `maxAllowed` in millicores or bytes, with 0 for an unset one."""
+        minimum = self.min_allowed.get(resource, 0)
+        maximum = self.max_allowed.get(resource, 0)
+        return scheduler_amount(resource, minimum), scheduler_amount(resource, maximum)
 
     def capped(self, resource: str, wanted: int) -> int:
-        """Return the nearest amount within the bounds."""
-        least, most = self.bounds(resource)
-        return min(max(wanted, least), most) if most else max(wanted, least)
+        """Return the amount between `minAllowed` and `maxAllowed` that is nearest to `wanted`."""
+        minimum, maximum = self.bounds(resource)
+        amount = max(wanted, minimum)
+        return min(amount, maximum) if maximum else amount
 
 
 class ResourcePolicy(Struct, frozen=True):
@@ -106,7 +115,7 @@ class VerticalAutoscalerCondition(Struct, frozen=True):
 class VerticalAutoscalerStatus(Struct, frozen=True):
     recommendation: Recommendation = Recommendation()
     conditions: tuple[VerticalAutoscalerCondition, ...] = ()
-    """Older snapshots lack them."""
+    """The autoscaler's conditions. Older snapshots lack them."""
 
 
 class VerticalPodAutoscaler(Object, frozen=True, kw_only=True):
@@ -117,13 +126,16 @@ class VerticalPodAutoscaler(Object, frozen=True, kw_only=True):
 
     @property
     def is_off(self) -> bool:
-        """Whether it only recommends."""
+        """Whether the autoscaler only recommends requests, and does not apply them to pods."""
         return self.spec.update_policy.update_mode == OFF
 
     @property
     def doubts_recommendation(self) -> bool:
         """Whether a condition says that the recommendation may not fit the workload's pods."""
-        return any((each.type, each.status) in _DOUBTING for each in self.status.conditions)
+        return any(
+            (condition.type, condition.status) in _UNRELIABLE_CONDITIONS
+            for condition in self.status.conditions
+        )
 
     @property
     def policies(self) -> tuple[ContainerPolicy, ...]:
@@ -131,47 +143,59 @@ class VerticalPodAutoscaler(Object, frozen=True, kw_only=True):
 
     def policy_for(self, container: str) -> ContainerPolicy:
         """Return the policy that names the container, or else the one for all containers."""
+        # The order is reversed so that the first of several policies with one name wins.
         by_name = {policy.container_name: policy for policy in reversed(self.policies)}
         return by_name.get(container) or by_name.get(ALL_CONTAINERS) or ContainerPolicy()
 
     def with_maximum(self, container: str, resource: str, maximum: Quantity) -> Self:
-        """Return a copy that gives the container at most this amount. A higher minimum follows."""
-        old = self.policy_for(container)
-        new = replace(
-            old, container_name=container, max_allowed=old.max_allowed | {resource: maximum}
-        )
-        if to_nano(old.min_allowed.get(resource, 0)) > to_nano(maximum):
-            new = replace(new, min_allowed=old.min_allowed | {resource: maximum})
-        policies = [new if each.container_name == container else each for each in self.policies]
-        policy = ResourcePolicy(tuple(policies if new in policies else (*policies, new)))
-        return replace(self, spec=replace(self.spec, resource_policy=policy))
+        """Return a copy with this `maxAllowed` for one resource of a container.
+
+        A `minAllowed` above the new maximum is lowered to it.
+        """
+        old_policy = self.policy_for(container)
+        max_allowed = old_policy.max_allowed | {resource: maximum}
+        new_policy = replace(old_policy, container_name=container, max_allowed=max_allowed)
+        if to_nano(old_policy.min_allowed.get(resource, 0)) > to_nano(maximum):
+            min_allowed = old_policy.min_allowed | {resource: maximum}
+            new_policy = replace(new_policy, min_allowed=min_allowed)
+
+        policies = [
+            new_policy if policy.container_name == container else policy for policy in self.policies
+        ]
+        if new_policy not in policies:  # the container had no policy of its own
+            policies.append(new_policy)
+        resource_policy = ResourcePolicy(tuple(policies))
+        return replace(self, spec=replace(self.spec, resource_policy=resource_policy))
 
     def recommendation_for(self, container: str) -> ContainerRecommendation:
         """Return the recommendation for a container; an empty one if there is none yet."""
-        items = self.status.recommendation.container_recommendations
-        found = (item for item in items if item.container_name == container)
-        return next(found, ContainerRecommendation())
+        for recommendation in self.status.recommendation.container_recommendations:
+            if recommendation.container_name == container:
+                return recommendation
+        return ContainerRecommendation()
 
 
 class VpaUpdates(NamedTuple):
-    """The content of the annotation `vpaUpdates`."""
+    """The content of the pod annotation `vpaUpdates`, in which a VPA lists what it has set.
+
+    An example is "Pod resources updated by web: container 0: cpu request, memory request".
+    """
 
     autoscaler: str = ""
     """The name of the VerticalPodAutoscaler; empty if none has changed the pod."""
     requests: Mapping[int, Sequence[str]] = {}
-    """The resources that it has set, by the position in spec.containers.
+    """The resources whose requests the VPA has set, by the index in spec.containers.
 
-    Older snapshots have only the autoscaler's name.
+    The map is empty in older snapshots, which have only the autoscaler's name.
     """
 
     @classmethod
     def parse(cls, text: str) -> Self:
         if (match := _UPDATED_BY.match(text)) is None:
             return cls()
-        requests = {
-            int(position): [name for name in (CPU, MEMORY) if f"{name} request" in changes]
-            for position, changes in _CONTAINER.findall(text)
-        }
+        requests: dict[int, list[str]] = {}
+        for index, changes in _CONTAINER_ENTRY.findall(text):
+            requests[int(index)] = [name for name in (CPU, MEMORY) if f"{name} request" in changes]
         return cls(match[1], requests)
 
     @classmethod
@@ -180,27 +204,26 @@ class VpaUpdates(NamedTuple):
 
     @property
     def text(self) -> str:
-        """The annotation with nothing but these facts."""
-        parts = (
-            f" container {position}: {', '.join(f'{name} request' for name in names)}"
-            for position, names in self.requests.items()
-        )
-        return self.autoscaler and f"Pod resources updated by {self.autoscaler}:{';'.join(parts)}"
+        """The annotation's text, with only the autoscaler and the requests; empty without a VPA."""
+        if not self.autoscaler:
+            return ""
+        entries = []
+        for index, resources in self.requests.items():
+            changes = ", ".join(f"{resource} request" for resource in resources)
+            entries.append(f" container {index}: {changes}")
+        return f"Pod resources updated by {self.autoscaler}:{';'.join(entries)}"
 
     def has_set(self, pod: Pod, container: str, resource: str) -> bool:
-        """Return whether the autoscaler has set this request. It leaves init containers alone."""
-        names = [each.name for each in pod.spec.containers]
+        """Return whether the VPA has set a container's request. It leaves init containers alone."""
+        names = [c.name for c in pod.spec.containers]
         if not self.autoscaler or container not in names or resource not in (CPU, MEMORY):
             return False
-        # A webhook that runs later may put its sidecar first, and so shift the positions.
-        is_shifted = len(names) > len(self.requests)
-        lists = (
-            self.requests.values()
-            if is_shifted
-            else [self.requests.get(names.index(container), ())]
-        )
-        is_unlisted = not any(self.requests.values())
-        return is_unlisted or any(resource in resources for resources in lists)
+        if not any(self.requests.values()):
+            return True  # the annotation does not say which requests were set
+        if len(names) > len(self.requests):
+            # A later webhook may have put its sidecar first, so the indexes cannot be trusted.
+            return any(resource in resources for resources in self.requests.values())
+        return resource in self.requests.get(names.index(container), ())
 
 
 def has_startup_boost(pod: Pod) -> bool:

@@ -1,4 +1,8 @@
-"""PodGroups, queues and jobs of the Volcano batch scheduler, and its ConfigMap.
+"""API types for the PodGroups, queues and jobs of the Volcano batch scheduler.
+
+Volcano schedules the pods of a PodGroup together, and only if the group's Queue has resources for
+them. kschedx reads these objects to explain why such pods wait. The classes mirror the upstream
+types, with only the fields that kschedx reads.
 
 Upstream: volcano-sh/apis scheduling/v1beta1 and batch/v1alpha1 (v1.15).
 Differences: a queue's `weight` defaults to 1 and `reclaimable` to true. In Volcano, a webhook sets
@@ -26,6 +30,7 @@ ACTIONS: Final = (
     "gangpreempt",
     "gangreclaim",
 )
+"""Names of the actions, the steps of a scheduling cycle, that Volcano's configuration can list."""
 PLUGINS: Final = (
     "priority",
     "gang",

@@ -1,4 +1,7 @@
-"""Admission webhooks and policies: which requests they see, but not what they do with them.
+"""API types for admission webhooks and policies, and tests of which requests they receive.
+
+kschedx cannot know what a webhook does with a request. It can tell whether a webhook would be
+called, for example for a new pod, and so whether that webhook may change or refuse the pod.
 
 Upstream: api/admissionregistration/v1 (v1.35.4).
 """
@@ -15,15 +18,20 @@ class WebhookRule(Struct, frozen=True):
     api_groups: tuple[str, ...] = ()
 
     def sees(self, operation: str, group: str, resources: Collection[str]) -> bool:
-        """Return whether it matches a request. Older snapshots lack the groups."""
-        is_named = not set(resources).isdisjoint(self.resources)
-        is_any = not {"*", "*/*"}.isdisjoint(self.resources)
-        in_group = not {group, "*"}.isdisjoint(self.api_groups)
-        has_resource = (is_named or is_any) if in_group else is_named and not self.api_groups
-        return has_resource and not {operation, "*"}.isdisjoint(self.operations)
+        """Return whether the rule matches an operation on any of the `resources` in a group."""
+        if {operation, "*"}.isdisjoint(self.operations):
+            return False
+        names_resource = not set(resources).isdisjoint(self.resources)
+        if not self.api_groups:
+            # Older snapshot files lack the groups. A wildcard may then be meant for another group.
+            return names_resource
+        matches_group = not {group, "*"}.isdisjoint(self.api_groups)
+        has_wildcard = not {"*", "*/*"}.isdisjoint(self.resources)
+        return matches_group and (names_resource or has_wildcard)
 
     @property
     def has_creations(self) -> bool:
+        """Whether the rule matches requests that create an object."""
         return not {"CREATE", "*"}.isdisjoint(self.operations)
 
 
@@ -37,7 +45,7 @@ class WebhookClientConfig(Struct, frozen=True):
 
 
 class MatchCondition(Struct, frozen=True):
-    """A CEL expression that narrows the requests. It is not read."""
+    """A condition that narrows the requests of a webhook. Its CEL expression is not read."""
 
     name: str = ""
 
@@ -58,30 +66,38 @@ class Webhook(Struct, frozen=True):
 
     @property
     def service(self) -> str:
-        """The Service that is called, as "namespace/name"; empty if a URL is."""
+        """The Service that is called, as "namespace/name"; empty if the webhook has a URL."""
         service = self.client_config and self.client_config.service
         return f"{service.namespace}/{service.name}" if service else ""
 
     @property
     def selects_namespaces(self) -> bool:
+        """Whether the webhook has a namespace selector that is not empty."""
         return self.namespace_selector not in (None, LabelSelector())
 
     @property
     def is_opt_in(self) -> bool:
-        """Whether it only sees the namespaces or objects that have a certain label."""
-        return any(
-            selector.match_labels
-            or any(each.operator in (IN, EXISTS) for each in selector.match_expressions)
-            for selector in filter(None, (self.namespace_selector, self.object_selector))
-        )
+        """Whether the webhook is called only for namespaces or objects with a certain label."""
+        for selector in (self.namespace_selector, self.object_selector):
+            if selector is None:
+                continue
+            operators = (expression.operator for expression in selector.match_expressions)
+            if selector.match_labels or any(operator in (IN, EXISTS) for operator in operators):
+                return True
+        return False
 
     def selects(self, namespace: Object | None, labels: Mapping[str, str]) -> bool:
-        """Return whether it may be asked about an object. An unread namespace is None."""
+        """Return whether the webhook's selectors may match an object with these labels.
+
+        `namespace` is the object's Namespace. None means that it could not be read, and so may
+        match.
+        """
         in_namespace = namespace is None or may_match(self.namespace_selector, namespace.labels)
         return in_namespace and may_match(self.object_selector, labels)
 
     @property
     def sees_new_pods(self) -> bool:
+        """Whether one of the webhook's rules matches the creation of a pod."""
         rules = (rule for rule in self.rules if rule.has_creations)
         return any(not {"pods", "*", "*/*"}.isdisjoint(rule.resources) for rule in rules)
 
@@ -105,14 +121,24 @@ class PolicySpec(Struct, frozen=True):
 
 
 class AdmissionPolicy(Object, frozen=True, kw_only=True):
+    """Base class of the admission policies, which use CEL in place of a webhook server."""
+
     spec: PolicySpec = PolicySpec()
 
     @property
     def webhooks(self) -> tuple[Webhook, ...]:
-        """The policy as a webhook that sees the same requests. Its bindings may narrow them."""
-        match = self.spec.match_constraints
-        selectors = match.namespace_selector, match.object_selector
-        return (Webhook(self.name, match.resource_rules, *selectors),)
+        """One webhook that matches the same requests, so that both can be handled alike.
+
+        The policy's bindings may narrow the requests further.
+        """
+        constraints = self.spec.match_constraints
+        webhook = Webhook(
+            name=self.name,
+            rules=constraints.resource_rules,
+            namespace_selector=constraints.namespace_selector,
+            object_selector=constraints.object_selector,
+        )
+        return (webhook,)
 
 
 class MutatingAdmissionPolicy(AdmissionPolicy, frozen=True, kw_only=True):

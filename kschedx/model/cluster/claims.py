@@ -1,5 +1,9 @@
 """PersistentVolumeClaims, their StorageClasses, and the volumes that they can bind to.
 
+A pod can stay Pending because its claim finds no volume, or only a volume that its nodes cannot
+reach. The first functions find a pod's claims and their volumes. `MatchFinder` then repeats the
+search of Kubernetes for an existing PersistentVolume that an unbound claim could get.
+
 Upstream: component-helpers storage/ephemeral/ephemeral.go, storage/volume/{helpers,pv_helpers}.go
 (v0.35.4), FindMatchingVolume.
 Differences: if volumes have the same size, kschedx takes the first by name, whereas upstream takes
@@ -24,7 +28,7 @@ from kschedx.model.api.storage import (
     PersistentVolumeClaim,
     PersistentVolumeClaimStatus,
 )
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.label_index import LabelIndex, RequiredLabel, narrowest
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -43,7 +47,11 @@ BINDING_ANNOTATIONS: Final = (
 
 def named_claims(spec: PodSpec) -> list[str]:
     """Return the names of the claims that a pod or a template mounts, without ephemeral ones."""
-    return [v.persistent_volume_claim.claim_name for v in spec.volumes if v.persistent_volume_claim]
+    return [
+        volume.persistent_volume_claim.claim_name
+        for volume in spec.volumes
+        if volume.persistent_volume_claim
+    ]
 
 
 def claim_name(pod: Pod, volume: Volume) -> str | None:
@@ -71,8 +79,12 @@ def ephemeral_claims(pod: Pod) -> Iterator[PersistentVolumeClaim]:
 
 def volume_of(claim: str, snapshot: Snapshot) -> PersistentVolume | None:
     """Return the volume that a claim ("namespace/name") is bound to, or None if not found."""
-    item = snapshot.get(PersistentVolumeClaim, claim)
-    return snapshot.get(PersistentVolume, item.spec.volume_name) if item is not None else None
+    claim_object = snapshot.get(PersistentVolumeClaim, claim)
+    return (
+        snapshot.get(PersistentVolume, claim_object.spec.volume_name)
+        if claim_object is not None
+        else None
+    )
 
 
 def bound_volumes(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, PersistentVolume]]:
@@ -85,13 +97,17 @@ def bound_volumes(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, Persisten
 
 
 def is_claim_made_for(claim: Object, pod: Pod) -> bool:
-    """Return whether the claim of an ephemeral volume, or of devices, was created for this pod."""
+    """Return whether a PersistentVolumeClaim or ResourceClaim has this pod as its controller.
+
+    That is so for the claims that are created from templates in the pod's spec.
+    """
     owner = claim.metadata.controller
     return owner is not None and owner.uid == pod.metadata.uid
 
 
 def storage_class_name(claim: PersistentVolumeClaim) -> str:
     """Return the name of the claim's StorageClass, or "" if it has none."""
+    # The old beta annotation still takes precedence over the field.
     return claim.metadata.annotations.get(BETA_CLASS, claim.spec.storage_class_name or "")
 
 
@@ -137,18 +153,23 @@ def satisfies_volume_affinity(
 
 
 class StaticVolume(Record):
-    """A volume that could be bound to a claim."""
+    """An existing PersistentVolume that could be bound to a claim, without provisioning."""
 
     name: str
     storage_class: str
     capacity_bytes: int
     terms: tuple[NodeTerm, ...] | None
+    """The volume's required node affinity; None if any node can use the volume."""
 
 
 def _required_label(terms: tuple[NodeTerm, ...] | None) -> RequiredLabel | None:
+    """Return a label that a node must have to satisfy a volume's affinity; None if none is found.
+
+    Several terms are alternatives, so only a single term is examined.
+    """
     if terms is None or len(terms) != 1 or not terms[0].valid:
         return None
-    return narrowest((r.key, r.values) for r in terms[0].labels if r.operator == IN)
+    return narrowest((rule.key, rule.values) for rule in terms[0].labels if rule.operator == IN)
 
 
 class Matches(Record):
@@ -172,10 +193,10 @@ class Matches(Record):
         for volume in self.reserved:
             if volume.name not in taken:
                 return volume if satisfies_volume_affinity(volume.terms, labels) else None
-        free = (volume for volume in self.free.candidates(labels) if volume.name not in taken)
-        return next(
-            (volume for volume in free if satisfies_volume_affinity(volume.terms, labels)), None
-        )
+        for volume in self.free.candidates(labels):
+            if volume.name not in taken and satisfies_volume_affinity(volume.terms, labels):
+                return volume
+        return None
 
     def volume_for_any_node(self, taken: Collection[str]) -> StaticVolume | None:
         """Return the volume that the claim would bind to if node affinity is ignored, or None."""
@@ -183,7 +204,7 @@ class Matches(Record):
         return next((volume for volume in volumes if volume.name not in taken), None)
 
 
-def _bound_to(volume: PersistentVolume, claim: PersistentVolumeClaim) -> bool:
+def _is_reserved_for(volume: PersistentVolume, claim: PersistentVolumeClaim) -> bool:
     """Return whether the volume's claimRef points to the claim. Upstream: IsVolumeBoundToClaim."""
     ref = volume.spec.claim_ref
     return (
@@ -197,8 +218,9 @@ class MatchFinder:
     """Finds the PersistentVolumes that a pod's claims could bind to, by StorageClass."""
 
     def __init__(self, volumes: Iterable[PersistentVolume], minor: int) -> None:
+        """Index the volumes of a cluster that runs Kubernetes 1.<minor>."""
         self._minor = minor
-        self._attributes_class = minor >= 34
+        self._compares_attributes_class = minor >= 34
         self._by_class: dict[str, list[PersistentVolume]] = defaultdict(list)
         for volume in volumes:
             self._by_class[volume_class(volume)].append(volume)
@@ -209,18 +231,18 @@ class MatchFinder:
         Raises SelectorError for a claim whose selector cannot be parsed.
         """
         wanted_class = storage_class_name(claim)
-        of_class = self._by_class.get(wanted_class, [])
+        volumes_of_class = self._by_class.get(wanted_class, [])
         try:
             selector = parse(claim.spec.selector) if claim.spec.selector is not None else None
         except SelectorError as error:
-            key = f"{claim.namespace}/{claim.name}"
-            complaint = error.message(self._minor)
-            text = f"error creating internal label selector for claim: {key}: {complaint}"
-            raise SelectorError(text) from error
+            raise SelectorError(
+                "error creating internal label selector for claim: "
+                f"{claim.namespace}/{claim.name}: {error.message(self._minor)}"
+            ) from error
         reserved: list[PersistentVolume] = []
         free: list[PersistentVolume] = []
-        for volume in of_class:
-            if not self._suits(claim, volume):
+        for volume in volumes_of_class:
+            if not self._meets_requirements(claim, volume):
                 continue
             if volume.spec.claim_ref is not None:
                 reserved.append(volume)
@@ -233,34 +255,36 @@ class MatchFinder:
         reserved.sort(key=lambda volume: volume.name)
         free.sort(key=lambda volume: (storage_nano(volume.spec.capacity), volume.name))
         return Matches(
-            tuple(_static(volume) for volume in reserved),
-            LabelIndex((volume, _required_label(volume.terms)) for volume in map(_static, free)),
-            len(of_class),
+            tuple(_to_static_volume(volume) for volume in reserved),
+            LabelIndex(
+                (volume, _required_label(volume.terms)) for volume in map(_to_static_volume, free)
+            ),
+            len(volumes_of_class),
         )
 
-    def _suits(self, claim: PersistentVolumeClaim, volume: PersistentVolume) -> bool:
+    def _meets_requirements(self, claim: PersistentVolumeClaim, volume: PersistentVolume) -> bool:
         """Return whether the volume meets the basic requirements of the claim.
 
         It must be large enough, and have the same volume mode and VolumeAttributesClass. It must
         not be terminating or reserved for another claim. These checks also apply to a volume that
         is reserved for this claim.
         """
-        want = claim.spec
-        have = volume.spec
+        claim_spec = claim.spec
+        volume_spec = volume.spec
         return (
-            (have.claim_ref is None or _bound_to(volume, claim))
-            and storage_nano(have.capacity) >= storage_nano(want.resources.requests)
-            and (want.volume_mode or FILESYSTEM) == (have.volume_mode or FILESYSTEM)
+            (volume_spec.claim_ref is None or _is_reserved_for(volume, claim))
+            and storage_nano(volume_spec.capacity) >= storage_nano(claim_spec.resources.requests)
+            and (claim_spec.volume_mode or FILESYSTEM) == (volume_spec.volume_mode or FILESYSTEM)
             and volume.metadata.deletion_timestamp is None
             and (
-                not self._attributes_class
-                or (want.volume_attributes_class_name or "")
-                == (have.volume_attributes_class_name or "")
+                not self._compares_attributes_class
+                or (claim_spec.volume_attributes_class_name or "")
+                == (volume_spec.volume_attributes_class_name or "")
             )
         )
 
 
-def _static(volume: PersistentVolume) -> StaticVolume:
+def _to_static_volume(volume: PersistentVolume) -> StaticVolume:
     return StaticVolume(
         volume.name,
         volume.spec.storage_class_name,
@@ -272,7 +296,7 @@ def _static(volume: PersistentVolume) -> StaticVolume:
 def bound_to_each_other(
     claim: PersistentVolumeClaim, volume: PersistentVolume
 ) -> tuple[Object, Object]:
-    """Return the volume and the claim, bound to each other."""
+    """Return copies of (the volume, the claim), in that order, that are bound to each other."""
     reference = ObjectReference(
         "PersistentVolumeClaim", claim.namespace, claim.name, claim.metadata.uid
     )
@@ -289,12 +313,19 @@ def bound_to_each_other(
 
 
 def is_own_claim(claim: str, pod: Pod) -> bool:
-    """Return whether a claim is named after the pod, as "shop/data-web-0" is for pod web-0."""
+    """Return whether a claim is named after the pod, as "shop/data-web-0" is for pod web-0.
+
+    A StatefulSet names the claims from its volumeClaimTemplates in this way.
+    """
     return any(claim == f"{pod.namespace}/{volume.name}-{pod.name}" for volume in pod.spec.volumes)
 
 
 def exclusive_claims(item: object) -> list[str]:
-    """Return the claims that a workload with the strategy Recreate writes. It must run once."""
+    """Return the names of the claims that a workload with the strategy Recreate may write.
+
+    The strategy and such a claim suggest that two of its pods must never run at once. The result is
+    empty for any other object.
+    """
     if isinstance(item, Rollable) and item.recreates:
         return writable_claims(item.template.spec)
     return []
@@ -302,22 +333,24 @@ def exclusive_claims(item: object) -> list[str]:
 
 def writable_claims(spec: PodSpec) -> list[str]:
     """Return the names of the claims that a pod may write."""
-    mounted = filter(None, (volume.persistent_volume_claim for volume in spec.volumes))
-    return [each.claim_name for each in mounted if not each.read_only]
+    sources = (volume.persistent_volume_claim for volume in spec.volumes)
+    return [source.claim_name for source in sources if source and not source.read_only]
 
 
 def recreate_unbound(
     claim: PersistentVolumeClaim, storage_class: str | None
 ) -> PersistentVolumeClaim:
     """Return the claim as if it had just been recreated, without a volume."""
-    kept = {
+    annotations_to_keep = {
         key: value
         for key, value in claim.metadata.annotations.items()
         if key not in BINDING_ANNOTATIONS
     }
     return replace(
         claim,
-        metadata=replace(claim.metadata, uid="", annotations=kept, deletion_timestamp=None),
+        metadata=replace(
+            claim.metadata, uid="", annotations=annotations_to_keep, deletion_timestamp=None
+        ),
         spec=replace(claim.spec, volume_name="", storage_class_name=storage_class),
         status=PersistentVolumeClaimStatus("Pending"),
     )

@@ -1,5 +1,10 @@
 """Functions that find the workload of a pod and the pods of a workload.
 
+Most pods lead to their workload by owner references: pod, ReplicaSet, Deployment. The pods of a few
+kinds, such as LeaderWorkerSet, name their workload in a label instead. A snapshot (the objects that
+were read from a cluster or a file) may lack any link of the chain, so some functions fall back on
+names and labels.
+
 Upstream: pkg/controller/deployment/util/deployment_util.go ListReplicaSets,
 pkg/controller/statefulset/stateful_set_utils.go getParentNameAndOrdinal (v1.35.4).
 Differences: a controller is recognized by its group, kind and name, its uid is ignored.
@@ -18,14 +23,13 @@ from kschedx.model.api.numbers import parse_integer
 from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.replicaset import ReplicaSet
+from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.api.workloads.workload import (
     ROLLOUT_HASH_LABEL,
     TEMPLATE_HASH_LABEL,
     PodOwner,
-    Rollable,
     Templated,
     Workload,
-    as_rollable,
 )
 from kschedx.model.snapshot.kinds import (
     BY_TYPE,
@@ -38,10 +42,16 @@ from kschedx.model.snapshot.snapshot import Snapshot, in_namespace
 
 T = TypeVar("T", bound=Object)
 
-_TEMPLATED: Final = {kind.kind_name: kind for kind in WORKLOADS if issubclass(kind, Templated)}
-_POD_OWNERS: Final = {kind.kind_name: kind for kind in POD_OWNERS}
-_KINDS_BY_HASH: Final = {TEMPLATE_HASH_LABEL: "Deployment", ROLLOUT_HASH_LABEL: "Rollout"}
-_LABELLED: Final = tuple(kind for kind in _TEMPLATED.values() if kind.name_label)
+_TEMPLATED_KINDS_BY_NAME: Final = {
+    kind.kind_name: kind for kind in WORKLOADS if issubclass(kind, Templated)
+}
+_POD_OWNERS_BY_NAME: Final = {kind.kind_name: kind for kind in POD_OWNERS}
+_KINDS_BY_HASH_LABEL: Final = {TEMPLATE_HASH_LABEL: "Deployment", ROLLOUT_HASH_LABEL: "Rollout"}
+"""The labels that hold the hash of a ReplicaSet, each with the kind of workload that sets it."""
+_KINDS_WITH_NAME_LABEL: Final = tuple(
+    kind for kind in _TEMPLATED_KINDS_BY_NAME.values() if kind.name_label
+)
+"""The workload kinds whose pods carry the workload's name in a label, such as LeaderWorkerSet."""
 KRUISE_DAEMON_SET: Final = "DaemonSet.apps.kruise.io"
 """OpenKruise's DaemonSet. Its pods are tied to their nodes, but kubectl drain evicts them."""
 ONE_PER_NODE: Final = frozenset(
@@ -77,7 +87,7 @@ def owner_of(metadata: ObjectMeta) -> Owner | None:
 
 
 _shared_owner: Final = lru_cache(maxsize=4096)(Owner)
-"""Makes an Owner. Many pods have the same one, and a lookup is faster than a new tuple."""
+"""A cached constructor of `Owner`. Many pods share an owner, and a lookup beats a new tuple."""
 
 
 def workload_kind(kind_or_owner: OwnerReference | str | None) -> type[Workload]:
@@ -90,12 +100,12 @@ def workload_kind(kind_or_owner: OwnerReference | str | None) -> type[Workload]:
 
 
 def pod_owner_kind(name: str) -> type[PodOwner]:
-    """Like `workload_kind`, but also for CronJob, which is no workload."""
-    return _POD_OWNERS.get(name, PodOwner)
+    """Return the class of a workload kind or of CronJob; `PodOwner` for an unknown name."""
+    return _POD_OWNERS_BY_NAME.get(name, PodOwner)
 
 
 def is_custom_workload(kind: str) -> bool:
-    """Whether the name is that of a custom workload kind, such as Rollout."""
+    """Return whether `kind` is a known workload kind that is a custom resource, such as Rollout."""
     return kind in WORKLOADS_BY_NAME and BY_TYPE[WORKLOADS_BY_NAME[kind]].custom
 
 
@@ -104,7 +114,7 @@ def labelled_owner(item: Object, snapshot: Snapshot) -> Templated | None:
 
     Return None if the snapshot has no such workload.
     """
-    for kind in _LABELLED:
+    for kind in _KINDS_WITH_NAME_LABEL:
         name = item.metadata.labels.get(kind.name_label)
         if name is not None and item.metadata.controller is not None and not isinstance(item, kind):
             return snapshot.get(kind, f"{item.namespace}/{name}")
@@ -112,15 +122,23 @@ def labelled_owner(item: Object, snapshot: Snapshot) -> Templated | None:
 
 
 def is_part_of_workload(item: Workload) -> bool:
-    """Whether a StatefulSet runs pods for a workload that its labels name, even an unread one."""
+    """Return whether `item` runs pods for another workload, which one of its labels names.
+
+    An example is a StatefulSet of a LeaderWorkerSet. The other workload need not be in the
+    snapshot.
+    """
     labels = item.metadata.labels
-    named = any(kind.name_label in labels and not isinstance(item, kind) for kind in _LABELLED)
-    return named and item.metadata.controller is not None
+    names_workload = any(
+        kind.name_label in labels and not isinstance(item, kind) for kind in _KINDS_WITH_NAME_LABEL
+    )
+    return names_workload and item.metadata.controller is not None
 
 
 def labelled_owners(snapshot: Snapshot) -> set[Owner]:
     """Return the workloads that `labelled_owner` can find in this snapshot."""
-    return {Owner.of(item) for kind in _LABELLED for item in snapshot.all(kind).values()}
+    return {
+        Owner.of(item) for kind in _KINDS_WITH_NAME_LABEL for item in snapshot.all(kind).values()
+    }
 
 
 def is_one_per_node(pod: Pod) -> bool:
@@ -146,22 +164,26 @@ class _OwnerIndex(Generic[T]):
         self._by_namespace = LazyDict[str, Sequence[T]](
             lambda namespace: list(in_namespace(kind, items, namespace).values())
         )
-        self._places: dict[object, dict[Owner | None, list[int]]] = {}
+        self._positions: dict[object, dict[Owner | None, list[int]]] = {}
 
     def in_namespace(self, namespace: str) -> Sequence[T]:
         return self._by_namespace[namespace]
 
-    def places_of(
+    def positions_of(
         self, owner: Owner, find_owner: Callable[[T], Owner | None] = _controller_of
     ) -> Sequence[int]:
-        """Return where the owner's objects are among those of its namespace."""
+        """Return the positions of the owner's objects in the list `in_namespace(owner.namespace)`.
+
+        `find_owner` says which owner an object has. Callers can merge the positions of several
+        owners and sort them, which restores the snapshot's order.
+        """
         key = owner.namespace, find_owner
-        if key not in self._places:
-            places = defaultdict[Owner | None, list[int]](list)
-            for place, item in enumerate(self.in_namespace(owner.namespace)):
-                places[find_owner(item)].append(place)
-            self._places[key] = places
-        return self._places[key].get(owner, ())
+        if key not in self._positions:
+            by_owner = defaultdict[Owner | None, list[int]](list)
+            for position, item in enumerate(self.in_namespace(owner.namespace)):
+                by_owner[find_owner(item)].append(position)
+            self._positions[key] = by_owner
+        return self._positions[key].get(owner, ())
 
 
 @cached_for_last
@@ -180,23 +202,27 @@ def replica_sets_of(snapshot: Snapshot, workload: Workload) -> tuple[ReplicaSet,
         return ()
     owner = Owner.of(workload)
     index = _replica_set_index(snapshot.all(ReplicaSet))
-    sets = index.in_namespace(owner.namespace)
-    return tuple(sets[place] for place in index.places_of(owner))
+    replica_sets = index.in_namespace(owner.namespace)
+    return tuple(replica_sets[position] for position in index.positions_of(owner))
 
 
 def revision_label_of(pod: Pod) -> str:
-    """Return the label that names the pod's ReplicaSet, such as pod-template-hash; else ""."""
-    return next((label for label in _KINDS_BY_HASH if label in pod.labels), "")
+    """Return the key of the pod's hash label, such as "pod-template-hash"; empty if it has none."""
+    return next((label for label in _KINDS_BY_HASH_LABEL if label in pod.labels), "")
 
 
 def owner_by_hash(pod: Pod) -> Owner | None:
-    """Return the workload of the pod's ReplicaSet, whose name is the workload's plus a hash."""
+    """Derive the pod's Deployment or Argo Rollout from the name of the pod's ReplicaSet.
+
+    A ReplicaSet is named after its workload, plus the hash in the pod's label: "web-5d9c7" belongs
+    to "web". Return None if the pod has no such ReplicaSet.
+    """
     owner = pod.metadata.controller
     label = revision_label_of(pod)
     if owner is None or not workload_kind(owner).holds_one_revision or not label:
         return None
     name = owner.name.removesuffix(f"-{pod.labels[label]}")
-    return None if name == owner.name else Owner(_KINDS_BY_HASH[label], pod.namespace, name)
+    return None if name == owner.name else Owner(_KINDS_BY_HASH_LABEL[label], pod.namespace, name)
 
 
 def pods_of(snapshot: Snapshot, workload: Workload) -> tuple[Pod, ...]:
@@ -209,14 +235,15 @@ def pods_of(snapshot: Snapshot, workload: Workload) -> tuple[Pod, ...]:
     index = _pod_index(snapshot.all(Pod))
     pods = index.in_namespace(owner.namespace)
     if workload.name_label:
-        named = (pod for pod in pods if pod.labels.get(workload.name_label) == workload.name)
-        return tuple(pod for pod in named if pod.metadata.controller)
+        labelled = (pod for pod in pods if pod.labels.get(workload.name_label) == workload.name)
+        return tuple(pod for pod in labelled if pod.metadata.controller)
     if not workload.uses_replica_sets:
-        return tuple(pods[place] for place in index.places_of(owner))
-    sets = [Owner.of(item) for item in replica_sets_of(snapshot, workload)]
-    places = {place for each in sets for place in index.places_of(each)}
-    places.update(index.places_of(owner, owner_by_hash))
-    return tuple(pods[place] for place in sorted(places))
+        return tuple(pods[position] for position in index.positions_of(owner))
+    positions: set[int] = set()
+    for replica_set in replica_sets_of(snapshot, workload):
+        positions.update(index.positions_of(Owner.of(replica_set)))
+    positions.update(index.positions_of(owner, owner_by_hash))
+    return tuple(pods[position] for position in sorted(positions))
 
 
 def pods_in_namespace(snapshot: Snapshot, namespace: str) -> Sequence[Pod]:
@@ -228,79 +255,108 @@ def pods_in_namespace(snapshot: Snapshot, namespace: str) -> Sequence[Pod]:
 def keys_by_controller(pods: Mapping[str, Pod]) -> Mapping[Owner | None, Sequence[str]]:
     """Group the keys of pods by their direct controller, which is None for bare pods."""
     siblings = defaultdict[object, list[str]](list)
-    for key, pod in pods.items():  # the owners are then worked out once for each group
+    # Group by the raw references first, so that `owner_of` runs once per group and not per pod.
+    for key, pod in pods.items():
         siblings[pod.metadata.namespace, pod.metadata.owner_references].append(key)
-    found: dict[Owner | None, list[str]] = {}
+    by_controller: dict[Owner | None, list[str]] = {}
     for keys in siblings.values():
-        found.setdefault(owner_of(pods[keys[0]].metadata), []).extend(keys)
-    return found
+        by_controller.setdefault(owner_of(pods[keys[0]].metadata), []).extend(keys)
+    return by_controller
 
 
 def pods_by_owner(snapshot: Snapshot) -> Mapping[Owner | None, Sequence[Pod]]:
-    """Group the snapshot's pods by workload. Pods without a controller have the key None."""
+    """Group the snapshot's pods by workload. Pods without a controller have the key None.
+
+    A pod can be listed more than once, such as under its ReplicaSet and under its Deployment.
+    """
     by_owner = defaultdict[Owner | None, list[Pod]](list)
-    by_label = labelled_owners(snapshot)
+    has_labelled_owners = bool(labelled_owners(snapshot))
     for owner, keys in keys_by_controller(snapshot.all(Pod)).items():
         pods = list(map(snapshot.all(Pod).__getitem__, keys))
         by_owner[owner] += pods
-        for pod in pods if by_label else ():
-            if (named := labelled_owner(pod, snapshot)) and Owner.of(named) != owner:
-                by_owner[Owner.of(named)].append(pod)
+        if has_labelled_owners:
+            for pod in pods:
+                workload = labelled_owner(pod, snapshot)
+                if workload and Owner.of(workload) != owner:
+                    by_owner[Owner.of(workload)].append(pod)
         if owner is not None and workload_kind(owner.kind).holds_one_revision:
-            item = snapshot.get(ReplicaSet, f"{owner.namespace}/{owner.name}")
-            if parent := owner_by_hash(pods[0]) if item is None else owner_of(item.metadata):
+            replica_set = snapshot.get(ReplicaSet, f"{owner.namespace}/{owner.name}")
+            if replica_set is None:
+                parent = owner_by_hash(pods[0])
+            else:
+                parent = owner_of(replica_set.metadata)
+            if parent:
                 by_owner[parent] += pods
     return by_owner
 
 
 def unread_workloads(snapshot: Snapshot) -> set[Owner]:
-    """Return the custom workloads, such as CloneSets, that have pods but whose kind is unread."""
-    kinds = [kind for kind in ROLLED_OUT if BY_TYPE[kind].custom and not snapshot.all(kind)]
-    names = {kind.kind_name for kind in kinds}
-    found = {owner for owner in pods_by_owner(snapshot) if owner and owner.kind in names}
-    for kind in filter(lambda kind: kind.name_label, kinds):
-        pods = (pod for pod in snapshot.all(Pod).values() if kind.name_label in pod.labels)
-        found |= {Owner(kind.kind_name, p.namespace, p.labels[kind.name_label]) for p in pods}
-    return found
+    """Return the custom workloads, such as CloneSets, that are known only from their pods.
+
+    A workload counts only if the snapshot has no object of its kind at all.
+    """
+    absent_kinds = [kind for kind in ROLLED_OUT if BY_TYPE[kind].custom and not snapshot.all(kind)]
+    kind_names = {kind.kind_name for kind in absent_kinds}
+    workloads = {owner for owner in pods_by_owner(snapshot) if owner and owner.kind in kind_names}
+    for kind in absent_kinds:
+        if not kind.name_label:
+            continue
+        for pod in snapshot.all(Pod).values():
+            if kind.name_label in pod.labels:
+                workloads.add(Owner(kind.kind_name, pod.namespace, pod.labels[kind.name_label]))
+    return workloads
 
 
 def unread_owner(item: Object, snapshot: Snapshot) -> Owner | None:
     """Return the custom workload that was not read, but decides how a change of `item` rolls out.
 
     That is `item` itself, the LeaderWorkerSet of a StatefulSet, or a Rollout whose pods come from
-    the template of a Deployment without replicas.
+    the template of a Deployment without replicas. Return None if there is no such workload.
     """
-    as_owner = Owner.of(item)
-    labels = item.metadata.labels
-    named = {
-        Owner(k.kind_name, as_owner.namespace, labels.get(k.name_label, "")) for k in _LABELLED
-    }
-    candidates = {owner for owner in named if owner.name and item.metadata.controller}
+    identity = Owner.of(item)
+    candidates: set[Owner] = set()
+    for kind in _KINDS_WITH_NAME_LABEL:
+        name = item.metadata.labels.get(kind.name_label, "")
+        if name and item.metadata.controller:
+            candidates.add(Owner(kind.kind_name, identity.namespace, name))
     if type(item) in ROLLED_OUT and BY_TYPE[type(item)].custom:
-        candidates.add(as_owner)
+        candidates.add(identity)
     elif isinstance(item, Workload) and item.uses_replica_sets and not item.replicas:
-        wanted = item.template.metadata.labels.items()
-        candidates |= {
-            owner
-            for owner, pods in pods_by_owner(snapshot).items()
-            if owner and owner[:2] == (_KINDS_BY_HASH[ROLLOUT_HASH_LABEL], as_owner.namespace)
-            if wanted and any(wanted <= pod.labels.items() for pod in pods)
-        }
-    return min(candidates & unread_workloads(snapshot), default=None) if candidates else None
+        candidates |= _rollouts_with_template_labels(item, snapshot)
+    if not candidates:
+        return None
+    return min(candidates & unread_workloads(snapshot), default=None)
+
+
+def _rollouts_with_template_labels(deployment: Workload, snapshot: Snapshot) -> set[Owner]:
+    """Return the Argo Rollouts that have a pod with all labels of the Deployment's template.
+
+    Such a Rollout probably borrows the template through its `workloadRef`.
+    """
+    template_labels = deployment.template.metadata.labels.items()
+    rollout_kind = _KINDS_BY_HASH_LABEL[ROLLOUT_HASH_LABEL]
+    rollouts: set[Owner] = set()
+    for owner, pods in pods_by_owner(snapshot).items():
+        if owner is None or owner.kind != rollout_kind or owner.namespace != deployment.namespace:
+            continue
+        if template_labels and any(template_labels <= pod.labels.items() for pod in pods):
+            rollouts.add(owner)
+    return rollouts
 
 
 def why_unread(kind: str) -> str:
-    """Return the reason why a workload of a custom kind that was not read is not checked."""
+    """Return the clause that tells the user that the objects of a custom kind were not read."""
     return f"the cluster's {kind} objects were not read"
 
 
 def controller_chain(pod: Object, snapshot: Snapshot) -> tuple[Templated, ...]:
     """Return the pod's chain of controllers, such as (ReplicaSet, Deployment).
 
-    Only controllers that are in the snapshot are returned.
+    Only controllers that are in the snapshot are returned. `pod` may also be a workload, such as a
+    ReplicaSet.
     """
-    if (named := labelled_owner(pod, snapshot)) is not None:
-        return (named.for_pod(pod) if isinstance(pod, Pod) else named,)
+    if (workload := labelled_owner(pod, snapshot)) is not None:
+        return (workload.for_pod(pod) if isinstance(pod, Pod) else workload,)
     owner = _templated_owner(pod, snapshot)
     parent = _templated_owner(owner, snapshot) if owner and owner.holds_one_revision else None
     return tuple(item for item in (owner, parent) if item is not None)
@@ -318,18 +374,15 @@ def top_controller_of(pod: Pod, snapshot: Snapshot) -> OwnerReference | None:
     the pod's ReplicaSet is not in the snapshot, the Deployment's name is derived from the
     ReplicaSet's name.
     """
-    if (named := labelled_owner(pod, snapshot)) is not None:
-        return OwnerReference(named.kind, named.name, named.metadata.uid, controller=True)
+    if (workload := labelled_owner(pod, snapshot)) is not None:
+        return OwnerReference(workload.kind, workload.name, workload.metadata.uid, controller=True)
     top = pod.metadata.controller
-    seen_kinds = set[str]()
+    seen_kinds = set[str]()  # ends the loop if the owner references form a cycle
     while top is not None and top.kind in WORKLOADS_BY_NAME and top.kind not in seen_kinds:
         seen_kinds.add(top.kind)
         item = snapshot.get(WORKLOADS_BY_NAME[top.kind], f"{pod.namespace}/{top.name}")
-        if (
-            item is None
-            and workload_kind(top).holds_one_revision
-            and (parent := owner_by_hash(pod))
-        ):
+        lacks_replica_set = item is None and workload_kind(top).holds_one_revision
+        if lacks_replica_set and (parent := owner_by_hash(pod)):
             return OwnerReference(parent.kind, parent.name, controller=True)
         if item is None or item.metadata.controller is None:
             break
@@ -338,8 +391,9 @@ def top_controller_of(pod: Pod, snapshot: Snapshot) -> OwnerReference | None:
 
 
 def _templated_owner(item: Object, snapshot: Snapshot) -> Templated | None:
+    """Return the controller of `item` if it has a pod template and is in the snapshot."""
     owner = owner_of(item.metadata)
-    kind = _TEMPLATED.get(owner.kind) if owner is not None else None
+    kind = _TEMPLATED_KINDS_BY_NAME.get(owner.kind) if owner is not None else None
     if owner is None or kind is None:
         return None
     return snapshot.get(kind, f"{owner.namespace}/{owner.name}")
@@ -351,17 +405,22 @@ def rollable_owner(pod: Pod, snapshot: Snapshot) -> Rollable | None:
 
 
 def template_source_of(item: Object) -> Owner | None:
-    """Return the workload whose pod template this one uses, as by `workloadRef`; else None."""
+    """Return the workload whose pod template `item` borrows; None if `item` borrows none.
+
+    An Argo Rollout can borrow the template of a Deployment through `workloadRef`.
+    """
     source = item.template_source if isinstance(item, Workload) else None
     return None if source is None else Owner(source.kind, item.namespace, source.name)
 
 
 def users_of_template(item: Workload, snapshot: Snapshot) -> list[Rollable]:
-    """Return the workloads that take their pod template from this one."""
-    custom = (
-        each for kind in ROLLED_OUT if BY_TYPE[kind].custom for each in snapshot.all(kind).values()
-    )
-    return [each for each in custom if template_source_of(each) == Owner.of(item)]
+    """Return the workloads that borrow the pod template of `item`, such as Argo Rollouts."""
+    users: list[Rollable] = []
+    for kind in ROLLED_OUT:
+        if BY_TYPE[kind].custom:
+            workloads = snapshot.all(kind).values()
+            users += [user for user in workloads if template_source_of(user) == Owner.of(item)]
+    return users
 
 
 def template_of(item: Object) -> PodTemplate:
@@ -377,8 +436,10 @@ def templates_of(item: Object) -> tuple[PodTemplate, ...]:
 
 
 def replicas_of(item: Object) -> int:
-    """Return the number of pods that a workload's spec asks for; 1 for a bare pod."""
-    return item.replicas if isinstance(item, Workload) else int(isinstance(item, Pod))
+    """Return the number of pods that a workload's spec asks for; 1 for a bare pod, else 0."""
+    if isinstance(item, Workload):
+        return item.replicas
+    return 1 if isinstance(item, Pod) else 0
 
 
 def ordinal_of(pod: Pod) -> int | None:

@@ -1,6 +1,12 @@
-"""What a workload's whole pod template tells: the objects that it uses, and its last change.
+"""Finds the revisions of a workload, and what the last change did to its pod template.
 
-A snapshot file lacks most fields of a template, so it has these facts in one annotation.
+When new pods fail, the cause is often the latest change, such as "changed the tag of
+containers[web].image from 1.4 to 1.5". A revision is an earlier or the current template: a
+ReplicaSet of a Deployment, or a ControllerRevision of a StatefulSet or DaemonSet. Templates are
+compared as maps from field paths to values, and values that may be secrets are hidden.
+
+A saved snapshot file lacks most fields of a template. So the results of the comparison, and the
+objects that the template refers to, are saved as `TemplateFacts` in an annotation.
 """
 
 import re
@@ -19,11 +25,11 @@ from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.pod_fields import Trait, fields_without
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.revision import ControllerRevision, Revision
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import (
     RESTART_ANNOTATION,
     REVISION_LABEL,
     TEMPLATE_HASH_LABEL,
-    Rollable,
     Workload,
 )
 from kschedx.model.cluster.ownership import Owner, owner_of, pods_by_owner, pods_of
@@ -33,34 +39,42 @@ from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation, key_of, with_annotation
 
 TEMPLATE_FACTS: Final = "kschedx.io/template"
+"""The annotation that holds a workload's `TemplateFacts` in a saved snapshot."""
 HIDDEN: Final = "..."
 """The stand-in for a value that may be a secret, such as that of an environment variable."""
-_REVISION: Final = "deployment.kubernetes.io/revision"
-_PLAIN: Final = "|".join(field.name for field in fields_without(Trait.HAS_OTHER_PARTS))
-_SHOWN: Final = lazy_compile(
+_REVISION_ANNOTATION: Final = "deployment.kubernetes.io/revision"
+_SCHEDULING_FIELDS: Final = "|".join(field.name for field in fields_without(Trait.HAS_OTHER_PARTS))
+"""A pattern for the fields of a pod spec that have only settings for scheduling, and no secrets."""
+_SAFE_TO_SHOW: Final = lazy_compile(
     r"(image|imagePullPolicy|[a-z]Name|Ref\.(name|key)|(configMap|secret|Secrets\[.*\])\.name"
     r"|localhostProfile|type|mountPath|subPath|hostPath\.path|csi\.driver|\.port|\bos\.name)$"
-    rf"|(\]|\.spec)\.resources\.|^(labels|{_PLAIN})\b"
+    rf"|(\]|\.spec)\.resources\.|^(labels|{_SCHEDULING_FIELDS})\b"
 )
-"""Matches the paths of fields whose values are names or amounts."""
+"""Matches the paths of fields whose values are names or amounts, and so may be shown."""
 _FREE_TEXT: Final = lazy_compile(
     r"(?s)([aA]nnotations|\.options|\.volumeAttributes)\.|\.(env|httpHeaders)\[.*\]\.value$"
 )
 """Matches the paths of fields that can hold any text, whatever their keys are called."""
 _FREE_KEY: Final = lazy_compile(r"(?s)(nnotations|\.options|Attributes)\..*|(\.env|Headers)\[.*\]")
-"""Matches the keys of those fields, such as the name of an environment variable."""
+"""Matches the user-chosen key in the path of a free-text field, such as a variable's name."""
 _PLAIN_WORD: Final = lazy_compile(r"[a-z][a-z.-]{0,30}\d{0,3}")
-_WHOLE: Final = lazy_compile(r"(?<=Probe)\..*|(?<=\.lifecycle)\..*")
-"""Matches the path below a field that is added or removed as a whole, with many defaults."""
-_IGNORED: Final = lazy_compile(
+"""Matches a short value that does not look like a secret, such as "enabled" or "v2"."""
+_INSIDE_BLOCK: Final = lazy_compile(r"(?<=Probe)\..*|(?<=\.lifecycle)\..*")
+"""Matches the end of a path inside a probe or a lifecycle hook.
+
+Such a block has many defaulted fields, so adding or removing it is reported as one change.
+"""
+_IGNORED_PATHS: Final = lazy_compile(
     r"template-hash$|revision-hash$|restartedAt$|creationTimestamp|^\$patch|^serviceAccount$"
 )
+"""Matches the paths that comparisons skip, such as the hash labels that controllers add."""
 _REFERENCES: Final = {
     "Secret": lazy_compile(r"(secretName|(secret(Key)?Ref|secret|imagePullSecrets\[\d+\])\.name)$"),
     "ConfigMap": lazy_compile(r"configMap((Key)?Ref)?\.name$"),
     "key": lazy_compile(r"KeyRef\.key$"),
     "ServiceAccount": lazy_compile(r"^serviceAccountName$"),
 }
+"""For each kind of thing that a template can refer to, the paths of the fields that name it."""
 _AFFINITIES: Final = {
     "nodeAffinity": "node affinity",
     "podAffinity": "pod affinity",
@@ -70,7 +84,10 @@ _IN_AFFINITY: Final = lazy_compile(rf"affinity\.({'|'.join(_AFFINITIES)})\.(pref
 
 
 class TemplateFieldChange(Struct, frozen=True):
-    """A field of a pod template with its former and its new value. An empty value is not set."""
+    """A field of a pod template with its former and its new value.
+
+    An empty value means that the field is not set. `path` is like "containers[web].image".
+    """
 
     path: str
     before: str = ""
@@ -82,9 +99,12 @@ class TemplateFieldChange(Struct, frozen=True):
 
     @property
     def steps(self) -> Path:
-        """The path below the pod's spec. The key of a label may have dots."""
-        head, *key = re.split(r"(?<=nodeSelector)\.|(?<=matchLabels)\.", self.path, maxsplit=1)
-        return *re.findall(r"\[[^\]]*\]|[^.\[]+", head), *key
+        """The path split into its steps, such as ("containers", "[web]", "image")."""
+        # The key of a label may have dots, so it is cut off first and stays one step.
+        head, *label_key = re.split(
+            r"(?<=nodeSelector)\.|(?<=matchLabels)\.", self.path, maxsplit=1
+        )
+        return *re.findall(r"\[[^\]]*\]|[^.\[]+", head), *label_key
 
     @property
     def message(self) -> str:
@@ -94,31 +114,34 @@ class TemplateFieldChange(Struct, frozen=True):
             return f"removed {path}"
         if HIDDEN in (self.before, self.after):
             return f"{'changed' if self.before else 'set'} {path}"
-        old, _, old_tag = self.before.rpartition(":")
-        new, _, new_tag = self.after.rpartition(":")
-        if path.endswith(".image") and old and old == new and "/" not in old_tag + new_tag:
+        if not self.before:
+            return f"set {path} to {self.after}"
+        old_image, _, old_tag = self.before.rpartition(":")
+        new_image, _, new_tag = self.after.rpartition(":")
+        # A slash after the last colon shows that the colon belongs to a registry's port.
+        are_tags = "/" not in old_tag + new_tag
+        if path.endswith(".image") and old_image and old_image == new_image and are_tags:
             return f"changed the tag of {path} from {old_tag} to {new_tag}"
-        return (
-            f"changed {path} from {self.before} to {self.after}"
-            if self.before
-            else f"set {path} to {self.after}"
-        )
+        return f"changed {path} from {self.before} to {self.after}"
 
 
 def _field_name(path: str) -> str:
-    """Return a path. One deep in an affinity becomes "topologyKey of the pod affinity"."""
-    found = _IN_AFFINITY.match(path)
-    if found is None:
+    """Return a field's name for a sentence, which is usually its path.
+
+    A long path inside an affinity is shortened to words like "topologyKey of the pod affinity".
+    """
+    match = _IN_AFFINITY.match(path)
+    if match is None:
         return path
-    rule = _AFFINITIES[found[1]]
-    is_preferred = found[2]
+    rule = _AFFINITIES[match[1]]
+    is_preferred = match[2]
     label = path.partition("matchLabels.")[2]
     field = f"label {label}" if label else path.rpartition(".")[2].partition("[")[0]
     return f"{field} of the {'preferred ' if is_preferred else ''}{rule}"
 
 
 class TemplateFacts(Struct, frozen=True):
-    """The facts of one workload."""
+    """What is known about a workload from fields that a saved snapshot does not keep."""
 
     uses: tuple[str, ...] = ()
     """The Secrets, ConfigMaps and the ServiceAccount that its pods need, such as "Secret/tls"."""
@@ -129,37 +152,48 @@ class TemplateFacts(Struct, frozen=True):
 
 
 def template_facts(workload: Workload, snapshot: Snapshot) -> TemplateFacts:
-    """Return the facts of a workload, as far as the snapshot shows them."""
+    """Return a workload's facts, from its full manifest or else from the saved annotation."""
     original = snapshot.original(workload)
     if original is None and (saved := decode_annotation(workload, TEMPLATE_FACTS, TemplateFacts)):
         return saved
-    fields = _fields(value_at(original, "spec.template"))
-    uses = {
-        f"{kind}/{value}"
-        for path, value in fields.items()
-        if (kind := kind_referred_to(path))
-        and not fields.get(f"{path.rpartition('.')[0]}.optional")
-    }
+    fields = _flatten_template(value_at(original, "spec.template"))
+    uses = set()
+    for path, value in fields.items():
+        kind = kind_referred_to(path)
+        parent_path = path.rpartition(".")[0]
+        if kind and not fields.get(f"{parent_path}.optional"):
+            uses.add(f"{kind}/{value}")
     previous = previous_revision(workload, snapshot)
     changes = () if previous is None else changes_since(previous, workload, snapshot)
-    entries = value_at(original, "metadata.managedFields")
+    return TemplateFacts(tuple(sorted(uses)), changes, _time_of_last_spec_change(original))
+
+
+def _time_of_last_spec_change(manifest: Any) -> str | None:
+    """Return the latest time in the managedFields of the spec; None if any time is missing."""
+    entries = value_at(manifest, "metadata.managedFields")
+    if not isinstance(entries, list):
+        return None
     times = [
         str(value_at(entry, "time") or "")  # a change through the subresource "scale" has none
-        for entry in (entries if isinstance(entries, list) else ())
+        for entry in entries
         if value_at(entry, "fieldsV1.f:spec") is not None
     ]
-    return TemplateFacts(tuple(sorted(uses)), changes, max(times) if times and all(times) else None)
+    return max(times) if times and all(times) else None
 
 
 def changes_since(
     revision: Revision, workload: Workload, snapshot: Snapshot
 ) -> tuple[TemplateFieldChange, ...]:
-    """Compare a revision with the current template, in all fields if the snapshot has them."""
-    place = "spec.template" if workload.uses_replica_sets else "data.spec.template"
-    before = value_at(snapshot.original(revision), place)
+    """Return how the workload's current template differs from that of `revision`.
+
+    All fields are compared if the snapshot has the full manifests. Otherwise the result is the
+    saved comparison, or else covers only the fields that kschedx reads.
+    """
+    template_path = "spec.template" if workload.uses_replica_sets else "data.spec.template"
+    before = value_at(snapshot.original(revision), template_path)
     after = value_at(snapshot.original(workload), "spec.template")
     if before and after:
-        return _changes(_fields(before), _fields(after))
+        return _compare_fields(_flatten_template(before), _flatten_template(after))
     saved = None if after else decode_annotation(workload, TEMPLATE_FACTS, TemplateFacts)
     if saved and saved.changes and revision is previous_revision(workload, snapshot):
         return saved.changes
@@ -182,127 +216,158 @@ def revisions_of(workload: Workload, snapshot: Snapshot) -> list[Revision]:
     owner = Owner.of(workload)
     kind = ReplicaSet if workload.uses_replica_sets else ControllerRevision
     stored = snapshot.in_namespace(kind, owner.namespace)
-    return sorted(_by_owner(stored).get(owner, ()), key=_order, reverse=True)
+    return sorted(_group_by_owner(stored).get(owner, ()), key=_revision_sort_key, reverse=True)
 
 
 def previous_revision(workload: Workload, snapshot: Snapshot) -> Revision | None:
-    """Return the older revision that still has pods, or else the one before the newest."""
+    """Return the older revision that still has pods, or else the one before the newest.
+
+    Return None if the workload has fewer than two revisions.
+    """
     older = revisions_of(workload, snapshot)[1:]
-    current = workload.revision_names[0] if isinstance(workload, Rollable) else ""
-    running = (o for o in older if o.name == current or o.replicas)
-    return next(running, next(iter(older), None))
+    # During the rollout of a StatefulSet, `status.currentRevision` names that of the old pods.
+    current_name = workload.revision_names[0] if isinstance(workload, Rollable) else ""
+    for revision in older:
+        if revision.name == current_name or revision.replicas:
+            return revision
+    return older[0] if older else None
 
 
 def revision_number(revision: Revision) -> int:
     """Return the number that `kubectl rollout history` shows; 0 if it is unknown."""
     if isinstance(revision, ControllerRevision):
         return revision.revision
-    return parse_integer(revision.metadata.annotations.get(_REVISION, "")) or 0
+    return parse_integer(revision.metadata.annotations.get(_REVISION_ANNOTATION, "")) or 0
 
 
 def is_of_revision(pod: Pod, revision: Revision) -> bool:
     """Return whether a pod of the revision's workload was made from that revision."""
     if revision.owns_pods:
         return owner_of(pod.metadata) == Owner.of(revision)
+    # The label has the revision's whole name for a StatefulSet, and only its hash for a DaemonSet.
     return f"-{revision.name}".endswith(f"-{pod.labels.get(REVISION_LABEL)}")
 
 
 def is_first_of_revision(pod: Pod, workload: Workload, cluster: ClusterView, within: int) -> bool:
-    """Return whether the pod is of the newest revision, whose rollout has no Ready pod yet.
+    """Return whether `pod` belongs to an ongoing rollout in which no new pod is Ready yet.
 
-    Without older pods, it must have been created `within` so many seconds of the revision.
+    The pod must be of the newest revision. The rollout counts as ongoing if older pods remain, or
+    if `pod` was created less than `within` seconds after that revision.
     """
     newest = revisions_of(workload, cluster.snapshot)[0]
     pods = pods_of(cluster.snapshot, workload)
-    new = [member for member in pods if is_of_revision(member, newest)]
-    times = (cluster.calendar.seconds(dated.metadata.creation_timestamp) for dated in (pod, newest))
-    created, changed = (time or 0 for time in times)
-    is_under_way = len(new) < len(pods) or created - changed < within
-    return pod in new and is_under_way and not any(new_pod.ready for new_pod in new)
+    new_pods = [member for member in pods if is_of_revision(member, newest)]
+    pod_created = cluster.calendar.seconds(pod.metadata.creation_timestamp) or 0
+    revision_created = cluster.calendar.seconds(newest.metadata.creation_timestamp) or 0
+    is_under_way = len(new_pods) < len(pods) or pod_created - revision_created < within
+    return pod in new_pods and is_under_way and not any(new_pod.ready for new_pod in new_pods)
 
 
 def template_changes(before: PodTemplate, after: PodTemplate) -> tuple[TemplateFieldChange, ...]:
-    """Compare the fields of two templates that kschedx reads. An unknown template has none."""
+    """Compare two templates in the fields that kschedx reads.
+
+    If `before` has no containers, it is not known, and the result is empty.
+    """
     if not before.spec.containers:
         return ()
-    return _changes(_fields(as_document(before)), _fields(as_document(after)))
+    return _compare_fields(
+        _flatten_template(as_document(before)), _flatten_template(as_document(after))
+    )
 
 
 def with_template_facts(saved: Snapshot, source: Snapshot, *, with_messages: bool) -> Snapshot:
-    """Annotate the workloads in `saved` with their facts, as found in `source`."""
+    """Annotate the workloads of a snapshot that is about to be saved with their `TemplateFacts`.
+
+    The facts come from `source`, which still has the full manifests. Unless `with_messages` is set,
+    free text, such as the names and values of variables, is left out.
+    """
     pods = pods_by_owner(source)
     annotated = []
-    for item in (workload for kind in ROLLED_OUT for workload in source.all(kind).values()):
-        facts = template_facts(item, source)
-        if item.observed_generation == item.metadata.generation:
+    workloads = (workload for kind in ROLLED_OUT for workload in source.all(kind).values())
+    for workload in workloads:
+        facts = template_facts(workload, source)
+        # Keep the time only if the controller is behind, and the changes only if they may explain
+        # a problem.
+        if workload.observed_generation == workload.metadata.generation:
             facts = replace(facts, changed_at=None)
-        if all(pod.ready for pod in pods.get(Owner.of(item), ())) and not item.is_rolling_out:
+        are_all_ready = all(pod.ready for pod in pods.get(Owner.of(workload), ()))
+        if are_all_ready and not workload.is_rolling_out:
             facts = replace(facts, changes=())
         if not with_messages:
-            facts = replace(
-                facts, changes=tuple(dict.fromkeys(map(_without_free_text, facts.changes)))
-            )
+            distinct_changes = dict.fromkeys(map(_without_free_text, facts.changes))
+            facts = replace(facts, changes=tuple(distinct_changes))
         if facts != TemplateFacts():
-            stored = saved.all(type(item))[key_of(item)]
+            stored = saved.all(type(workload))[key_of(workload)]
             annotated.append(with_annotation(stored, TEMPLATE_FACTS, facts))
     return saved.with_objects(annotated)
 
 
 def _without_free_text(change: TemplateFieldChange) -> TemplateFieldChange:
-    values = (value and HIDDEN for value in (change.before, change.after))
-    is_free = _FREE_TEXT.search(change.path)
-    path = _FREE_KEY.sub(r"\1\2", change.path)
-    return TemplateFieldChange(path, *values) if is_free else replace(change, path=path)
+    """Drop user-chosen keys from the path, and hide the values of a free-text field."""
+    path = _FREE_KEY.sub(r"\1\2", change.path)  # "...env[TOKEN].value" becomes "...env.value"
+    if not _FREE_TEXT.search(change.path):
+        return replace(change, path=path)
+    before = HIDDEN if change.before else ""
+    after = HIDDEN if change.after else ""
+    return TemplateFieldChange(path, before, after)
 
 
 @cached_for_last
-def _by_owner(revisions: Mapping[str, Any]) -> dict[Owner | None, list[Any]]:
-    found: dict[Owner | None, list[Any]] = {}
-    for item in revisions.values():
-        found.setdefault(owner_of(item.metadata), []).append(item)
-    return found
+def _group_by_owner(revisions: Mapping[str, Any]) -> dict[Owner | None, list[Any]]:
+    by_owner: dict[Owner | None, list[Any]] = {}
+    for revision in revisions.values():
+        by_owner.setdefault(owner_of(revision.metadata), []).append(revision)
+    return by_owner
 
 
-def _order(revision: Revision) -> tuple[int, str, str]:
+def _revision_sort_key(revision: Revision) -> tuple[int, str, str]:
     return revision_number(revision), revision.metadata.creation_timestamp or "", revision.name
 
 
-def _fields(template: Any) -> dict[str, Any]:
+def _flatten_template(template: Any) -> dict[str, Any]:
     """Return the values of a template by their paths, such as "containers[web].image"."""
-    found: dict[str, Any] = {}
+    fields: dict[str, Any] = {}
     pending = [("", value_at(template, "metadata")), ("", value_at(template, "spec"))]
     while pending:
         path, value = pending.pop()
         if isinstance(value, dict):
             pending += ((f"{path}.{key}".lstrip("."), part) for key, part in value.items())
         elif isinstance(value, list) and all(isinstance(part, dict) for part in value):
+            # An item is addressed by its name if it has one, so that the order does not matter.
             for index, part in enumerate(value):
-                rest = {key: content for key, content in part.items() if key != "name"}
-                pending.append(
-                    (f"{path}[{part.get('name', index) if rest else index}]", rest or part)
-                )
-        elif value not in (None, "") and not _IGNORED.search(path):
-            found[path] = value
-    return found
+                without_name = {key: content for key, content in part.items() if key != "name"}
+                if without_name:
+                    pending.append((f"{path}[{part.get('name', index)}]", without_name))
+                else:  # the name is the item's only value, as in imagePullSecrets
+                    pending.append((f"{path}[{index}]", part))
+        elif value not in (None, "") and not _IGNORED_PATHS.search(path):
+            fields[path] = value
+    return fields
 
 
-def _changes(
+def _compare_fields(
     before: Mapping[str, Any], after: Mapping[str, Any]
 ) -> tuple[TemplateFieldChange, ...]:
+    """Return the differences between two results of `_flatten_template`, sorted by path."""
     paths = sorted(path for path in {*before, *after} if before.get(path) != after.get(path))
-    had, has = ({_WHOLE.sub("", path) for path in fields} for fields in (before, after))
-    changes = (
-        TemplateFieldChange(path, _shown(path, before.get(path)), _shown(path, after.get(path)))
-        if (whole := _WHOLE.sub("", path)) == path or (whole in had and whole in has)
-        else TemplateFieldChange(
-            whole, HIDDEN if whole in had else "", HIDDEN if whole in has else ""
-        )
-        for path in paths
-    )
+    # A block is a whole probe or lifecycle. Any other field is a block of its own.
+    blocks_before = {_INSIDE_BLOCK.sub("", path) for path in before}
+    blocks_after = {_INSIDE_BLOCK.sub("", path) for path in after}
+    changes = []
+    for path in paths:
+        block = _INSIDE_BLOCK.sub("", path)
+        if block == path or (block in blocks_before and block in blocks_after):
+            old = _format_or_hide(path, before.get(path))
+            new = _format_or_hide(path, after.get(path))
+            changes.append(TemplateFieldChange(path, old, new))
+        else:  # the block was added or removed, so all its fields give the same change
+            old = HIDDEN if block in blocks_before else ""
+            new = HIDDEN if block in blocks_after else ""
+            changes.append(TemplateFieldChange(block, old, new))
     return tuple(dict.fromkeys(changes))
 
 
-def _shown(path: str, value: Any) -> str:
+def _format_or_hide(path: str, value: Any) -> str:
     """Return a value as text, or HIDDEN if it may be a secret."""
     if value is None:
         return ""
@@ -311,12 +376,14 @@ def _shown(path: str, value: Any) -> str:
 
 
 def may_show(path: str, value: Any) -> bool:
-    """Return whether the value of a field in a pod template cannot be a secret."""
+    """Return whether the value of a template's field is safe to print, as it is no secret."""
     text = str(value).lower() if isinstance(value, bool) else str(value)
     if _FREE_TEXT.search(path):
+        # Of free text, only an annotation with a plain word is shown, unless it looks like a
+        # credential together with its key.
         is_word = path.startswith("annotations.") and _PLAIN_WORD.fullmatch(text)
         return bool(is_word) and without_credentials(f"{path}={text}") == f"{path}={text}"
-    return isinstance(value, int | float) or bool(_SHOWN.search(path) and len(text) < 256)
+    return isinstance(value, int | float) or bool(_SAFE_TO_SHOW.search(path) and len(text) < 256)
 
 
 def without_hash(template: PodTemplate) -> PodTemplate:

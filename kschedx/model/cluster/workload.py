@@ -14,7 +14,8 @@ from kschedx.model.api.release import Release
 from kschedx.model.api.selectors import EVERYTHING, Selector
 from kschedx.model.api.workloads.job import CronJob, Job
 from kschedx.model.api.workloads.replicaset import ReplicaSet
-from kschedx.model.api.workloads.workload import PodOwner, Rollable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.cluster.events import Reported, latest_event
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.ownership import (

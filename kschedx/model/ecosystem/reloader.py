@@ -1,4 +1,8 @@
-"""The rule by which Reloader restarts a workload for a changed configuration.
+"""Decides whether Stakater's Reloader restarts a workload when a ConfigMap or Secret changes.
+
+Reloader is a controller that is configured by annotations, such as `reloader.stakater.com/auto:
+"true"` on a Deployment. In a cluster that runs it, a change of configuration alone can start a
+rollout.
 
 Upstream: stakater/Reloader pkg/common/common.go, ShouldReload.
 Differences: Reloader's own options, such as --auto-reload-all, are not read.
@@ -8,7 +12,7 @@ from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.model.api.meta import ObjectMeta
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.ecosystem.tool_options import (
     RELOADER_AUTO,
     RELOADER_AUTO_FOR,
@@ -20,46 +24,52 @@ from kschedx.model.ecosystem.tool_options import (
 )
 
 SWITCHES: Final = tuple(
-    each.key for each in (RELOADER_AUTO, RELOADER_SEARCH, *RELOADER_AUTO_FOR.values())
+    option.key for option in (RELOADER_AUTO, RELOADER_SEARCH, *RELOADER_AUTO_FOR.values())
 )
+"""The keys of Reloader's annotations on a workload whose value is true or false."""
 LISTS: Final = tuple(
-    each.key for each in (*RELOADER_PATTERNS.values(), *RELOADER_EXCLUDED.values())
+    option.key for option in (*RELOADER_PATTERNS.values(), *RELOADER_EXCLUDED.values())
 )
-"""The annotations that have names, separated by commas."""
+"""The keys of Reloader's annotations whose value is a list of names, separated by commas."""
 
 
 class RestartRule(Record):
-    """The conditions on which a changed object restarts a workload. One is enough."""
+    """The conditions on which a changed ConfigMap or Secret restarts a workload.
+
+    One condition is enough. With the defaults, the workload is not restarted.
+    """
 
     if_used: bool = False
-    """Whether it does so if the pods refer to the object."""
+    """Whether the workload restarts if its pods refer to the changed object."""
     patterns: tuple[str, ...] = ()
-    """Go's regular expressions for the object's name."""
+    """The workload restarts if one of these regular expressions (Go syntax) matches the name."""
 
 
 def is_image(repository: str) -> bool:
-    """Return whether an image, given without its tag, is Reloader.
-
-    Mirrors and rebuilds have names such as stakater-reloader-fips. Other programs have the word
-    too, such as prometheus-config-reloader.
-    """
+    """Return whether an image, given without its tag, is that of Reloader."""
     name = repository.rpartition("/")[2]
-    return name in ("reloader", "reloader-fips") or (
-        "reloader" in name and "stakater" in repository
-    )
+    if name in ("reloader", "reloader-fips"):
+        return True
+    # Mirrors and rebuilds have names such as stakater-reloader-fips. The word "reloader" alone is
+    # not enough, as other programs have it too, such as prometheus-config-reloader.
+    return "reloader" in name and "stakater" in repository
 
 
 def restart_rule(item: Rollable, kind: str, name: str, changed: ObjectMeta) -> RestartRule:
-    """Return when a ConfigMap or Secret, whose metadata is `changed`, restarts a workload."""
+    """Return the conditions on which a changed ConfigMap or Secret restarts the workload `item`.
+
+    `kind`, `name` and the metadata `changed` are those of the ConfigMap or Secret.
+    """
     if RELOADER_IGNORE.is_in(changed) or name in RELOADER_EXCLUDED[kind].words(item.metadata):
         return RestartRule()
-    auto = RELOADER_AUTO_FOR[kind]
-    patterns = RELOADER_PATTERNS[kind]
-    options = RELOADER_AUTO, RELOADER_SEARCH, auto, patterns
-    has_own = any(each.key in item.metadata.annotations for each in options)
-    asking = item.metadata if has_own else item.template.metadata
-    is_match = RELOADER_SEARCH.is_in(asking) and RELOADER_MATCH.is_in(changed)
+    auto_for_kind = RELOADER_AUTO_FOR[kind]
+    name_patterns = RELOADER_PATTERNS[kind]
+    options = RELOADER_AUTO, RELOADER_SEARCH, auto_for_kind, name_patterns
+    # Reloader reads the pod template only if the workload itself has none of these annotations.
+    is_annotated = any(option.key in item.metadata.annotations for option in options)
+    metadata = item.metadata if is_annotated else item.template.metadata
+    is_search_match = RELOADER_SEARCH.is_in(metadata) and RELOADER_MATCH.is_in(changed)
     return RestartRule(
-        if_used=RELOADER_AUTO.is_in(asking) or auto.is_in(asking) or is_match,
-        patterns=tuple(f"^{each}$" for each in patterns.words(asking)),
+        if_used=RELOADER_AUTO.is_in(metadata) or auto_for_kind.is_in(metadata) or is_search_match,
+        patterns=tuple(f"^{pattern}$" for pattern in name_patterns.words(metadata)),
     )

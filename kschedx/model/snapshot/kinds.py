@@ -53,8 +53,9 @@ from kschedx.model.api.workloads.job import CronJob, Job
 from kschedx.model.api.workloads.leaderworkerset import LeaderWorkerSet
 from kschedx.model.api.workloads.replicaset import ReplicaSet, ReplicationController
 from kschedx.model.api.workloads.revision import ControllerRevision
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.statefulset import StatefulSet
-from kschedx.model.api.workloads.workload import PodOwner, Rollable, Workload
+from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.ecosystem.operators import OWNER_KINDS
 from kschedx.model.snapshot.custom_resources import TYPES
 

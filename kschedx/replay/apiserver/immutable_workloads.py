@@ -15,7 +15,8 @@ from kschedx.model.api.schema import Value
 from kschedx.model.api.served_kinds import kind_with_group
 from kschedx.model.api.validation import RECREATE_IT, InvalidField, RefusalAdvice
 from kschedx.model.api.workloads.job import Job
-from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.snapshot.admission.stored_template import normalize_spec
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE

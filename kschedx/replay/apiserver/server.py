@@ -17,13 +17,8 @@ from kschedx.model.api.reply import Reply
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.model.api.schema import Value
 from kschedx.model.api.validation import InvalidField, ValidationFault
-from kschedx.model.api.workloads.workload import (
-    CHANGED_FIELDS,
-    INVALID_POD,
-    PodOwner,
-    Rollable,
-    Workload,
-)
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import CHANGED_FIELDS, INVALID_POD, PodOwner, Workload
 from kschedx.model.cluster.ownership import templates_of
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import HELM, KUBECTL

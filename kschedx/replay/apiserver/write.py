@@ -8,7 +8,8 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.schema import Schema, Value, schema_of
 from kschedx.model.api.validation import InvalidField, ValidationFault
-from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import saved_options
 from kschedx.model.snapshot.allow_list import apply_allow_list

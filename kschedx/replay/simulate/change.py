@@ -15,7 +15,8 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.ownership import Owner, template_of
 from kschedx.replay.engine.causes.simulation import Deleted

@@ -11,7 +11,8 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.work import MAX_EXTRA_WORK, Units, extra_work_limit, stop_if_out_of_work
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
-from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.ownership import Owner, owner_of, rollable_owner
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.revisions import with_restart_annotation

@@ -18,7 +18,8 @@ from typing import Any, Self
 from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.base.words import join_few_names
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.attachments import AttachedElsewhere
 from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.ownership import Owner

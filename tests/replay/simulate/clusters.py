@@ -20,7 +20,7 @@ from kschedx.changes.scenarios.drain.maintenance import (
 )
 from kschedx.changes.scenarios.rollout.policies import Hold, Reserve
 from kschedx.model.api.release import parse_release
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.revisions import with_restart_annotation
 from kschedx.model.snapshot.snapshot import Snapshot

@@ -2,8 +2,8 @@
 
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.rollout.change import with_image
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.statefulset import StatefulSet
-from kschedx.model.api.workloads.workload import Rollable
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.replay.simulate.clusters import (
     cluster,

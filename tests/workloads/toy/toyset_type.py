@@ -5,7 +5,8 @@ from __future__ import annotations
 from kschedx.model.api.meta import LabelSelector, Struct
 from kschedx.model.api.numbers import Int32
 from kschedx.model.api.pod import PodTemplate
-from kschedx.model.api.workloads.workload import Rollable, Scalable
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Scalable
 
 
 class ToySetSpec(Struct, frozen=True):

@@ -24,7 +24,8 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import SelectorError, parse
 from kschedx.model.api.storage import SHARED_MODES, PersistentVolumeClaim
-from kschedx.model.api.workloads.workload import Rollable, Workload, as_rollable
+from kschedx.model.api.workloads.rollable import Rollable, as_rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.claims import named_claims
 from kschedx.model.cluster.ownership import replicas_of
 from kschedx.model.cluster.printed_commands import join_commands, kubectl, patch_command

@@ -15,7 +15,7 @@ from kschedx.advice.trials.review import Review
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance
 from kschedx.changes.scenarios.pending_pod import evidence_of
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.operators import operator_of_pod
 from kschedx.replay.engine.causes.neighbours import PodToBeApartFrom
 from kschedx.replay.simulate.live_pod import LivePod

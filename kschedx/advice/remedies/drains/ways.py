@@ -56,7 +56,8 @@ from kschedx.model.api.node import NO_SCHEDULE, Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.storage import PersistentVolumeClaim, PersistentVolumeClaimStatus
-from kschedx.model.api.workloads.workload import Rollable, Scalable, as_rollable
+from kschedx.model.api.workloads.rollable import Rollable, as_rollable
+from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.budgets import never_allows
 from kschedx.model.cluster.mutations.new_pod import replacement_of
 from kschedx.model.cluster.new_nodes import permanent_taints

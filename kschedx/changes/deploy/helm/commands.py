@@ -49,7 +49,7 @@ from kschedx.model.api.meta import DEFAULT_NAMESPACE
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.job import Job
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import HELM
 from kschedx.model.ecosystem.tool_options import HELM_KEEP, HELM_KEEP_AT_UNINSTALL

@@ -41,7 +41,8 @@ from kschedx.model.api.storage import (
     PersistentVolumeStatus,
 )
 from kschedx.model.api.workloads.job import CronJob
-from kschedx.model.api.workloads.workload import Rollable, Workload, runs_to_completion
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload, runs_to_completion
 from kschedx.model.cluster.mutations.new_pod import admit_pod, next_pod_of
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.placement import HOSTNAME, ZONE

@@ -20,7 +20,8 @@ from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic, certainty_verb
 from kschedx.diagnosis.rows.effects import effect_workload_name
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.api.workloads.workload import PodOwner, Rollable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.cluster.claims import exclusive_claims
 from kschedx.model.cluster.clock import format_rounded
 from kschedx.model.cluster.daemon_pods import target_node_of, why_excluded

@@ -19,7 +19,7 @@ from kschedx.changes.verdicts.origin import OF_INPUT, RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.diagnosis.rows.effects import effect_workload_name
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.missing_facts import unseen_pods
 from kschedx.model.cluster.ownership import Owner, pods_of
 from kschedx.model.cluster.references import ObjectName

@@ -10,7 +10,7 @@ from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
 from kschedx.model.api.meta import Object
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.claims import named_claims
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName

@@ -25,7 +25,8 @@ from kschedx.diagnosis.rows.row import Label, Row
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodSpec, Volume
 from kschedx.model.api.policy import LimitRange, ResourceQuota
-from kschedx.model.api.workloads.workload import Rollable, Scalable, as_rollable, strategy_of
+from kschedx.model.api.workloads.rollable import Rollable, as_rollable, strategy_of
+from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.mutations.addition import additions_of
 from kschedx.model.cluster.mutations.new_pod import next_pod_of, replacement_of
 from kschedx.model.cluster.ownership import ONE_PER_NODE, Owner

@@ -11,7 +11,7 @@ from kschedx.changes.detection.rollout_result import RolloutResult
 from kschedx.changes.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.changes.verdicts.origin import POSSIBLE_ROLLOUT
 from kschedx.changes.verdicts.risk import ChangeOutcome, Issue, Risk, located, restated
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName
 from kschedx.model.cluster.revisions import with_restart_annotation

@@ -19,7 +19,7 @@ from kschedx.changes.verdicts.risk import (
     certainty_verb,
 )
 from kschedx.diagnosis.rows.row import Label, Row
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.replay.apiserver.write import Write
 

@@ -9,7 +9,7 @@ from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.pending import wanted_pods
 from kschedx.changes.scenarios.pods import state_on_node, why_not_removed
 from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.daemon_pods import misspelled_selector
 from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.references import ObjectName

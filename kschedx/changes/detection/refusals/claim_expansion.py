@@ -9,7 +9,7 @@ from kschedx.model.api.storage import (
     PersistentVolumeClaimTemplate,
     StorageClass,
 )
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.claims import storage_bytes, storage_class_name
 from kschedx.model.cluster.printed_commands import compact_json, kubectl
 from kschedx.model.snapshot.snapshot import Snapshot

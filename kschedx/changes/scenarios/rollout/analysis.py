@@ -20,7 +20,8 @@ from kschedx.changes.scenarios.summary import Summary, assumption_row
 from kschedx.changes.verdicts.risk import Doubt
 from kschedx.diagnosis.explain.remark import ignored_fields_sentence
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.workload import Rollable, Scalable, as_rollable
+from kschedx.model.api.workloads.rollable import Rollable, as_rollable
+from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.clock import Seconds, format_rounded
 from kschedx.model.cluster.mutations.addition import assumptions_on
 from kschedx.model.cluster.mutations.new_pod import next_pod_of

@@ -8,7 +8,7 @@ from kschedx.base.words import inflect, join_few_names, join_names
 from kschedx.changes.scenarios.rollout.change import RESTARTED, differences
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.diagnosis.explain.evidence import evidence_without_autoscaler
-from kschedx.model.api.workloads.workload import Rollable, as_rollable
+from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.cluster.clock import format_duration, grace_period
 from kschedx.model.cluster.daemon_pods import pin_to_node
 from kschedx.model.cluster.ownership import Owner

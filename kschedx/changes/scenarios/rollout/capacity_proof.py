@@ -24,7 +24,7 @@ from kschedx.changes.scenarios.rollout.new_pods import ExtraPods
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget, ResourceQuota
 from kschedx.model.api.scheduling import PREEMPT_NEVER
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.attachments import disks_of
 from kschedx.model.cluster.budgets import budget_health
 from kschedx.model.cluster.clock import grace_period

@@ -9,12 +9,12 @@ from kschedx.base.errors import UsageError
 from kschedx.base.record import replace
 from kschedx.model.api.pod import Container, Pod, PodTemplate
 from kschedx.model.api.quantity import canonical_quantity
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import (
     CHANGED_FIELDS,
     RESTART_ANNOTATION,
     REVISION_LABEL,
-    Rollable,
     Scalable,
 )
 from kschedx.model.cluster.ownership import is_part_of_workload, pods_of

@@ -18,7 +18,7 @@ from kschedx.changes.scenarios.rollout.report import ArrivalSearch, NewPod
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod, PodStatus
 from kschedx.model.api.scheduling import PREEMPT_NEVER
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.node_view import NodeView
 from kschedx.model.cluster.ownership import ONE_PER_NODE, Owner
 from kschedx.model.cluster.pod_view import PodView

@@ -12,7 +12,7 @@ from kschedx.changes.scenarios.rollout.change import RESTARTED, differences, is_
 from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.rollout.report import NewPod, RolloutRun, Undo
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.workload import Rollable, as_rollable
+from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.cluster.clock import format_duration
 from kschedx.model.cluster.names import relative_name
 from kschedx.model.cluster.ownership import Owner

@@ -20,7 +20,8 @@ from kschedx.diagnosis.explain.forecasts.waiting import WaitingSimulations
 from kschedx.model.api.node import UNSCHEDULABLE
 from kschedx.model.api.pod import Pod, Toleration
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.api.workloads.workload import REVISION_LABEL, Rollable
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import REVISION_LABEL
 from kschedx.model.cluster.attachments import unattachable_nodes
 from kschedx.model.cluster.daemon_pods import target_node_of
 from kschedx.model.cluster.node_view import NodeView

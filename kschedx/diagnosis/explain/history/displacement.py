@@ -12,7 +12,7 @@ from kschedx.diagnosis.explain.history.change import ChangeCode, RecentChange, S
 from kschedx.diagnosis.explain.history.period import Period, has_older_claim
 from kschedx.diagnosis.explain.reported.preempted import Preemptions
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.clock import (
     format_nearest,
     grace_period,

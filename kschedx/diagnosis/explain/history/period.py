@@ -13,7 +13,8 @@ from kschedx.model.api.workloads.revision import (
     RevisionData,
     RevisionSpec,
 )
-from kschedx.model.api.workloads.workload import Rollable, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.claims import bound_volumes
 from kschedx.model.cluster.clock import CONTROLLER_SECONDS, age_of, seconds_between
 from kschedx.model.cluster.ownership import owner_of, pods_of

@@ -1,5 +1,9 @@
 """OpenKruise's StatefulSet, which its documentation calls Advanced StatefulSet.
 
+It extends the built-in StatefulSet: a rollout can be paused, can follow another order, and can
+update a pod in place instead of recreating it. The overridden members are documented in the base
+classes `Workload` and `Rollable`.
+
 Upstream: openkruise/kruise apis/apps/v1beta1/statefulset_types.go,
 pkg/webhook/statefulset/validating/statefulset_validation.go (1.9).
 """
@@ -72,6 +76,7 @@ class AdvancedStatefulSet(StatefulSet, frozen=True, kw_only=True):
         return self.rolling_update.pod_update_policy
 
     def allowing_recreation(self) -> Self:
+        """Return a copy with InPlaceIfPossible for InPlaceOnly, so that any change is allowed."""
         if self.pod_update_policy != IN_PLACE_ONLY:
             return self
         rolling = replace(self.rolling_update, pod_update_policy=IN_PLACE_IF_POSSIBLE)
@@ -85,6 +90,7 @@ class AdvancedStatefulSet(StatefulSet, frozen=True, kw_only=True):
 
     @property
     def has_simple_rollout(self) -> bool:
+        """Always False: only a simulation can tell whether the rollout completes."""
         return False
 
     def with_partition(self, partition: int) -> Self:
@@ -92,6 +98,7 @@ class AdvancedStatefulSet(StatefulSet, frozen=True, kw_only=True):
         return self._with_spec(update_strategy=AdvancedUpdateStrategy(ROLLING_UPDATE, rolling))
 
     def one_pod_at_a_time(self) -> Self:
+        """Return a copy with a default rolling update, to imitate deleting old pods by hand."""
         return self._with_spec(update_strategy=AdvancedUpdateStrategy(ROLLING_UPDATE))
 
     def validate(self) -> Iterator[InvalidField]:

@@ -1,4 +1,10 @@
-"""The Rollout of Argo Rollouts.
+"""The Rollout of Argo Rollouts: a Deployment-like workload with canary or blue-green updates.
+
+A canary update follows `steps`, each of which may raise the "weight", the share of the traffic that
+new pods get. A blue-green update starts the new pods beside the old ones, and then switches the
+traffic. The API types come first. `ArgoRollout`, at the end, says how many extra pods an update
+needs, and which changes of the strategy would need fewer. Its overridden members are documented in
+the base classes `Workload` and `Rollable`.
 
 Upstream: argo-rollouts pkg/apis/rollouts/v1alpha1/types.go, validation/validation.go (v1.10.2).
 """
@@ -15,10 +21,10 @@ from kschedx.model.api.meta import IntOrString, LabelSelector, ObjectMeta, Owner
 from kschedx.model.api.numbers import Int32, parse_integer, scaled_value
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.validation import InvalidField
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.strategy import RolloutLimits, StrategyChange, int_or_percent
 from kschedx.model.api.workloads.workload import (
     ROLLOUT_HASH_LABEL,
-    Rollable,
     Scalable,
     Workload,
     WorkloadCondition,
@@ -27,12 +33,20 @@ from kschedx.model.api.workloads.workload import (
 SCALE_DOWN_DEADLINE: Final = "scale-down-deadline"
 """The annotation with the time at which a Rollout's old ReplicaSet is scaled down."""
 _DURATION_PART: Final = lazy_compile(r"(\d{1,12}(?:\.\d*)?|\.\d+)(h|ms|m|s|us|µs|ns)", re.ASCII)
-_SECONDS: Final = {"h": 3600, "m": 60, "s": 1, "ms": 1e-3, "us": 1e-6, "µs": 1e-6, "ns": 1e-9}
+_SECONDS_PER_UNIT: Final = {
+    "h": 3600,
+    "m": 60,
+    "s": 1,
+    "ms": 1e-3,
+    "us": 1e-6,
+    "µs": 1e-6,
+    "ns": 1e-9,
+}
 _REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
 _PREFERRED: Final = "preferredDuringSchedulingIgnoredDuringExecution"
-_CANARY: Final = "/spec/strategy/canary"
-_SMALLER_STEPS: Final = (25, 10, 5)
-"""The increases of the weight, in percent, that are tried in place of larger ones."""
+_CANARY_PATH: Final = "/spec/strategy/canary"
+_SMALLER_STEP_PERCENTS: Final = (25, 10, 5)
+"""The step sizes, in percent of the traffic, that are proposed in place of larger steps."""
 
 
 class Present(Struct, frozen=True):
@@ -45,14 +59,17 @@ class RolloutPause(Struct, frozen=True):
     @property
     def seconds(self) -> int | None:
         """The length of the pause; None if it waits for a person, and -1 if it is invalid."""
-        text = self.duration
-        if not isinstance(text, str):
-            return text
-        if (whole := parse_integer(text)) is not None:
-            return whole
-        if not text or _DURATION_PART.sub("", text):
+        duration = self.duration
+        if not isinstance(duration, str):
+            return duration
+        if (seconds := parse_integer(duration)) is not None:
+            return seconds
+        # What remains must be a Go duration, such as "1m30s".
+        unparsed = _DURATION_PART.sub("", duration)
+        if not duration or unparsed:
             return -1
-        return int(sum(float(n) * _SECONDS[unit] for n, unit in _DURATION_PART.findall(text)))
+        parts = _DURATION_PART.findall(duration)
+        return int(sum(float(number) * _SECONDS_PER_UNIT[unit] for number, unit in parts))
 
 
 class SetCanaryScale(Struct, frozen=True):
@@ -71,22 +88,28 @@ class CanaryStep(Struct, frozen=True):
 
     @property
     def scales(self) -> bool:
+        """Whether the step can change the number of canary pods."""
         return self.set_weight is not None or self.set_canary_scale is not None
 
     @property
     def tests(self) -> bool:
-        """Whether the step waits for a result that no snapshot shows, such as an analysis."""
+        """Whether the step waits for a result that kschedx cannot know, such as an analysis."""
         return (self.analysis, self.experiment, self.plugin) != (None, None, None)
 
     def __str__(self) -> str:
         if self.set_weight is not None:
             return f"setWeight {self.set_weight}"
-        names = ("set_canary_scale", "pause", "analysis", "experiment", "plugin")
-        name = next((name for name in names if getattr(self, name) is not None), "route")
-        return "setCanaryScale" if name == "set_canary_scale" else name
+        if self.set_canary_scale is not None:
+            return "setCanaryScale"
+        for name in ("pause", "analysis", "experiment", "plugin"):
+            if getattr(self, name) is not None:
+                return name
+        return "route"  # setHeaderRoute or setMirrorRoute, which are not read
 
 
 class PreferredApart(Struct, frozen=True):
+    """The preferred form of the anti-affinity between new and stable pods."""
+
     weight: Int32 = 0
 
 
@@ -133,8 +156,8 @@ class CanaryStrategy(UpdateSettings, frozen=True):
     @property
     def max_weight(self) -> int:
         """The weight that stands for all traffic."""
-        stated = self.traffic_routing and self.traffic_routing.max_traffic_weight
-        return stated if stated and stated > 0 else 100
+        configured = self.traffic_routing and self.traffic_routing.max_traffic_weight
+        return configured if configured and configured > 0 else 100
 
 
 class BlueGreenStrategy(UpdateSettings, frozen=True):
@@ -222,10 +245,12 @@ class ReferencedTemplate(Struct, frozen=True):
 
 
 class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
+    """The kind Rollout. Its "stable" pods are those of the last fully promoted template."""
+
     spec: ArgoRolloutSpec = ArgoRolloutSpec()
     status: ArgoRolloutStatus = ArgoRolloutStatus()
     referenced: ReferencedTemplate | None = None
-    """What `workloadRef` points to. kschedx fills this in; no manifest has it."""
+    """The template and selector that `workloadRef` points to. kschedx fills this field in."""
 
     kind_name: ClassVar[str] = "Rollout"
     uses_replica_sets: ClassVar[bool] = True
@@ -241,15 +266,17 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def settings(self) -> UpdateSettings:
+        """The strategy in use, blue-green or canary, for reading the settings that both have."""
         return self.spec.strategy.blue_green or self.canary
 
     @property
     def is_basic_canary(self) -> bool:
-        """Whether the Rollout is a canary without traffic routing, the only one with a maxSurge."""
+        """Whether this is a canary without traffic routing. Only then does maxSurge apply."""
         return self.spec.strategy.blue_green is None and not self.canary.routed
 
     @property
     def template(self) -> PodTemplate:
+        """The Rollout's own pod template, or that of the workload that `workloadRef` names."""
         if self.spec.workload_ref is None:
             return super().template
         return (self.referenced or ReferencedTemplate()).template
@@ -276,12 +303,14 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
     def limits(self) -> RolloutLimits:
         """The values of maxSurge and maxUnavailable, as numbers of pods."""
         replicas = self.replicas
-        stated = self.settings.max_unavailable
-        unavailable = scaled_value(stated, replicas, default="25%", round_up=False)
+        max_unavailable = self.settings.max_unavailable
+        unavailable = scaled_value(max_unavailable, replicas, default="25%", round_up=False)
         if self.spec.strategy.blue_green is not None:
             return RolloutLimits(0, min(unavailable, replicas))
         surge = scaled_value(self.canary.max_surge, replicas, default="25%", round_up=True)
-        return RolloutLimits(surge, min(unavailable if surge or unavailable else 1, replicas))
+        if surge == 0 and unavailable == 0:
+            unavailable = 1  # otherwise the update could never replace a pod
+        return RolloutLimits(surge, min(unavailable, replicas))
 
     @property
     def replica_limits(self) -> RolloutLimits | None:
@@ -292,6 +321,7 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
         return self._with_spec(strategy=ArgoStrategy(canary))
 
     def ready_pods_kept(self, ready: int, pending_ordinal: int | None) -> int:
+        """Return how many pods stay Ready during an update: all, except in a basic canary."""
         return self.replicas - (self.limits.max_unavailable if self.is_basic_canary else 0)
 
     @property
@@ -312,6 +342,7 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def update_state(self) -> str:
+        """A phrase on an unfinished update, such as "has been aborted"; empty if there is none."""
         status = self.status
         if status.abort:
             return "has been aborted"
@@ -325,12 +356,13 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
         """The canary's step, such as "step 1 of 3 (setWeight 10)"; empty if it is at none."""
         steps = self.canary.steps
         index = self.status.current_step_index or 0
-        return (
-            f"step {index + 1} of {len(steps)} ({steps[index]})" if 0 <= index < len(steps) else ""
-        )
+        if not 0 <= index < len(steps):
+            return ""
+        return f"step {index + 1} of {len(steps)} ({steps[index]})"
 
     @property
     def surge_pods(self) -> int:
+        """The most extra pods during an update: a full second set, except in a basic canary."""
         return self.limits.max_surge if self.is_basic_canary else self.replicas
 
     @property
@@ -338,6 +370,10 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
         return self.surge_pods > 0 and self.replicas > 0
 
     def why_old_pods_stay(self, pod: Pod, running: int, available: int) -> str | None:
+        """Return a clause on why no old pod stops until the new `pod` runs.
+
+        The result is "" if the reason is maxUnavailable, and None if an old pod may still stop.
+        """
         is_new = pod.labels.get(ROLLOUT_HASH_LABEL) != self.status.stable_rs
         if not is_new or self.status.abort or available < running:
             return None
@@ -351,6 +387,7 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def not_simulated(self) -> str:
+        """The reason why kschedx cannot simulate this Rollout; empty if it can."""
         source = self.spec.workload_ref
         if source is not None and self.referenced is None:
             return f"its template is in {source.kind} {source.name}, which was not found"
@@ -368,16 +405,20 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
         limits = (canary.max_surge, canary.max_unavailable)
         if None not in limits and not any(map(int_or_percent, limits)):
             yield "maxSurge 0 together with maxUnavailable 0"
-        preview = (strategy.blue_green or BlueGreenStrategy()).preview_replica_count or 0
-        if min(*map(int_or_percent, limits), self.replicas, preview) < 0:
+        preview_replicas = (strategy.blue_green or BlueGreenStrategy()).preview_replica_count or 0
+        if min(*map(int_or_percent, limits), self.replicas, preview_replicas) < 0:
             yield "a negative number of pods"
-        routed_only = {
-            "dynamicStableScale": canary.dynamic_stable_scale,
-            "scaleDownDelaySeconds": canary.scale_down_delay_seconds is not None,
-            "setCanaryScale": any(step.set_canary_scale is not None for step in canary.steps),
-        }
+        yield from self._canary_problems()
+
+    def _canary_problems(self) -> Iterator[str]:
+        canary = self.canary
         if not canary.routed:
-            yield from (f"{name} without trafficRouting" for name, on in routed_only.items() if on)
+            if canary.dynamic_stable_scale:
+                yield "dynamicStableScale without trafficRouting"
+            if canary.scale_down_delay_seconds is not None:
+                yield "scaleDownDelaySeconds without trafficRouting"
+            if any(step.set_canary_scale is not None for step in canary.steps):
+                yield "setCanaryScale without trafficRouting"
         if canary.dynamic_stable_scale and canary.scale_down_delay_seconds is not None:
             yield "dynamicStableScale together with scaleDownDelaySeconds"
         for number, step in enumerate(canary.steps, 1):
@@ -392,66 +433,82 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
     def validate_update(
         self, before: Self, fields: Collection[str], template_fields: Collection[str]
     ) -> Iterator[InvalidField]:
-        yield from ()
+        yield from ()  # the API server also accepts a change of any field
 
     def leaner_strategies(self) -> Iterator[StrategyChange]:
-        apart = self.settings.anti_affinity
-        if apart is not None and apart.required is not None:
-            section = "canary" if self.spec.strategy.blue_green is None else "blueGreen"
-            path = f"/spec/strategy/{section}/antiAffinity"
-            preferred = {_PREFERRED: {"weight": 100}}
-            action = "make the antiAffinity preferred instead of required"
-            drawbacks = ["new pods may share a node with stable ones"]
-            loosen: Operation = {"op": "replace", "path": path, "value": preferred}
-            yield StrategyChange.of(action, drawbacks, (loosen,))
-            if self.is_rolling_out and not self.template_source:
-                # An existing ReplicaSet keeps its rule, and only a new template gets another one.
-                label = "/spec/template/metadata/labels/anti-affinity"
-                yield StrategyChange.of(
-                    f"{action}, and add a pod label to restart the update",
-                    drawbacks,
-                    (loosen, {"op": "add", "path": label, "value": "preferred"}),
-                )
+        """Yield changes of the strategy with which an update needs less room in the cluster."""
+        anti_affinity = self.settings.anti_affinity
+        if anti_affinity is not None and anti_affinity.required is not None:
+            yield from self._anti_affinity_changes()
         if self.canary.routed:
-            yield from self._dynamic_scaling()
+            yield from self._dynamic_scaling_changes()
 
-    def _dynamic_scaling(self) -> Iterator[StrategyChange]:
-        """Yield changes that stop stable pods as traffic leaves them, in ever smaller steps."""
+    def _anti_affinity_changes(self) -> Iterator[StrategyChange]:
+        """Yield changes that let new pods run on the same nodes as stable pods."""
+        section = "canary" if self.spec.strategy.blue_green is None else "blueGreen"
+        make_preferred: Operation = {
+            "op": "replace",
+            "path": f"/spec/strategy/{section}/antiAffinity",
+            "value": {_PREFERRED: {"weight": 100}},
+        }
+        action = "make the antiAffinity preferred instead of required"
+        drawbacks = ["new pods may share a node with stable ones"]
+        yield StrategyChange.of(action, drawbacks, (make_preferred,))
+        if self.is_rolling_out and not self.template_source:
+            # An existing ReplicaSet keeps its rule, and only a new template gets another one.
+            label_path = "/spec/template/metadata/labels/anti-affinity"
+            yield StrategyChange.of(
+                f"{action}, and add a pod label to restart the update",
+                drawbacks,
+                (make_preferred, {"op": "add", "path": label_path, "value": "preferred"}),
+            )
+
+    def _dynamic_scaling_changes(self) -> Iterator[StrategyChange]:
+        """Yield changes that stop stable pods as traffic leaves them, in ever smaller steps.
+
+        The first change sets dynamicStableScale, unless it is set already. Each later change also
+        adds canary steps, because a smaller step needs fewer extra pods.
+        """
         canary = self.canary
         patch: list[Operation] = []
         action = ""
         drawbacks = ["each new step moves traffic without a pause"]
         if not canary.dynamic_stable_scale:
-            patch.append({"op": "add", "path": f"{_CANARY}/dynamicStableScale", "value": True})
+            patch.append({"op": "add", "path": f"{_CANARY_PATH}/dynamicStableScale", "value": True})
             action = "set dynamicStableScale"
             drawbacks = ["stable pods stop as traffic leaves them, so an abort takes longer"]
             if canary.scale_down_delay_seconds is not None:
-                patch.append({"op": "remove", "path": f"{_CANARY}/scaleDownDelaySeconds"})
+                patch.append({"op": "remove", "path": f"{_CANARY_PATH}/scaleDownDelaySeconds"})
                 action += " instead of scaleDownDelaySeconds"
             yield StrategyChange.of(action, drawbacks, tuple(patch))
             action += " and "
         if self.is_rolling_out:
             drawbacks.append("the update starts again at its first step")
-        for percent in _SMALLER_STEPS:
+        for percent in _SMALLER_STEP_PERCENTS:
             increase = max(canary.max_weight * percent // 100, 1)
-            if steps := tuple(self._steps_between(increase)):
-                more = f"{action}add steps that raise the weight by at most {increase}"
-                yield StrategyChange.of(more, drawbacks, (*patch, *steps))
+            if added_steps := tuple(self._add_intermediate_steps(increase)):
+                yield StrategyChange.of(
+                    f"{action}add steps that raise the weight by at most {increase}",
+                    drawbacks,
+                    (*patch, *added_steps),
+                )
             if math.ceil(self.replicas * percent / 100) <= 1:
-                return
+                return  # a step cannot add less than one pod
 
-    def _steps_between(self, increase: int) -> Iterator[Operation]:
+    def _add_intermediate_steps(self, increase: int) -> Iterator[Operation]:
         """Yield operations that add steps wherever the weight rises by more than `increase`."""
         steps = self.canary.steps
-        index = 0
-        before = 0
+        index = 0  # the position in the patched list, which grows with each added step
+        previous_weight = 0
         if not steps:
-            yield {"op": "add", "path": f"{_CANARY}/steps", "value": []}
-        for step in (*steps, CanaryStep(self.canary.max_weight)):
+            yield {"op": "add", "path": f"{_CANARY_PATH}/steps", "value": []}
+        # After the last step, the weight rises to its maximum.
+        final_step = CanaryStep(set_weight=self.canary.max_weight)
+        for step in (*steps, final_step):
             if step.set_weight is not None:
-                for weight in range(before + increase, step.set_weight, increase):
-                    path = f"{_CANARY}/steps/{index}"
+                for weight in range(previous_weight + increase, step.set_weight, increase):
+                    path = f"{_CANARY_PATH}/steps/{index}"
                     yield {"op": "add", "path": path, "value": {"setWeight": weight}}
                     index += 1
-                before = step.set_weight
+                previous_weight = step.set_weight
             index += 1

@@ -1,4 +1,8 @@
-"""OpenKruise's CloneSet, in the form of apps.kruise.io/v1alpha1, which all releases serve.
+"""OpenKruise's CloneSet, in the form of apps.kruise.io/v1alpha1, which all its releases serve.
+
+A CloneSet resembles a Deployment, but it owns its pods directly and can update them in place.
+`CloneSet` turns its update strategy into numbers of pods, which tell whether a rollout has enough
+room. Its overridden members are documented in the base classes `Workload` and `Rollable`.
 
 Upstream: openkruise/kruise apis/apps/v1alpha1/cloneset_types.go,
 pkg/webhook/cloneset/validating/validation.go (1.9).
@@ -22,15 +26,11 @@ from kschedx.model.api.workloads.kruise import (
     RECREATE,
     Lifecycle,
 )
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.strategy import ON_DELETE, RolloutLimits, int_or_percent
-from kschedx.model.api.workloads.workload import (
-    REVISION_LABEL,
-    Rollable,
-    Scalable,
-    WorkloadCondition,
-)
+from kschedx.model.api.workloads.workload import REVISION_LABEL, Scalable, WorkloadCondition
 
-_MAX_UNAVAILABLE: Final = "20%"
+_DEFAULT_MAX_UNAVAILABLE: Final = "20%"
 
 
 class UpdateOrder(Struct, frozen=True):
@@ -94,6 +94,7 @@ class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
         return self.spec.update_strategy.type
 
     def allowing_recreation(self) -> Self:
+        """Return a copy with InPlaceIfPossible for InPlaceOnly, so that any change is allowed."""
         if self.pod_update_policy != IN_PLACE_ONLY:
             return self
         strategy = replace(self.spec.update_strategy, type=IN_PLACE_IF_POSSIBLE)
@@ -101,34 +102,44 @@ class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def limits(self) -> RolloutLimits:
-        """An update's limits. maxSurge is rounded up, as is maxUnavailable without a surge."""
+        """The values of maxSurge and maxUnavailable, as numbers of pods.
+
+        maxSurge is rounded up. maxUnavailable is rounded down, or up if there is no surge.
+        """
         strategy = self.spec.update_strategy
         replicas = self.replicas
         surge = 0
         if self.replaces_pods and not self.paused:
             surge = scaled_value(strategy.max_surge, replicas, default=0, round_up=True)
         unavailable = scaled_value(
-            strategy.max_unavailable, replicas, default=_MAX_UNAVAILABLE, round_up=surge == 0
+            strategy.max_unavailable,
+            replicas,
+            default=_DEFAULT_MAX_UNAVAILABLE,
+            round_up=surge == 0,
         )
         return RolloutLimits(surge, unavailable)
 
     @property
     def partition(self) -> int:
-        """The number of pods that keep the old revision. Below 100%, one of several is updated."""
-        stated = self.spec.update_strategy.partition
+        """The number of pods that keep the old revision."""
+        configured = self.spec.update_strategy.partition
         replicas = self.replicas
-        kept = scaled_value(stated, replicas, default=0, round_up=True)
-        if isinstance(stated, str) and stated != "100%" and kept == replicas > 1:
-            kept -= 1
-        return max(min(kept, replicas), 0)
+        old_pods = scaled_value(configured, replicas, default=0, round_up=True)
+        # A percentage such as "99%" updates at least one of several pods, despite the rounding.
+        is_partial_percentage = isinstance(configured, str) and configured != "100%"
+        if is_partial_percentage and replicas > 1 and old_pods == replicas:
+            old_pods -= 1
+        return max(min(old_pods, replicas), 0)
 
     @property
     def replica_limits(self) -> RolloutLimits | None:
         return self.limits if self.replaces_pods else None
 
     def why_old_pods_stay(self, pod: Pod, running: int, available: int) -> str | None:
-        is_new = self.is_template_current_for(pod)
-        return super().why_old_pods_stay(pod, running, available) if is_new else None
+        """Return "" if `pod` is new and maxUnavailable lets no old pod stop for it; else None."""
+        if not self.is_template_current_for(pod):
+            return None
+        return super().why_old_pods_stay(pod, running, available)
 
     def with_limits(self, max_surge: int, max_unavailable: int) -> Self:
         strategy = self.spec.update_strategy
@@ -136,9 +147,11 @@ class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
         return self._with_spec(update_strategy=strategy)
 
     def ready_pods_kept(self, ready: int, pending_ordinal: int | None) -> int:
+        """Return how many pods stay Ready during a rollout."""
         return self.replicas - self.limits.max_unavailable
 
     def one_pod_at_a_time(self) -> Self:
+        """Return a copy that recreates one pod at a time, to imitate deleting pods by hand."""
         return self._with_spec(update_strategy=CloneSetUpdateStrategy(RECREATE, max_unavailable=1))
 
     @property
@@ -158,21 +171,23 @@ class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     def is_template_current_for(self, pod: Pod) -> bool:
         # With the gate CloneSetShortHash, the label has only the end of the revision's name.
-        return f"-{self.status.update_revision}".endswith(f"-{pod.labels.get(REVISION_LABEL)}")
+        pod_revision = pod.labels.get(REVISION_LABEL)
+        return f"-{self.status.update_revision}".endswith(f"-{pod_revision}")
 
     def may_have_changed_since(self, pod: Pod) -> bool:
+        """Return whether the pod template may have changed since this pod was created."""
         return not self.is_template_current_for(pod)
 
     def validate(self) -> Iterator[InvalidField]:
         yield from super().validate()
         strategy = self.spec.update_strategy
         field = "spec.updateStrategy"
-        surges = int_or_percent(strategy.max_surge) > 0
+        has_surge = int_or_percent(strategy.max_surge) > 0
         if strategy.type not in ("", RECREATE, *IN_PLACE, ON_DELETE):
             yield InvalidField(
                 f"{field}.type", "must be ReCreate, InPlaceIfPossible or InPlaceOnly"
             )
-        elif surges and strategy.type == IN_PLACE_ONLY:
+        elif has_surge and strategy.type == IN_PLACE_ONLY:
             yield InvalidField(f"{field}.maxSurge", "is not allowed with InPlaceOnly")
-        elif self.replicas and not surges and self.limits.max_unavailable < 1:
+        elif self.replicas and not has_surge and self.limits.max_unavailable < 1:
             yield InvalidField(f"{field}.maxUnavailable", "cannot be 0 if maxSurge is 0")

@@ -1,4 +1,11 @@
-"""DaemonSet. Upstream: api/apps/v1, pkg/apis/apps/validation/validation.go (v1.35.4)."""
+"""The API type DaemonSet, with the limits and the validation of its rolling update.
+
+A DaemonSet has no `replicas`, so its limits depend on the number of its nodes. With a maxSurge, a
+node must have room for the old and the new pod at once, which can block the rollout. The overridden
+members are documented in the base classes `Workload` and `Rollable`.
+
+Upstream: api/apps/v1, pkg/apis/apps/validation/validation.go (v1.35.4).
+"""
 
 from collections.abc import Iterator
 from typing import ClassVar, Self
@@ -7,6 +14,7 @@ from kschedx.model.api.meta import IntOrString, LabelSelector, Struct
 from kschedx.model.api.numbers import Int32, Int64, scaled_value
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.validation import InvalidField
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.strategy import (
     ON_DELETE,
     ROLLING_UPDATE,
@@ -16,7 +24,6 @@ from kschedx.model.api.workloads.strategy import (
     validate_limits,
     validate_type,
 )
-from kschedx.model.api.workloads.workload import Rollable
 
 
 class RollingUpdateDaemonSet(Struct, frozen=True):
@@ -76,13 +83,15 @@ class DaemonSet(Rollable, frozen=True, kw_only=True):
         surge = scaled_value(rolling.max_surge, nodes, default=0, round_up=True)
         default = 0 if surge else 1
         unavailable = scaled_value(rolling.max_unavailable, nodes, default=default, round_up=True)
-        return RolloutLimits(surge, unavailable if surge or unavailable else 1)
+        if surge == 0 and unavailable == 0:
+            unavailable = 1  # otherwise the rollout could never replace a pod
+        return RolloutLimits(surge, unavailable)
 
     def max_unavailable_of(self, pods: int) -> int:
         return self.limits(pods).max_unavailable
 
     @property
-    def _surges(self) -> bool:
+    def _has_surge(self) -> bool:
         rolling = self.spec.update_strategy.rolling_update
         return rolling is not None and rolling.max_surge not in (None, 0, "0%")
 
@@ -104,22 +113,27 @@ class DaemonSet(Rollable, frozen=True, kw_only=True):
         return self.status.updated_number_scheduled < self.status.desired_number_scheduled
 
     def may_have_changed_since(self, pod: Pod) -> bool:
-        all_updated = 0 < self.status.updated_number_scheduled == self.desired_pods
+        """Return whether the pod template may have changed since this pod was created."""
+        updated = self.status.updated_number_scheduled
+        all_updated = updated > 0 and updated == self.desired_pods
         return not all_updated and super().may_have_changed_since(pod)
 
     @property
     def needs_spare_capacity(self) -> bool:
-        return self.replaces_pods and self._surges
+        return self.replaces_pods and self._has_surge
 
     @property
     def has_simple_rollout(self) -> bool:
-        return self.spec.update_strategy.type in ("", ROLLING_UPDATE) and not self._surges
+        """Whether a capacity check can stand in for a simulation of the rollout."""
+        return self.spec.update_strategy.type in ("", ROLLING_UPDATE) and not self._has_surge
 
     def ready_pods_kept(self, ready: int, pending_ordinal: int | None) -> int:
+        """Return how many pods stay Ready in a rollout from `ready` Ready pods and one Pending."""
         nodes = max(self.desired_pods, ready + 1)
         return nodes - self.max_unavailable_of(nodes)
 
     def leaner_strategies(self) -> Iterator[StrategyChange]:
+        """Yield the change that turns off the surge, so that a node needs room for only one pod."""
         if self.needs_spare_capacity:
             limits = {"maxSurge": 0, "maxUnavailable": 1}
             yield StrategyChange.of(
@@ -129,6 +143,7 @@ class DaemonSet(Rollable, frozen=True, kw_only=True):
             )
 
     def one_pod_at_a_time(self) -> Self:
+        """Return a copy that replaces one pod at a time, to imitate deleting pods by hand."""
         rolling = RollingUpdateDaemonSet(max_unavailable=1, max_surge=0)
         return self._with_spec(update_strategy=DaemonSetUpdateStrategy(ROLLING_UPDATE, rolling))
 
@@ -137,6 +152,7 @@ class DaemonSet(Rollable, frozen=True, kw_only=True):
         strategy = self.spec.update_strategy
         field = "spec.updateStrategy"
         rolling = strategy.rolling_update
+        # Unlike other kinds, a DaemonSet may have a `rollingUpdate` section beside OnDelete.
         yield from validate_type(field, strategy.type, ON_DELETE, has_rolling=False)
         if rolling is not None and strategy.type == ROLLING_UPDATE:
             yield from validate_limits(field, rolling.max_unavailable, rolling.max_surge)

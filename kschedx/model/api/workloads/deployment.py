@@ -1,4 +1,11 @@
-"""Deployment. Upstream: api/apps/v1, pkg/apis/apps/validation/validation.go (v1.35.4)."""
+"""The API type Deployment, with the limits and the validation of its rollout strategy.
+
+The limits decide whether a rollout can proceed in a full cluster. For example, with 3 replicas the
+default maxUnavailable of 25% rounds down to 0, so a new pod must run before an old one stops. The
+overridden members are documented in the base classes `Workload` and `Rollable`.
+
+Upstream: api/apps/v1, pkg/apis/apps/validation/validation.go (v1.35.4).
+"""
 
 from collections.abc import Iterator
 from typing import ClassVar, Self
@@ -8,6 +15,7 @@ from kschedx.model.api.meta import IntOrString, LabelSelector, Struct
 from kschedx.model.api.numbers import Int32, Int64, scaled_value
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.validation import InvalidField
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.strategy import (
     RECREATE,
     ROLLING_UPDATE,
@@ -15,12 +23,7 @@ from kschedx.model.api.workloads.strategy import (
     validate_limits,
     validate_type,
 )
-from kschedx.model.api.workloads.workload import (
-    TEMPLATE_HASH_LABEL,
-    Rollable,
-    Scalable,
-    WorkloadCondition,
-)
+from kschedx.model.api.workloads.workload import TEMPLATE_HASH_LABEL, Scalable, WorkloadCondition
 
 
 class RollingUpdateDeployment(Struct, frozen=True):
@@ -96,13 +99,15 @@ class Deployment(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def why_none_unavailable(self) -> str:
-        written = (self.spec.strategy.rolling_update or RollingUpdateDeployment()).max_unavailable
-        if written in (0, "0%"):
+        """A clause on why no pod may be unavailable, for a Deployment in which that is so."""
+        rolling = self.spec.strategy.rolling_update or RollingUpdateDeployment()
+        if rolling.max_unavailable in (0, "0%"):
             return super().why_none_unavailable
         pods = format_count(self.replicas, "pod")
-        return f"maxUnavailable {written or '25%'} of {pods} rounds down to 0"
+        return f"maxUnavailable {rolling.max_unavailable or '25%'} of {pods} rounds down to 0"
 
     def ready_pods_kept(self, ready: int, pending_ordinal: int | None) -> int:
+        """Return how many pods stay Ready during a rollout."""
         return 0 if self.recreates else self.replicas - self.limits.max_unavailable
 
     def with_limits(self, max_surge: int, max_unavailable: int) -> Self:
@@ -111,6 +116,7 @@ class Deployment(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def strategy(self) -> object:
+        """All settings that control the rollout, as one value that can be compared."""
         return self.spec.strategy, self.spec.paused
 
     @property
@@ -133,6 +139,7 @@ class Deployment(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def has_simple_rollout(self) -> bool:
+        """Whether a capacity check can stand in for a simulation of the rollout."""
         return not self.paused and not self.recreates
 
     def validate(self) -> Iterator[InvalidField]:

@@ -1,4 +1,7 @@
-"""Job and CronJob.
+"""The API types Job and CronJob.
+
+They answer two questions: how many pods a Job runs at once, and what happens to the Job if it loses
+a pod, for example in a drain. The overridden members are documented in the base class `Workload`.
 
 Upstream: api/batch/v1 (v1.35.4).
 Differences: a CronJob's schedule is not read.
@@ -13,7 +16,7 @@ from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.workloads.workload import PodOwner, RunCounts, Workload, WorkloadCondition
 
 NEXT_RUN: Final = "-next-run"
-"""The end of the name of the Job that stands for a CronJob's next run."""
+"""The suffix of the name of the made-up Job that stands for a CronJob's next run."""
 
 
 class FailureCondition(Struct, frozen=True):
@@ -26,13 +29,17 @@ class ExitCodes(Struct, frozen=True):
 
 
 class FailureRule(Struct, frozen=True):
+    """One rule of a Job's `podFailurePolicy`."""
+
     action: str = ""
     on_pod_conditions: tuple[FailureCondition, ...] | None = None
     on_exit_codes: ExitCodes | None = None
 
     def matches(self, exit_code: int, *, is_disrupted: bool) -> bool:
+        """Return whether the rule applies to a failed pod. See `JobSpec.action_for`."""
         if codes := self.on_exit_codes:
-            return (exit_code in codes.values) == (codes.operator == "In")
+            is_listed = exit_code in codes.values
+            return is_listed if codes.operator == "In" else not is_listed
         conditions = self.on_pod_conditions or ()
         return is_disrupted and FailureCondition("DisruptionTarget") in conditions
 
@@ -58,12 +65,20 @@ class JobSpec(Struct, frozen=True):
         return self.pod_failure_policy.rules if self.pod_failure_policy else ()
 
     def action_for(self, exit_code: int, *, is_disrupted: bool) -> str:
-        """Return the action for a stopped pod. One that is plainly deleted is not disrupted."""
-        rules = (r for r in self.failure_rules if r.matches(exit_code, is_disrupted=is_disrupted))
-        return next((rule.action for rule in rules), "Count")
+        """Return the action of the `podFailurePolicy` for a failed pod, such as "FailJob".
+
+        `is_disrupted` says whether the pod has the condition DisruptionTarget. An evicted or
+        preempted pod has it, but a pod that is simply deleted does not.
+        """
+        for rule in self.failure_rules:
+            if rule.matches(exit_code, is_disrupted=is_disrupted):
+                return rule.action
+        return "Count"  # the failure counts towards the backoffLimit
 
     @property
     def waits_for_stopping_pods(self) -> bool:
+        """Whether a terminating pod is replaced only after it has fully stopped."""
+        # A podFailurePolicy implies the replacement policy "Failed".
         return self.pod_replacement_policy == "Failed" or self.pod_failure_policy is not None
 
 
@@ -84,6 +99,7 @@ class Job(Workload, frozen=True, kw_only=True):
 
     @property
     def replicas(self) -> int:
+        """The number of pods that the Job runs in parallel at its start."""
         return self.parallel_pods(succeeded=0)
 
     @property
@@ -96,6 +112,7 @@ class Job(Workload, frozen=True, kw_only=True):
 
     @property
     def is_out_of_retries(self) -> bool:
+        """Whether the Job fails if one more of its pods fails."""
         return self.status.failed >= self.spec.backoff_limit
 
     @property

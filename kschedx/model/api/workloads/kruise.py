@@ -1,6 +1,8 @@
 """What OpenKruise's workloads share: updates in place, and lifecycle hooks.
 
-After an update in place, a pod has the same name, node and claims.
+An update in place changes a pod's images without recreating the pod, so the pod keeps its name,
+node and claims, and needs no scheduling. A lifecycle hook makes a pod wait for another controller
+before it becomes available, is updated or is deleted.
 
 Upstream: openkruise/kruise pkg/util/inplaceupdate/inplace_update_defaults.go,
 apis/apps/pub/lifecycle.go (1.9).
@@ -15,6 +17,7 @@ from kschedx.model.api.meta import Struct
 from kschedx.model.api.pod import PodSpec, PodTemplate
 from kschedx.model.api.validation import InvalidField, RefusalAdvice
 
+# The policies for updating a pod.
 RECREATE: Final = "ReCreate"
 IN_PLACE_IF_POSSIBLE: Final = "InPlaceIfPossible"
 IN_PLACE_ONLY: Final = "InPlaceOnly"
@@ -22,20 +25,27 @@ IN_PLACE: Final = (IN_PLACE_IF_POSSIBLE, IN_PLACE_ONLY)
 IN_PLACE_FIELDS: Final = frozenset({"annotations", "image", "labels"})
 """The fields of a pod template that can change in place."""
 UNSEEN_CHANGE: Final = "kschedx.io/unseen-change"
-"""The annotation of a template that has changed in a field that kschedx drops, such as `env`."""
+"""The annotation with which kschedx marks a template change that cannot be made in place.
+
+It is needed because the changed field may be one that kschedx does not keep, such as `env`.
+"""
 
 
 def with_images_of(spec: PodSpec, other: PodSpec) -> PodSpec:
-    """Return the pod spec with the images of the containers of the same names in `other`."""
+    """Return a copy of `spec` whose containers have the images of their namesakes in `other`."""
     images = {container.name: container.image for container in other.containers}
     containers = tuple(replace(c, image=images.get(c.name, c.image)) for c in spec.containers)
     return replace(spec, containers=containers)
 
 
 def fits_in_place(old: PodTemplate, new: PodTemplate) -> bool:
-    """Whether two templates differ only in labels, annotations and the images of `containers`."""
-    marks = {template.metadata.annotations.get(UNSEEN_CHANGE) for template in (old, new)}
-    return len(marks) == 1 and with_images_of(old.spec, new.spec) == new.spec
+    """Return whether a pod can be updated in place from the template `old` to `new`.
+
+    The templates may differ only in labels, annotations and the images of `containers`.
+    """
+    if old.metadata.annotations.get(UNSEEN_CHANGE) != new.metadata.annotations.get(UNSEEN_CHANGE):
+        return False
+    return with_images_of(old.spec, new.spec) == new.spec
 
 
 def validate_in_place_only(
@@ -48,8 +58,9 @@ def validate_in_place_only(
 
 
 STATE_LABEL: Final = "lifecycle.apps.kruise.io/state"
+"""The pod label with the pod's lifecycle state, such as "PreparingDelete"."""
 REPLACES_EARLY_LABEL: Final = "apps.kruise.io/cloneset-scaling-exclude-preparing-delete"
-"""The label of a CloneSet that replaces a pod while that still waits for its preDelete hook."""
+"""The label of a CloneSet that replaces a pod while the pod still waits for its preDelete hook."""
 PREPARING_DELETE: Final = "PreparingDelete"
 PREPARING_UPDATE: Final = "PreparingUpdate"
 HOOKS: Final = {
@@ -58,11 +69,11 @@ HOOKS: Final = {
     "Updated": "inPlaceUpdate",
     PREPARING_DELETE: "preDelete",
 }
-"""The hook for which a pod waits in each state."""
+"""The hook for which a pod waits in each lifecycle state."""
 
 
 class LifecycleHook(Struct, frozen=True):
-    """One hook. Only its presence is read: a pod's state shows whether it waits."""
+    """One hook. Only its presence is read, as `STATE_LABEL` shows whether a pod waits for it."""
 
 
 class Lifecycle(Struct, frozen=True):
@@ -72,5 +83,8 @@ class Lifecycle(Struct, frozen=True):
 
     @property
     def hooks(self) -> frozenset[str]:
-        fields = zip(self.__struct_encode_fields__, self.__struct_fields__, strict=True)
-        return frozenset(name for name, field in fields if getattr(self, field) is not None)
+        """The names of the hooks that are set, as a manifest writes them, such as "preDelete"."""
+        names = zip(self.__struct_encode_fields__, self.__struct_fields__, strict=True)
+        return frozenset(
+            json_name for json_name, attribute in names if getattr(self, attribute) is not None
+        )

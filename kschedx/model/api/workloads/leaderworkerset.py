@@ -1,5 +1,11 @@
 """LeaderWorkerSet: groups of one leader pod and its workers, which are replaced as a unit.
 
+Its `replicas` and rollout limits count groups, not pods. A pod's "position" is its index in its
+group, where 0 is the leader. The leader may have a pod template of its own, so `for_leader` selects
+the template that `template` returns and that `with_template` changes. In a real cluster, one
+StatefulSet owns all leaders, and each group has another for its workers. The overridden members are
+documented in the base classes `Workload` and `Rollable`.
+
 Upstream: kubernetes-sigs/lws api/leaderworkerset/v1, pkg/webhooks/leaderworkerset_webhook.go
 (0.10).
 """
@@ -16,8 +22,9 @@ from kschedx.model.api.numbers import Int32, parse_integer, scaled_value
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.storage import PersistentVolumeClaimTemplate
 from kschedx.model.api.validation import InvalidField
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.strategy import RolloutLimits
-from kschedx.model.api.workloads.workload import Rollable, Scalable, WorkloadCondition
+from kschedx.model.api.workloads.workload import Scalable, WorkloadCondition
 
 _PREFIX: Final = "leaderworkerset.sigs.k8s.io/"
 NAME_LABEL: Final = f"{_PREFIX}name"
@@ -34,13 +41,13 @@ LABELS: Final = (
     TEMPLATE_REVISION_LABEL,
 )
 EXCLUSIVE_TOPOLOGY: Final = f"{_PREFIX}exclusive-topology"
-"""The annotation with a node label of which each group gets one value for itself."""
+"""The annotation that names a topology key, such as a rack. Each group gets a domain to itself."""
 SUBGROUP_EXCLUSIVE_TOPOLOGY: Final = f"{_PREFIX}subgroup-exclusive-topology"
 RECREATE_AFTER_START: Final = f"{_PREFIX}experimental-recreate-group-after-start"
-"""The annotation with which, whatever its value, a group that is starting does not restart."""
-_SIZE: Final = f"{_PREFIX}size"
-_LEADER: Final = ("leaderWorkerTemplate", "leaderTemplate")
-_WORKER: Final = ("leaderWorkerTemplate", "workerTemplate")
+"""The annotation that keeps a group from restarting while it is starting. Its value is ignored."""
+_SIZE_ANNOTATION: Final = f"{_PREFIX}size"
+_LEADER_PATH: Final = ("leaderWorkerTemplate", "leaderTemplate")
+_WORKER_PATH: Final = ("leaderWorkerTemplate", "workerTemplate")
 
 
 class LeaderWorkerTemplate(Struct, frozen=True):
@@ -79,13 +86,16 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
     spec: LeaderWorkerSetSpec = LeaderWorkerSetSpec()
     status: LeaderWorkerSetStatus = LeaderWorkerSetStatus()
     for_leader: bool | None = msgspec.field(default=None, name="kschedx.io/for-leader")
-    """Whether changes apply only to the leader's template or the workers'; None for both."""
+    """Which template a change applies to: True for the leader's, False for the workers'.
+
+    None means both. kschedx sets this field; no manifest has it.
+    """
 
     has_ordinals: ClassVar[bool] = True
     recreates_deleted_pods: ClassVar[bool] = True
     name_label: ClassVar[str] = NAME_LABEL
     revision_label: ClassVar[str] = TEMPLATE_REVISION_LABEL
-    template_paths: ClassVar[tuple[tuple[str, ...], ...]] = (_WORKER, _LEADER)
+    template_paths: ClassVar[tuple[tuple[str, ...], ...]] = (_WORKER_PATH, _LEADER_PATH)
     generated_terms: ClassVar[Mapping[str, str]] = {
         GROUP_KEY_LABEL: f"annotation {EXCLUSIVE_TOPOLOGY}",
         f"{_PREFIX}subgroup-key": f"annotation {SUBGROUP_EXCLUSIVE_TOPOLOGY}",
@@ -97,11 +107,13 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     @staticmethod
     def member_selector(pod: Pod) -> dict[str, str]:
+        """Return the selector of the pod's StatefulSet: that of all leaders, or of its group."""
         is_leader = pod.labels.get(WORKER_INDEX_LABEL) == "0"
-        keys = NAME_LABEL, WORKER_INDEX_LABEL if is_leader else GROUP_INDEX_LABEL
-        return {key: pod.labels[key] for key in keys if key in pod.labels}
+        index_label = WORKER_INDEX_LABEL if is_leader else GROUP_INDEX_LABEL
+        return {key: pod.labels[key] for key in (NAME_LABEL, index_label) if key in pod.labels}
 
     def restarts_group(self, *, starting: bool) -> bool:
+        """Return whether the loss of a worker restarts its group, which may still be `starting`."""
         policy = self.spec.leader_worker_template.restart_policy
         if policy in ("", "RecreateGroupOnPodRestart"):
             return not (starting and RECREATE_AFTER_START in self.metadata.annotations)
@@ -109,25 +121,37 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     def template_at(self, position: int) -> PodTemplate:
         """Return the template of the pod at this position of a group, where 0 is the leader."""
-        stated = self.spec.leader_worker_template
-        template = (None if position else stated.leader_template) or stated.worker_template
-        # As upstream's templates do, it carries the size, so that a new size is a new template.
-        annotations = {**template.metadata.annotations, _SIZE: str(self.group_size)}
+        group = self.spec.leader_worker_template
+        if position == 0 and group.leader_template is not None:
+            template = group.leader_template
+        else:
+            template = group.worker_template
+        # Upstream also annotates the template with the group size, so a new size starts a rollout.
+        annotations = {**template.metadata.annotations, _SIZE_ANNOTATION: str(self.group_size)}
         return replace(template, metadata=replace(template.metadata, annotations=annotations))
 
     def _with_template_at(self, position: int, template: PodTemplate) -> Self:
-        annotations = {k: v for k, v in template.metadata.annotations.items() if k != _SIZE}
+        """Return a copy with this template, without the annotation that `template_at` adds."""
+        annotations = {
+            k: v for k, v in template.metadata.annotations.items() if k != _SIZE_ANNOTATION
+        }
         metadata = replace(template.metadata, annotations=annotations)
-        # Only the default itself is left out of JSON, and so out of patches.
-        default = PodTemplate().metadata
-        template = replace(template, metadata=default if metadata == default else metadata)
-        field = "worker_template" if position else "leader_template"
-        stated = replace(self.spec.leader_worker_template, **{field: template})
-        return self._with_spec(leader_worker_template=stated)
+        # msgspec omits a field from JSON only if it is the default object itself. An equal copy
+        # would appear in patches as an empty `metadata`.
+        default_metadata = PodTemplate().metadata
+        if metadata == default_metadata:
+            metadata = default_metadata
+        template = replace(template, metadata=metadata)
+        field = "leader_template" if position == 0 else "worker_template"
+        group = replace(self.spec.leader_worker_template, **{field: template})
+        return self._with_spec(leader_worker_template=group)
 
     @property
-    def _positions(self) -> tuple[int, ...]:
-        """A position in the group for each template that changes apply to, the main one first."""
+    def _selected_positions(self) -> tuple[int, ...]:
+        """The templates that changes apply to: 0 for the leader's, and 1 for the workers'.
+
+        The first is the main one, which `template` returns.
+        """
         if self.spec.leader_worker_template.leader_template is None:
             return (1,)
         if self.for_leader is None:
@@ -135,38 +159,39 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
         return (0,) if self.for_leader else (1,)
 
     def for_pod(self, pod: Pod) -> Self:
+        """Return a copy in which changes apply only to the template that this pod comes from."""
         position = pod.labels.get(WORKER_INDEX_LABEL)
         return self if position is None else replace(self, for_leader=position == "0")
 
     @property
     def template(self) -> PodTemplate:
-        return self.template_at(self._positions[0])
+        return self.template_at(self._selected_positions[0])
 
     @property
     def template_path(self) -> tuple[str, ...]:
-        return _WORKER if self._positions[0] else _LEADER
+        return _LEADER_PATH if self._selected_positions[0] == 0 else _WORKER_PATH
 
     @property
     def templates(self) -> tuple[PodTemplate, ...]:
-        return tuple(map(self.template_at, self._positions))
+        return tuple(map(self.template_at, self._selected_positions))
 
     def with_template(self, template: PodTemplate) -> Self:
-        return self._with_template_at(self._positions[0], template)
+        return self._with_template_at(self._selected_positions[0], template)
 
     def with_each_template(self, change: Callable[[PodTemplate], PodTemplate]) -> Self:
-        item = self
-        for position in self._positions:
-            item = item._with_template_at(position, change(self.template_at(position)))
-        return item
+        changed = self
+        for position in self._selected_positions:
+            changed = changed._with_template_at(position, change(self.template_at(position)))
+        return changed
 
     def with_templates_of(self, other: Self) -> Self:
-        theirs = other.spec.leader_worker_template
-        stated = replace(
+        other_group = other.spec.leader_worker_template
+        group = replace(
             self.spec.leader_worker_template,
-            leader_template=theirs.leader_template,
-            worker_template=theirs.worker_template,
+            leader_template=other_group.leader_template,
+            worker_template=other_group.worker_template,
         )
-        return self._with_spec(leader_worker_template=stated)
+        return self._with_spec(leader_worker_template=group)
 
     @property
     def claim_templates(self) -> tuple[PersistentVolumeClaimTemplate, ...]:
@@ -181,18 +206,23 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
         return self.replicas * self.group_size
 
     def expected_pods(self, covered: Iterable[Pod]) -> int:
+        """Return how many pods a disruption budget expects if it selects the `covered` pods."""
         # The budget adds up the StatefulSets of its pods: the leaders', and one for each group.
-        sets = {
-            None
-            if pod.labels.get(WORKER_INDEX_LABEL) == "0"
-            else pod.labels.get(GROUP_INDEX_LABEL, "")
-            for pod in covered
-        }
-        return sum(self.replicas if group is None else self.group_size - 1 for group in sets)
+        covers_leaders = False
+        worker_groups: set[str] = set()
+        for pod in covered:
+            if pod.labels.get(WORKER_INDEX_LABEL) == "0":
+                covers_leaders = True
+            else:
+                worker_groups.add(pod.labels.get(GROUP_INDEX_LABEL, ""))
+        leaders = self.replicas if covers_leaders else 0
+        return leaders + len(worker_groups) * (self.group_size - 1)
 
     @property
     def replaces_waiting_pods(self) -> bool:
-        return self.for_leader is False  # the leaders' StatefulSet may wait for a Pending leader
+        """Whether a template change also replaces pods that have never become Ready."""
+        # This is certain only for workers: the leaders' StatefulSet may wait for a Pending leader.
+        return self.for_leader is False
 
     @property
     def limits(self) -> RolloutLimits:
@@ -213,8 +243,10 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
         return self.limits
 
     def why_old_pods_stay(self, pod: Pod, running: int, available: int) -> str | None:
-        surges = (parse_integer(pod.labels.get(GROUP_INDEX_LABEL, "")) or 0) >= self.replicas
-        return "" if surges and self.needs_spare_capacity else None
+        """Return "" if maxUnavailable lets no old pod stop until the new `pod` runs; else None."""
+        group_index = parse_integer(pod.labels.get(GROUP_INDEX_LABEL, "")) or 0
+        is_in_surge_group = group_index >= self.replicas
+        return "" if is_in_surge_group and self.needs_spare_capacity else None
 
     def with_limits(self, max_surge: int, max_unavailable: int) -> Self:
         strategy = self.spec.rollout_strategy
@@ -224,6 +256,7 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
         )
 
     def ready_pods_kept(self, ready: int, pending_ordinal: int | None) -> int:
+        """Return how many pods stay Ready during a rollout."""
         return (self.replicas - self.limits.max_unavailable) * self.group_size
 
     @property
@@ -241,6 +274,7 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
         return any((c.type, c.status) == ("UpdateInProgress", "True") for c in self.conditions)
 
     def may_have_changed_since(self, pod: Pod) -> bool:
+        """Return whether the pod template may have changed since this pod was created."""
         # The status names no revision, but it shows whether all groups have the newest one.
         all_updated = self.conditions and not (self.is_rolling_out or self.partition)
         return not all_updated and super().may_have_changed_since(pod)

@@ -1,4 +1,9 @@
-"""NamedPod: one pod of an operator's custom resource, with the template of its replacement."""
+"""NamedPod: one pod of an operator's custom resource, with the template of its replacement.
+
+An operator, such as Strimzi for Kafka, recreates each pod under the same name, and its pods may
+differ from each other. To simulate a change of the custom resource, kschedx therefore keeps a
+template for each pod. `NamedPods` combines these pods into one workload.
+"""
 
 from typing import Self
 
@@ -8,24 +13,37 @@ from kschedx.model.api.pod import Container, PodSpec, PodTemplate
 
 
 def copies_of_resources(spec: PodSpec, container: Container) -> tuple[str, ...]:
-    """Return the names of the init containers, except sidecars, with a container's resources."""
-    stated = container.resources
-    steps = (
-        c for c in spec.init_containers if not c.restartable and (stated.requests or stated.limits)
+    """Return the names of the init containers that have the same resources as `container`.
+
+    Sidecars do not count. The result is empty if `container` has no requests and no limits.
+    """
+    resources = container.resources
+    if not resources.requests and not resources.limits:
+        return ()
+    return tuple(
+        init_container.name
+        for init_container in spec.init_containers
+        if not init_container.restartable and init_container.resources == resources
     )
-    return tuple(step.name for step in steps if step.resources == stated)
 
 
 def with_copied_resources(old: PodSpec, new: PodSpec) -> PodSpec:
-    """Give a container's new resources to the init containers that have its old ones."""
-    resources = {container.name: container.resources for container in new.containers}
-    for container in (previous for previous in old.containers if previous.name in resources):
-        now = resources[container.name]
-        names = copies_of_resources(new, container)
-        followed = (
-            replace(c, resources=now) if c.name in names else c for c in new.init_containers
+    """Return `new` with the changes of its containers' resources copied to init containers.
+
+    Some operators give init containers the same resources as a main container. So an init container
+    that still has a container's resources from `old` gets that container's resources from `new`.
+    """
+    new_resources = {container.name: container.resources for container in new.containers}
+    for old_container in old.containers:
+        if old_container.name not in new_resources:
+            continue
+        resources = new_resources[old_container.name]
+        followers = copies_of_resources(new, old_container)
+        init_containers = tuple(
+            replace(c, resources=resources) if c.name in followers else c
+            for c in new.init_containers
         )
-        new = replace(new, init_containers=tuple(followed))
+        new = replace(new, init_containers=init_containers)
     return new
 
 
@@ -38,17 +56,19 @@ class NamedPod(Struct, frozen=True):
     labels: StringMap
     """The labels of the running pod, which show its role."""
     template: PodTemplate
-    """What its replacement is made from: its StatefulSet's template, or else the pod itself."""
+    """The template for the pod's replacement: that of its StatefulSet, or else the pod itself."""
     selected: bool = True
     """Whether a change of the workload applies to this pod."""
     init_containers_follow: bool = False
-    """Whether init containers with the same resources as a container get its new ones too."""
+    """Whether the operator copies a container's resources to init containers."""
 
     def with_template(self, template: PodTemplate) -> Self:
-        """Return a copy with another template, and with the fields that follow from it."""
+        """Return a copy with this template, and update the fields that depend on changed ones."""
         old = self.template.spec
         new = template.spec
         if new.priority_class_name != old.priority_class_name and new.priority == old.priority:
-            new = replace(new, priority=None, preemption_policy=None)  # the old class's values
-        new = with_copied_resources(old, new) if self.init_containers_follow else new
+            # Admission took these values from the old PriorityClass, so they no longer apply.
+            new = replace(new, priority=None, preemption_policy=None)
+        if self.init_containers_follow:
+            new = with_copied_resources(old, new)
         return replace(self, template=replace(template, spec=new))

@@ -1,6 +1,10 @@
 """NamedPods: the pods of an operator's custom resource, as a workload that can be rolled out.
 
-It is no API object and is in no snapshot. `replay/simulate/named_pods.py` derives it from the pods.
+A custom resource, such as a Kafka, has no pod template that kschedx could read. To answer "what if
+these pods get more memory?", `replay/simulate/named_pods.py` builds a `NamedPods` from the existing
+pods; it is not an API object. Each pod has its own template, and a change applies only to the pods
+that are `selected`. The overridden members are documented in the base classes `Workload` and
+`Rollable`.
 """
 
 from collections.abc import Callable, Collection
@@ -11,18 +15,19 @@ from kschedx.model.api.change import carry_over
 from kschedx.model.api.meta import LabelSelector, OwnerReference, kind_name
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.workloads.named_pod import NamedPod
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 
 
 class NamedPods(Rollable, frozen=True, kw_only=True):
     """The pods of one custom resource, such as a Kafka. The metadata is that of the resource."""
 
     group: str
+    """The API group of the custom resource."""
     resource_kind: str
     pods: tuple[NamedPod, ...]
     """The pods, the largest first."""
     deletes_pods: bool = True
-    """Whether the operator deletes old pods. If not, the controller of its StatefulSets does."""
+    """Whether the operator deletes outdated pods. If not, the StatefulSet controller does."""
     container: str = ""
     """The name of the container that runs the operator's program; empty if it is not known."""
 
@@ -47,7 +52,10 @@ class NamedPods(Rollable, frozen=True, kw_only=True):
         return tuple(pod.template for pod in self.pods if pod.selected)
 
     def with_template(self, template: PodTemplate) -> Self:
-        """Return a copy in which each selected pod gets the difference to the present template."""
+        """Return a copy in which each selected pod's template is changed like the main one.
+
+        The change is the difference between `self.template` and `template`.
+        """
         before = self.template
         return self.with_each_template(
             lambda pod_template: carry_over(before, template, pod_template)
@@ -61,23 +69,32 @@ class NamedPods(Rollable, frozen=True, kw_only=True):
         return replace(self, pods=other.pods)
 
     def as_before(self, stored: Self) -> Self:
-        """Return the stored version, with the same pods selected."""
+        """Return `stored`, the version from before a change, with the same pods selected."""
         selected = {pod.name for pod in self.pods if pod.selected}
-        all_new = selected.isdisjoint(pod.name for pod in stored.pods)
-        return stored if all_new or len(selected) == len(self.pods) else stored.selecting(selected)
+        all_are_selected = len(selected) == len(self.pods)
+        selects_only_new_pods = selected.isdisjoint(pod.name for pod in stored.pods)
+        if all_are_selected or selects_only_new_pods:
+            return stored
+        return stored.selecting(selected)
 
     def selecting(self, names: Collection[str]) -> Self:
-        """Return a copy in which changes apply only to the pods with these names, at least one."""
+        """Return a copy in which changes apply only to the named pods. At least one must exist."""
         return replace(self, pods=tuple(replace(p, selected=p.name in names) for p in self.pods))
 
     def with_set_size(self, stateful_set: str, replicas: int) -> Self:
-        """Return a copy in which one of its StatefulSets has this number of pods, at least one."""
-        of_set = {pod.name: pod for pod in self.pods if pod.controller.name == stateful_set}
-        model = next(iter(of_set.values()))
-        model = replace(model, labels=model.template.metadata.labels)
-        names = dict.fromkeys(f"{stateful_set}-{number}" for number in range(replicas))
-        kept = (pod for pod in self.pods if pod.name not in of_set or pod.name in names)
-        added = (replace(model, name=name) for name in names if name not in of_set)
+        """Return a copy in which one of the operator's StatefulSets has `replicas` pods.
+
+        The StatefulSet must have a pod already, of which the added pods are copies. `replicas` must
+        be at least 1.
+        """
+        pods_of_set = {pod.name: pod for pod in self.pods if pod.controller.name == stateful_set}
+        example = next(iter(pods_of_set.values()))
+        # A new pod starts with its template's labels, and not with those of a running pod.
+        example = replace(example, labels=example.template.metadata.labels)
+        # This dict serves as an ordered set.
+        wanted_names = dict.fromkeys(f"{stateful_set}-{ordinal}" for ordinal in range(replicas))
+        kept = (pod for pod in self.pods if pod.name not in pods_of_set or pod.name in wanted_names)
+        added = (replace(example, name=name) for name in wanted_names if name not in pods_of_set)
         return replace(self, pods=(*kept, *added))
 
     @property
@@ -90,6 +107,7 @@ class NamedPods(Rollable, frozen=True, kw_only=True):
 
     @property
     def members(self) -> tuple[OwnerReference, ...]:
+        """The pods' direct owners, such as StatefulSets, with those of selected pods first."""
         selected_first = sorted(self.pods, key=lambda pod: not pod.selected)
         return tuple(dict.fromkeys(pod.controller for pod in selected_first))
 

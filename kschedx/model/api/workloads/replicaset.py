@@ -1,4 +1,11 @@
-"""ReplicaSet and ReplicationController. Upstream: api/apps/v1, api/core/v1 (v1.35.4)."""
+"""The API types ReplicaSet and ReplicationController.
+
+Both keep a number of pods running, but do not replace them when the template changes. A ReplicaSet
+is also a `Revision`: it records one version of its Deployment's pod template. The class variables
+describe the kind to other code, and are documented in the base classes `Workload` and `Revision`.
+
+Upstream: api/apps/v1, api/core/v1 (v1.35.4).
+"""
 
 from typing import ClassVar
 
@@ -50,5 +57,5 @@ class ReplicationController(Scalable, Templated, frozen=True, kw_only=True):
 
     @property
     def selector(self) -> None:
-        """Always None: its `spec.selector` is a plain map, which an update may change."""
+        """Always None: `spec.selector` is a plain map here, and not an immutable LabelSelector."""
         return None

@@ -1,4 +1,8 @@
-"""The revisions of workloads: their base class, and ControllerRevision.
+"""The revisions of workloads: their base class, and the API type ControllerRevision.
+
+A revision stores one version of a workload's pod template, so revisions show what a rollout has
+changed and what a rollback would restore. A Deployment keeps its revisions as ReplicaSets, and a
+StatefulSet or DaemonSet as ControllerRevisions.
 
 Upstream: api/apps/v1 (v1.35.4).
 """
@@ -14,7 +18,10 @@ class Revision(Object, frozen=True, kw_only=True):
     """A stored pod template of a workload: a ReplicaSet or a ControllerRevision."""
 
     owns_pods: ClassVar[bool] = False
-    """Whether its pods belong to it. If not, they belong to the workload, and a label names it."""
+    """Whether the revision owns its pods, as a ReplicaSet does.
+
+    If not, the workload owns the pods, and a label on each pod names its revision.
+    """
 
     @property
     def template(self) -> PodTemplate:

@@ -1,4 +1,10 @@
-"""StatefulSet. Upstream: api/apps/v1, pkg/apis/apps/validation/validation.go (v1.38.0-rc.0)."""
+"""The API type StatefulSet, with the rules and the validation of its update strategy.
+
+These rules decide whether a rollout gets past a Pending pod, and how many pods stay Ready
+meanwhile. The overridden members are documented in the base classes `Workload` and `Rollable`.
+
+Upstream: api/apps/v1, pkg/apis/apps/validation/validation.go (v1.38.0-rc.0).
+"""
 
 from collections.abc import Iterator
 from typing import ClassVar, Final, Self
@@ -10,16 +16,17 @@ from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.release import Release
 from kschedx.model.api.storage import PersistentVolumeClaimTemplate
 from kschedx.model.api.validation import InvalidField, RefusalAdvice
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.strategy import ON_DELETE, RECREATE, ROLLING_UPDATE, validate_type
 from kschedx.model.api.workloads.workload import (
     REVISION_LABEL,
     ClaimRetentionPolicy,
-    Rollable,
     Scalable,
     WorkloadCondition,
 )
 
 RECREATE_GATE: Final = "StatefulSetRecreateStrategy"
+"""The feature gate that allows the update strategy Recreate."""
 
 
 class RollingUpdateStatefulSet(Struct, frozen=True):
@@ -98,6 +105,7 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def recreates(self) -> bool:
+        # The subclass for OpenKruise's StatefulSet does not have this strategy.
         return self.spec.update_strategy.type == RECREATE and RECREATE in self.other_strategies
 
     @property
@@ -107,8 +115,8 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
     @property
     def strategy_summary(self) -> str:
         policy = self.spec.pod_management_policy or "OrderedReady"
-        stated = self.spec.update_strategy.type
-        return policy if stated in ("", ROLLING_UPDATE) else f"{policy}, {stated}"
+        update_type = self.spec.update_strategy.type
+        return policy if update_type in ("", ROLLING_UPDATE) else f"{policy}, {update_type}"
 
     @property
     def first_ordinal(self) -> int:
@@ -121,9 +129,9 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
         return (rolling.partition or 0) if rolling is not None else 0
 
     def max_unavailable_of(self, pods: int) -> int:
-        """Return how many of so many pods may be unavailable during a rolling update.
+        """Return how many pods may be unavailable in a rolling update, out of `pods` in total.
 
-        It applies only if the feature gate MaxUnavailableStatefulSet is on.
+        The value applies only if the feature gate MaxUnavailableStatefulSet is on.
 
         Upstream: pkg/controller/statefulset/stateful_set_utils.go getStatefulSetMaxUnavailable.
         """
@@ -133,21 +141,29 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def has_simple_rollout(self) -> bool:
-        rolls = self.spec.update_strategy.type in ("", ROLLING_UPDATE)
-        return rolls and not self.spec.volume_claim_templates and not self.partition
+        """Whether a capacity check can stand in for a simulation of the rollout."""
+        is_rolling = self.spec.update_strategy.type in ("", ROLLING_UPDATE)
+        return is_rolling and not self.spec.volume_claim_templates and not self.partition
 
     def is_template_current_for(self, pod: Pod) -> bool:
         return pod.labels.get(REVISION_LABEL) == self.status.update_revision
 
     def may_have_changed_since(self, pod: Pod) -> bool:
+        """Return whether the pod template may have changed since this pod was created."""
         return not self.is_template_current_for(pod)
 
     def ready_pods_kept(self, ready: int, pending_ordinal: int | None) -> int:
+        """Return how many pods stay Ready during a rollout.
+
+        The rollout starts with `ready` Ready pods, and a Pending pod that has `pending_ordinal`.
+        """
         if self.recreates:
             return 0
+        pending_is_highest = pending_ordinal == self.first_ordinal + self.replicas - 1
+        if pending_is_highest or self.creates_pods_in_order:
+            return self.replicas - 1
         # A Parallel StatefulSet restarts the pods above the Pending one without waiting for it.
-        last = pending_ordinal == self.first_ordinal + self.replicas - 1
-        return (self.replicas if last or self.creates_pods_in_order else ready) - 1
+        return ready - 1
 
     def with_partition(self, partition: int) -> Self:
         rolling = self.spec.update_strategy.rolling_update or RollingUpdateStatefulSet()
@@ -155,6 +171,7 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
         return self._with_spec(update_strategy=StatefulSetUpdateStrategy(ROLLING_UPDATE, rolling))
 
     def one_pod_at_a_time(self) -> Self:
+        """Return a copy with a plain rolling update, to imitate deleting old pods by hand."""
         rolling = RollingUpdateStatefulSet(partition=0)
         return self._with_spec(update_strategy=StatefulSetUpdateStrategy(ROLLING_UPDATE, rolling))
 
@@ -163,12 +180,16 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
         strategy = self.spec.update_strategy
         field = "spec.updateStrategy"
         has_rolling = strategy.rolling_update is not None
-        stated = strategy.type or ROLLING_UPDATE  # OpenKruise's kind gets no defaults here
-        yield from validate_type(field, stated, *self.other_strategies, has_rolling=has_rolling)
+        # The type may be empty in OpenKruise's StatefulSet, whose defaults are not filled in.
+        update_type = strategy.type or ROLLING_UPDATE
+        yield from validate_type(
+            field, update_type, *self.other_strategies, has_rolling=has_rolling
+        )
 
     def validate_gates(self, server: Release, before: Object | None) -> Iterator[InvalidField]:
-        kept = isinstance(before, StatefulSet) and before.recreates
-        if self.recreates and not kept and not server.enabled(RECREATE_GATE):
+        """Yield an error if the type Recreate is newly set while its feature gate is off."""
+        had_recreate = isinstance(before, StatefulSet) and before.recreates
+        if self.recreates and not had_recreate and not server.enabled(RECREATE_GATE):
             yield InvalidField(
                 "spec.updateStrategy.type",
                 "must be RollingUpdate or OnDelete",

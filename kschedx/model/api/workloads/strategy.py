@@ -1,4 +1,8 @@
-"""Rollout limits and update strategy checks for Deployments, DaemonSets and StatefulSets.
+"""Types and checks for the update strategies of Deployments, DaemonSets and StatefulSets.
+
+`RolloutLimits` holds maxSurge and maxUnavailable as numbers of pods. A `StrategyChange` is a
+proposal for a rollout that lacks room, such as "let the rollout stop each old pod first". The
+`validate_...` functions yield the errors with which the API server would reject a strategy.
 
 Upstream: pkg/apis/apps/validation/validation.go (v1.35.4).
 """
@@ -66,9 +70,13 @@ def validate_type(
 def validate_limits(
     field: str, unavailable: IntOrString | None, surge: IntOrString | None
 ) -> Iterator[InvalidField]:
-    """Check maxUnavailable and maxSurge of a rolling update."""
+    """Yield an error if maxUnavailable and maxSurge are both 0, or if the former exceeds 100%.
+
+    `field` is the strategy's path for error messages.
+    """
     field = f"{field}.rollingUpdate.maxUnavailable"
     if not int_or_percent(unavailable) and not int_or_percent(surge):
+        # Advise raising maxSurge, which keeps all pods available, if the strategy has that field.
         limit = "maxUnavailable" if surge is None else "maxSurge"
         remedy = RefusalAdvice(f"Set {limit} to 1", values=((limit, 1),))
         yield InvalidField(field, "cannot be 0 if maxSurge is 0", remedy)
@@ -77,5 +85,9 @@ def validate_limits(
 
 
 def int_or_percent(value: IntOrString | None) -> int:
-    """Return the number in a value such as 2 or "25%". Upstream: getIntOrPercentValue."""
-    return (parse_integer(value.removesuffix("%")) if isinstance(value, str) else value) or 0
+    """Return the number in a value such as 2 or "25%"; 0 for None or for invalid text.
+
+    Upstream: getIntOrPercentValue.
+    """
+    number = parse_integer(value.removesuffix("%")) if isinstance(value, str) else value
+    return number or 0

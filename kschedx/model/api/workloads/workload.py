@@ -1,9 +1,14 @@
 """The base classes of workload kinds, such as Deployment and Job.
 
-They provide what can be read from the object without a simulation. Each kind extends `Workload`, or
-any of `Scalable`, `Templated` and `Rollable`. The default implementations assume `spec.template`,
-`spec.selector` and `spec.replicas`, as in a Deployment, and read other usual fields if the kind
-declares them. How a kind behaves over time is in `replay/simulate/controllers/controller.py`.
+Other code asks these classes about a workload, such as "are its pods numbered?", instead of testing
+for its kind. Most members here are only a default, which the kinds that differ override. The
+defaults assume `spec.template`, `spec.selector` and `spec.replicas`, as in a Deployment, and read
+other usual fields if the kind declares them. The pods of an operator's custom resource, such as a
+Kafka, also form a workload: see `NamedPods`.
+
+Each kind extends `Workload`, or any of `Scalable`, `Templated` and `Rollable` (in `rollable.py`).
+These classes provide what can be read from the object itself. How a kind behaves over time is in
+`replay/simulate/controllers/controller.py`.
 """
 
 from __future__ import annotations
@@ -21,7 +26,7 @@ from kschedx.model.api.storage import PersistentVolumeClaimTemplate
 from kschedx.model.api.validation import InvalidField
 from kschedx.model.api.workloads.kruise import IN_PLACE_ONLY, validate_in_place_only
 from kschedx.model.api.workloads.named_pod import NamedPod
-from kschedx.model.api.workloads.strategy import RolloutLimits, StrategyChange
+from kschedx.model.api.workloads.strategy import RolloutLimits
 
 T = TypeVar("T")
 REVISION_LABEL: Final = "controller-revision-hash"
@@ -37,7 +42,7 @@ INVALID_POD: Final = "kschedx.io/invalid-pod"
 CHANGED_FIELDS: Final = "kschedx.io/changed-fields"
 """Annotation that lists the changed fields of a pod template.
 
-The model drops fields that scheduling ignores, such as `env`. If only those change, this annotation
+kschedx drops fields that scheduling ignores, such as `env`. If only those change, this annotation
 still makes the new template differ from the old one.
 """
 
@@ -66,7 +71,7 @@ class PodOwner(Object, frozen=True, kw_only=True):
     runs_to_completion: ClassVar[bool] = False
     """Whether the pods end by themselves, as those of a Job do."""
     runs_on_schedule: ClassVar[bool] = False
-    """Whether it creates a Job for each run, so that a changed template applies to the next one."""
+    """Whether the object creates a Job for each run, so that a change applies to the next run."""
 
     @property
     def template(self) -> PodTemplate:
@@ -89,9 +94,10 @@ class Workload(PodOwner, frozen=True, kw_only=True):
     has_ordinals: ClassVar[bool] = False
     """Whether the pods are numbered and keep their names, as those of a StatefulSet do."""
     numbers_pods_in_sequence: ClassVar[bool] = False
-    """Whether it names its pods NAME-0, NAME-1 and so on, and scales and updates them by number.
+    """Whether the pods are named NAME-0, NAME-1 and so on, and are scaled and updated by number.
 
-    The numbers of a LeaderWorkerSet and of an operator's pods form several sequences.
+    This is False for a LeaderWorkerSet and for an operator's pods, whose numbers form several
+    sequences.
     """
     recreates_deleted_pods: ClassVar[bool] = False
     """Whether the controller always replaces a deleted pod that it owns directly.
@@ -99,24 +105,33 @@ class Workload(PodOwner, frozen=True, kw_only=True):
     A Job does not, because the deletion may count as a failure. A Deployment owns no pods directly.
     """
     has_anonymous_pods: ClassVar[bool] = False
-    """Whether answers count the pods that it owns directly, since their names mean nothing."""
+    """Whether the pods that the workload owns directly have random names, as a ReplicaSet's do.
+
+    Such names mean nothing to the user, so the output counts the pods instead of naming them.
+    """
     uses_replica_sets: ClassVar[bool] = False
     """Whether the pods belong to ReplicaSets of the workload, as those of a Deployment do."""
     holds_one_revision: ClassVar[bool] = False
-    """Whether it runs one revision of its controller, if it has one, as a ReplicaSet does."""
+    """Whether the workload is one revision of its owner, as a ReplicaSet is of its Deployment."""
     reports_refused_pods: ClassVar[bool] = False
-    """Whether a condition says why a pod that it owns directly was refused, not only an event."""
+    """Whether a status condition says why the API server has refused the workload's own pods.
+
+    For other kinds, only an event says that.
+    """
     compares_amounts: ClassVar[bool] = False
     """Whether quantities in pod templates are compared by value, so that 1Ki equals 1024."""
     immutable_fields: ClassVar[tuple[str, ...]] = ()
     """The fields of the spec that an update must not change, besides the selector."""
     name_label: ClassVar[str] = ""
-    """The label with the workload's name on its pods, and on the StatefulSets that own them.
+    """The label that holds the workload's name, on its pods and on their StatefulSets.
 
     It is empty for a kind whose pods are found by their owner references.
     """
     strategy_resource: ClassVar[str] = ""
-    """The kind's name with an API version, if its versions differ in `spec.updateStrategy`."""
+    """The resource name, with an API version, for a `kubectl patch` of `spec.updateStrategy`.
+
+    It is set only for a kind whose API versions differ in that field.
+    """
     template_paths: ClassVar[tuple[tuple[str, ...], ...]] = (("template",),)
     """The paths below `spec` of all pod templates that a manifest can have."""
 
@@ -125,7 +140,7 @@ class Workload(PodOwner, frozen=True, kw_only=True):
         return getattr(self, "spec")  # noqa: B009 - each kind declares its own type
 
     def _read(self, section: str, name: str, default: T) -> T:
-        """Return a field of `spec` or `status`, or the default if the kind does not declare it."""
+        """Return the field `name` of "spec" or "status", or `default` if the kind lacks it."""
         return getattr(getattr(self, section, None), name, default)
 
     def _with_spec(self, **changes: Any) -> Self:
@@ -145,7 +160,7 @@ class Workload(PodOwner, frozen=True, kw_only=True):
 
     @property
     def main_container(self) -> str:
-        """The container that a change means if it names none; empty if the kind has no such one."""
+        """The container to change if the user names none; empty if the kind has no default."""
         return ""
 
     @property
@@ -154,6 +169,7 @@ class Workload(PodOwner, frozen=True, kw_only=True):
         return (self.template,)
 
     def with_each_template(self, change: Callable[[PodTemplate], PodTemplate]) -> Self:
+        """Return a copy with `change` applied to each of the `templates`."""
         return self.with_template(change(self.template))
 
     def with_templates_of(self, other: Self) -> Self:
@@ -161,7 +177,10 @@ class Workload(PodOwner, frozen=True, kw_only=True):
         return self.with_template(other.template)
 
     def as_before(self, stored: Self) -> Self:
-        """Return the stored version of the workload, in a form that compares with this one."""
+        """Return `stored`, the version from before a change, ready to be compared with this one.
+
+        A kind in which a change applies to only some pods selects the same pods in `stored`.
+        """
         return stored
 
     @property
@@ -170,7 +189,10 @@ class Workload(PodOwner, frozen=True, kw_only=True):
         return self.template_paths[0]
 
     def for_pod(self, pod: Pod) -> Self:
-        """Return a copy in which changes apply only to the template that this pod comes from."""
+        """Return a copy in which changes apply only to the template that this pod comes from.
+
+        This matters for a kind with several templates, such as a LeaderWorkerSet.
+        """
         return self
 
     @property
@@ -179,7 +201,7 @@ class Workload(PodOwner, frozen=True, kw_only=True):
         return ""
 
     def allowing_recreation(self) -> Self:
-        """Return a copy that accepts any new pod template, unlike the policy InPlaceOnly."""
+        """Return a copy without the policy InPlaceOnly, which forbids most template changes."""
         return self
 
     @property
@@ -194,7 +216,11 @@ class Workload(PodOwner, frozen=True, kw_only=True):
 
     @staticmethod
     def member_selector(pod: Pod) -> dict[str, str]:
-        """Return the selector of the StatefulSet that a simulation leaves out above the pod."""
+        """Return the selector of the StatefulSet that lies between the workload and this pod.
+
+        A simulation leaves out such StatefulSets, but the scheduler's default spread constraints
+        depend on their selectors. The result is empty for a kind that has none.
+        """
         return {}
 
     @property
@@ -218,7 +244,7 @@ class Workload(PodOwner, frozen=True, kw_only=True):
 
     @property
     def claim_retention(self) -> ClaimRetentionPolicy | None:
-        """The policy on deleting the claims of removed pods; None if the kind has no such one."""
+        """The policy on deleting the claims of removed pods; None if the kind has no policy."""
         return None
 
     @property
@@ -244,7 +270,7 @@ class Workload(PodOwner, frozen=True, kw_only=True):
 
     @property
     def run_counts(self) -> RunCounts:
-        """The status's counts of pods that run to completion; all are 0 for other kinds."""
+        """The active, succeeded and failed pods in a Job's status; all 0 for other kinds."""
         return RunCounts()
 
     @property
@@ -259,12 +285,12 @@ class Workload(PodOwner, frozen=True, kw_only=True):
 
     @property
     def has_pods_to_update(self) -> bool:
-        """Whether it runs one pod on each node, and some node lacks one of the current template."""
+        """Whether some node lacks an up-to-date pod of a DaemonSet; False for other kinds."""
         return False
 
     @property
     def newest_revision(self) -> str:
-        """The `REVISION_LABEL` of up-to-date pods; empty if the status does not tell it exactly."""
+        """The `REVISION_LABEL` of up-to-date pods; empty if the status lacks the exact value."""
         return ""
 
     @property
@@ -274,8 +300,8 @@ class Workload(PodOwner, frozen=True, kw_only=True):
     @property
     def observed_generation(self) -> int | None:
         """The last generation that the controller has seen; None if the kind reports no number."""
-        seen: object = self._read("status", "observed_generation", None)
-        return seen if isinstance(seen, int) else None
+        generation: object = self._read("status", "observed_generation", None)
+        return generation if isinstance(generation, int) else None
 
     @property
     def suspended(self) -> bool:
@@ -283,7 +309,7 @@ class Workload(PodOwner, frozen=True, kw_only=True):
         return self._read("spec", "suspend", default=False)
 
     def resumed(self) -> Self:
-        """Return the workload as it is when it is not suspended."""
+        """Return a copy that is not suspended."""
         return self._with_spec(suspend=False) if self.suspended else self
 
     @property
@@ -293,7 +319,7 @@ class Workload(PodOwner, frozen=True, kw_only=True):
 
     @property
     def update_state(self) -> str:
-        """How an unfinished update with steps stands, such as "has been aborted"; else empty."""
+        """A phrase on an Argo Rollout's unfinished update, such as "has been aborted", or ""."""
         return ""
 
     @property
@@ -327,14 +353,15 @@ class Workload(PodOwner, frozen=True, kw_only=True):
 
     @property
     def why_none_unavailable(self) -> str:
-        """A clause on the setting of a rolling update in which no pod may be unavailable."""
+        """A clause that says which setting allows no unavailable pod in a rolling update."""
         return "maxUnavailable is 0"
 
     def why_old_pods_stay(self, pod: Pod, running: int, available: int) -> str | None:
-        """Return why no old pod stops before the new `pod` runs; None if one may stop by itself.
+        """Return why the rollout stops no old pod until the new, Pending `pod` runs.
 
-        The result is a clause that begins with "as", or empty if the reason is maxUnavailable.
-        `running` and `available` count the workload's pods.
+        The result is a clause that begins with "as", or "" if the reason is maxUnavailable. None
+        means that the rollout may still stop an old pod, which would free room. `running` and
+        `available` are the numbers of the workload's pods in these states.
         """
         limits = self.replica_limits
         if limits is None or available > self.replicas - limits.max_unavailable:
@@ -352,7 +379,7 @@ class Workload(PodOwner, frozen=True, kw_only=True):
     def validate_update(
         self, before: Self, fields: Collection[str], template_fields: Collection[str]
     ) -> Iterator[InvalidField]:
-        """Yield the immutable fields that differ between `before` and this custom workload.
+        """Yield the immutable fields of a custom resource that have changed since `before`.
 
         `fields` names the changed fields of the spec, and `template_fields` those of the pod
         template. Both may include fields that kschedx does not model.
@@ -378,7 +405,7 @@ class Scalable(Workload, frozen=True, kw_only=True):
         return self._with_spec(replicas=replicas)
 
     def expected_pods(self, covered: Iterable[Pod]) -> int:
-        """Return how many pods a disruption budget over these pods of the workload expects."""
+        """Return how many pods a disruption budget expects if it selects the `covered` pods."""
         return self.replicas
 
 
@@ -386,7 +413,11 @@ class Templated(Workload, frozen=True, kw_only=True):
     """A workload whose pod template can be changed while it runs."""
 
     generated_terms: ClassVar[Mapping[str, str]] = {}
-    """The settings for which the controller adds affinity terms, by the label that they select."""
+    """The pod affinity terms that the controller adds to its pods.
+
+    Each key is the label that such a term selects. The value names, for messages, the setting that
+    causes the term.
+    """
 
     def validate(self) -> Iterator[InvalidField]:
         if not self._selects_template():
@@ -401,11 +432,14 @@ class Templated(Workload, frozen=True, kw_only=True):
 
     @property
     def group_size(self) -> int:
-        """The number of pods in each replica, including its leader."""
+        """The number of pods in each replica. Only a LeaderWorkerSet has more than one."""
         return 1
 
     def restarts_group(self, *, starting: bool) -> bool:
-        """Return whether the loss of a worker restarts its group, which may have Pending pods."""
+        """Return whether the loss of a worker pod restarts all pods of its replica.
+
+        `starting` says whether that group of pods is still starting, so that some are Pending.
+        """
         return False
 
     def is_template_current_for(self, pod: Pod) -> bool:
@@ -413,8 +447,10 @@ class Templated(Workload, frozen=True, kw_only=True):
         return False
 
     def may_have_changed_since(self, pod: Pod) -> bool:
+        """Return whether the pod template may have changed since this pod was created."""
         if self.metadata.controller is not None:
             return False  # the template of a Deployment's ReplicaSet never changes
+        # Generation 1 has never been changed. A DaemonSet labels its pods with its generation.
         generation = self.metadata.generation
         return generation != 1 and pod.labels.get("pod-template-generation") != str(generation)
 
@@ -424,119 +460,6 @@ class Templated(Workload, frozen=True, kw_only=True):
             return not self.selector or parse(self.selector).matches(self.template.metadata.labels)
         except SelectorError:
             return True
-
-
-class Rollable(Templated, frozen=True, kw_only=True):
-    """A workload that rolls out a changed pod template."""
-
-    revision_label: ClassVar[str] = REVISION_LABEL
-    """The pod label whose value differs between revisions."""
-    service_annotation: ClassVar[str] = ""
-    """The annotation of the Services whose selectors its controller moves to each new revision."""
-    restart_is_rollout: ClassVar[bool] = True
-    """Whether a restart changes the pod template, as `kubectl rollout restart` does."""
-
-    @property
-    def replaces_pods(self) -> bool:
-        return True
-
-    @property
-    def deletes_pods_of_members(self) -> bool:
-        """Whether an operator deletes the old pods of `members`, in place of their controllers."""
-        return False
-
-    @property
-    def min_ready_seconds(self) -> int:
-        """The time that a pod must be Ready before it counts as available."""
-        return self._read("spec", "min_ready_seconds", 0)
-
-    @property
-    def strategy(self) -> object:
-        """All settings that control the rollout, as one value that can be compared."""
-        return None
-
-    @property
-    def strategy_summary(self) -> str:
-        """The strategy in a few words for a headline, such as "surge 1, unavailable 0"."""
-        return ""
-
-    @property
-    def revision_names(self) -> tuple[str, str]:
-        """The status's `currentRevision` and `updateRevision`; empty if it does not name them."""
-        read = self._read
-        return read("status", "current_revision", ""), read("status", "update_revision", "")
-
-    @property
-    def ready_in_status(self) -> int:
-        """The Ready pods that its controller reports; 0 for a kind whose count is not read."""
-        return 0
-
-    @property
-    def progress_deadline(self) -> int | None:
-        """The seconds without progress after which its rollout counts as failed."""
-        return None
-
-    @property
-    def is_rolling_out(self) -> bool:
-        """Whether the status shows that some pods do not have the newest revision yet."""
-        current, update = self.revision_names
-        return update not in ("", current)
-
-    @property
-    def surge_pods(self) -> int:
-        """The maximum number of pods beyond `replicas` during a rollout."""
-        return 0
-
-    @property
-    def needs_spare_capacity(self) -> bool:
-        """Whether a new pod must be available before any old pod may stop."""
-        limits = self.replica_limits
-        return limits is not None and limits.max_unavailable == 0 and self.surge_pods > 0
-
-    @property
-    def has_simple_rollout(self) -> bool:
-        """Whether a capacity check can prove that the rollout completes, without a simulation.
-
-        The check passes if each new pod fits on its old pod's node, and `surge_pods` extra pods fit
-        in the cluster. If the check fails, the rollout is still simulated.
-        """
-        return False
-
-    def ready_pods_kept(self, ready: int, pending_ordinal: int | None) -> int:
-        """Return how many pods the update strategy keeps Ready during a rollout.
-
-        The rollout starts with `ready` Ready pods and one Pending pod. `pending_ordinal` is that
-        pod's ordinal, if it has one. The result is not limited to the range from 0 to `ready`.
-        """
-        return ready
-
-    def with_limits(self, max_surge: int, max_unavailable: int) -> Self:
-        """Return a copy with these limits. Each kind that has `replica_limits` implements it."""
-        raise NotImplementedError
-
-    def max_unavailable_of(self, pods: int) -> int:
-        """Return how many of so many pods may be unavailable during a rolling update."""
-        return self.replica_limits.max_unavailable if self.replica_limits else 1
-
-    def with_partition(self, partition: int) -> Self:
-        """Return a copy with this partition. Each kind that numbers its pods in sequence has it."""
-        raise NotImplementedError
-
-    def leaner_strategies(self) -> Iterator[StrategyChange]:
-        """Yield the changes besides a lower maxSurge with which a rollout needs less room."""
-        yield from ()
-
-    def one_pod_at_a_time(self) -> Self:
-        """Return a copy of this OnDelete workload, changed to replace its pods one at a time.
-
-        This imitates a person who deletes the old pods by hand. Use it if `replaces_pods` is false.
-        """
-        return self
-
-
-def as_rollable(item: Object | None) -> Rollable | None:
-    """Return the object if it is a workload with rollouts, and otherwise None."""
-    return item if isinstance(item, Rollable) else None
 
 
 def is_suspended(item: Object | None) -> bool:
@@ -552,9 +475,3 @@ def runs_on_schedule(item: Object) -> bool:
 def runs_to_completion(item: Object) -> bool:
     """Return whether the object is a bare Pod, or a workload whose pods finish, like a Job."""
     return item.runs_to_completion if isinstance(item, Workload) else isinstance(item, Pod)
-
-
-def strategy_of(item: Object | None) -> object:
-    """Return the settings that say how a workload replaces its pods."""
-    rollable = as_rollable(item)
-    return None if rollable is None else rollable.strategy

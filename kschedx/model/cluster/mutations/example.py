@@ -1,7 +1,10 @@
-"""Example: an existing pod, and what admission has added to the template that it was made from.
+"""Learns what mutating webhooks do to a workload's pods, by comparing a pod with its template.
 
-Controllers, the API server's own plugins and later updates change a pod too. None of that is
-carried over to a new pod: it is left out here, or made anew for that pod.
+An `Example` is an existing pod together with that difference, its `Mutation`. If the pod has a
+container istio-proxy that its template lacks, the workload's next pod is expected to get one too.
+
+Controllers, the API server's own admission plugins and later updates change a pod as well. Those
+changes must not be carried over to a new pod, so much of this module filters them out.
 """
 
 from collections.abc import Iterator, Sequence
@@ -16,7 +19,8 @@ from kschedx.model.api.vertical_autoscaler import VpaUpdates
 from kschedx.model.api.workloads.job import NEXT_RUN, CronJob
 from kschedx.model.api.workloads.leaderworkerset import EXCLUSIVE_TOPOLOGY
 from kschedx.model.api.workloads.revision import ControllerRevision
-from kschedx.model.api.workloads.workload import REVISION_LABEL, Rollable, Templated, Workload
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import REVISION_LABEL, Templated, Workload
 from kschedx.model.cluster.mutations.mutation import (
     NODE_TERMS,
     POD_RULES,
@@ -48,7 +52,7 @@ from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.model.snapshot.managed_fields import WRITTEN_AT
 from kschedx.model.snapshot.snapshot import Snapshot
 
-_CONTROLLERS_LABELS: Final = (
+_CONTROLLER_LABEL_PREFIXES: Final = (
     "apps.kruise.io/",
     "apps.kubernetes.io/",
     "batch.kubernetes.io/",
@@ -63,47 +67,56 @@ _CONTROLLERS_LABELS: Final = (
     "statefulset.kubernetes.io/",
     "topology.kubernetes.io/",
 )
-"""The beginnings of the label keys that controllers and the API server give to single pods."""
-_QUEUED: Final = "kueue.x-k8s.io/managed"
-"""The label of a pod that gets the selector and tolerations of its flavor when it is admitted."""
+"""Prefixes of the label keys that controllers and the API server, not webhooks, give to pods."""
+_MANAGED_BY_KUEUE: Final = "kueue.x-k8s.io/managed"
+"""The label of a pod to which Kueue adds the nodeSelector and tolerations of a ResourceFlavor."""
 _DEFAULT_TOLERATIONS: Final = (f"{TAINT_PREFIX}not-ready", f"{TAINT_PREFIX}unreachable")
+"""The keys of the tolerations that the admission plugin DefaultTolerationSeconds adds."""
 
 
 class Example(Record):
-    """The newest pod of a workload, which shows what admission does to the next one."""
+    """The newest pod of a workload, which shows what admission will do to its next pod."""
 
     pod: Pod
     workload: Owner
     template: PodTemplate
     """The template of the pod's own revision, or else the workload's."""
     mutation: Mutation
+    """What webhooks have changed in `pod`, compared with `template`."""
 
     @classmethod
     def of(cls, workload: Owner, pods: Sequence[Pod], snapshot: Snapshot) -> Self | None:
-        """Choose among a workload's pods, the newest first. Return None without any template."""
+        """Return the best example among a workload's `pods`, which are sorted newest first.
+
+        Return None if there is no fully known pod, or no template to compare it with.
+        """
         admission = Admission(snapshot, Release())
-        known = [pod for pod in pods if not snapshot.unknown_fields_of(pod)]
-        # A resize or a deletion raises the generation.
-        for pod in sorted(known, key=lambda pod: pod.metadata.generation > 1):
+        complete_pods = [pod for pod in pods if not snapshot.unknown_fields_of(pod)]
+        # Prefer pods that are as they were created. A resize or a deletion raises the generation.
+        for pod in sorted(complete_pods, key=lambda pod: pod.metadata.generation > 1):
             if (template := template_made_from(pod, snapshot)) is not None:
                 mutation = mutation_of(pod, template, admission)
-                labels = _added_labels(pod, template, known)
+                labels = _added_labels(pod, template, complete_pods)
                 return cls(pod, workload, template, replace(mutation, labels=labels))
-        item = stored_workload(workload, snapshot)
-        if item is None or not known or not item.template.spec.containers:
+
+        stored = stored_workload(workload, snapshot)
+        if stored is None or not complete_pods or not stored.template.spec.containers:
             return None
-        # The template may have changed since, so only the name of a container tells its origin.
-        injected = mutation_of(known[0], item.template, admission).injected
+        # Only the workload's present template is left, and it may have changed since the pod was
+        # created. So the only certain additions are the containers of well-known injectors.
+        newest = complete_pods[0]
+        injected = mutation_of(newest, stored.template, admission).injected
         certain = tuple(each for each in injected if each.container.name in INJECTOR_OF)
-        return cls(known[0], workload, item.template, Mutation(certain))
+        return cls(newest, workload, stored.template, Mutation(certain))
 
     def injected_by(self, injector: Injector) -> tuple[Injected, ...]:
+        """Return the containers that this injector has added to the example's pod."""
         names = injector.container_names
         return tuple(each for each in self.mutation.injected if each.container.name in names)
 
 
 def stored_workload(owner: Owner | None, snapshot: Snapshot) -> Workload | None:
-    """Return a workload of the snapshot, unless some of its fields are unknown."""
+    """Return the workload that `owner` names; None if it, or any of its fields, is unknown."""
     if owner is None or owner.kind not in WORKLOADS_BY_NAME:
         return None
     item = snapshot.get(WORKLOADS_BY_NAME[owner.kind], f"{owner.namespace}/{owner.name}")
@@ -111,137 +124,177 @@ def stored_workload(owner: Owner | None, snapshot: Snapshot) -> Workload | None:
 
 
 def example_workload_of(pod: Pod, snapshot: Snapshot) -> Owner | None:
-    """Return the workload whose pods are alike: the pod's own, or the CronJob of its Job."""
-    if (named := labelled_owner(pod, snapshot)) is not None:
-        return Owner.of(named)
+    """Return the top-level workload of a pod, whose other pods may serve as its examples.
+
+    That is the Deployment above a ReplicaSet, or the CronJob above a Job. Return None for a pod
+    without an owner.
+    """
+    if (labelled := labelled_owner(pod, snapshot)) is not None:
+        return Owner.of(labelled)
     owner = owner_of(pod.metadata)
-    item = stored_workload(owner, snapshot)
-    if item is None and owner is not None and owner.name.endswith(NEXT_RUN):
+    stored = stored_workload(owner, snapshot)
+    # kschedx makes up a Job with this suffix for the next run of a CronJob.
+    if stored is None and owner is not None and owner.name.endswith(NEXT_RUN):
         return Owner(CronJob.kind_name, owner.namespace, owner.name.removesuffix(NEXT_RUN))
-    if item is None:
+    if stored is None:
         return owner_by_hash(pod) or owner
-    parent = owner_of(item.metadata)
-    is_run = parent is not None and pod_owner_kind(parent.kind).runs_on_schedule
-    return parent if parent and (item.holds_one_revision or is_run) else owner
+    parent = owner_of(stored.metadata)
+    is_scheduled_run = parent is not None and pod_owner_kind(parent.kind).runs_on_schedule
+    return parent if parent and (stored.holds_one_revision or is_scheduled_run) else owner
 
 
 def template_made_from(pod: Pod, snapshot: Snapshot) -> PodTemplate | None:
     """Return the template that an existing pod was made from; None if the snapshot lacks it."""
-    templates = () if snapshot.unknown_fields_of(pod) else _templates(pod, snapshot)
+    if snapshot.unknown_fields_of(pod):
+        return None
+    templates = _candidate_templates(pod, snapshot)
     return next((template for template in templates if template.spec.containers), None)
 
 
 def own_empty_dirs(pod: Pod, snapshot: Snapshot) -> set[str]:
-    """Return the names of a pod's emptyDir volumes, without those of injected containers."""
+    """Return the names of a pod's emptyDir volumes, without those that a webhook has added."""
     names = {volume.name for volume in pod.spec.volumes if volume.empty_dir is not None}
     template = template_made_from(pod, snapshot) if names else None
-    return names & {volume.name for volume in template.spec.volumes} if template else names
+    if template is None:
+        return names
+    return names & {volume.name for volume in template.spec.volumes}
 
 
-def _templates(pod: Pod, snapshot: Snapshot) -> Iterator[PodTemplate]:
+def _candidate_templates(pod: Pod, snapshot: Snapshot) -> Iterator[PodTemplate]:
+    """Yield the template of the pod's ControllerRevision, then its owner's if that is unchanged."""
     owner = owner_of(pod.metadata)
     if owner is None:
         return
     if label := pod.labels.get(REVISION_LABEL):
+        # The label of a StatefulSet's pod is the revision's name; a DaemonSet's is only the hash.
         for name in (label, f"{owner.name}-{label}"):
             revision = snapshot.get(ControllerRevision, f"{owner.namespace}/{name}")
             if revision is not None and owner_of(revision.metadata) in (owner, None):
                 yield revision.template
-    item = stored_workload(owner, snapshot) or stored_workload(
+    workload = stored_workload(owner, snapshot) or stored_workload(
         example_workload_of(pod, snapshot), snapshot
     )
-    is_replaced = item is not None and snapshot.has_what_if_changes and not item.metadata.uid
-    if item is not None and not is_replaced and _has_template_of(item, pod):
-        yield item.for_pod(pod).template
+    if workload is None:
+        return
+    # A workload without a uid may come from `--with`, and then it has not made the pod.
+    is_from_manifest = snapshot.has_what_if_changes and not workload.metadata.uid
+    if not is_from_manifest and _has_template_of(workload, pod):
+        yield workload.for_pod(pod).template
 
 
-def _has_template_of(item: Workload, pod: Pod) -> bool:
-    """Return whether the workload's template is known to be that of its pod."""
-    generation = item.metadata.generation
-    seen = item.observed_generation
-    if item.runs_to_completion or generation == 1:
+def _has_template_of(workload: Workload, pod: Pod) -> bool:
+    """Return whether the workload's present template is certainly the one that made `pod`."""
+    generation = workload.metadata.generation
+    observed = workload.observed_generation
+    if workload.runs_to_completion or generation == 1:
         return True
-    if not isinstance(item, Rollable):
-        return item.holds_one_revision and (item.metadata.controller is not None or not generation)
-    if seen and seen < generation:
+    if not isinstance(workload, Rollable):
+        # A Deployment makes a new ReplicaSet for a new template. A bare ReplicaSet may be edited.
+        is_controlled = workload.metadata.controller is not None
+        return workload.holds_one_revision and (is_controlled or not generation)
+    if observed and observed < generation:  # the status is about an older spec
         return False
-    if item.revision_names[1]:
-        return item.is_template_current_for(pod)
-    is_rolled_out = not (item.is_rolling_out or item.has_pods_to_update or item.paused)
-    is_reported = bool(seen) or not generation  # a file that is written by hand has neither
-    return is_reported and is_rolled_out and item.replaces_pods and not pod.terminating
+    _, update_revision = workload.revision_names
+    if update_revision:
+        return workload.is_template_current_for(pod)
+    is_rolled_out = not (workload.is_rolling_out or workload.has_pods_to_update or workload.paused)
+    # A file that is written by hand has neither generation.
+    is_status_current = bool(observed) or not generation
+    return is_status_current and is_rolled_out and workload.replaces_pods and not pod.terminating
 
 
 def mutation_of(pod: Pod, template: PodTemplate, admission: Admission) -> Mutation:
-    """Return what webhooks have done to the template of a pod."""
+    """Return what webhooks have changed in a pod, compared with the template that made it."""
     written = pod_defaults(Pod(metadata=pod.metadata, spec=template.spec), admission.server)
     actual = without_label_keys(pod.spec)
-    found = Mutation.between(without_label_keys(written.spec), actual)
-    if not found:
-        return found
-    plain = admission.pod(written)[0]
-    found = _without_defaults(found, plain, admission)
-    found = replace(found, amounts=tuple(_lasting_amounts(found, pod, plain, admission)))
-    return _without_controllers_rules(found, pod, admission.snapshot)
+    mutation = Mutation.between(without_label_keys(written.spec), actual)
+    if not mutation:
+        return mutation
+    plain_pod, _ = admission.pod(written)  # the pod as it would be stored without any webhook
+    mutation = _without_defaults(mutation, plain_pod, admission)
+    amounts = tuple(_amounts_set_by_webhooks(mutation, pod, plain_pod, admission))
+    mutation = replace(mutation, amounts=amounts)
+    return _without_controllers_rules(mutation, pod, admission.snapshot)
 
 
-def _without_defaults(found: Mutation, plain: Pod, admission: Admission) -> Mutation:
-    """Remove what the API server's own plugins add. `plain` has nothing but that."""
-    spec = plain.spec
+def _without_defaults(mutation: Mutation, plain_pod: Pod, admission: Admission) -> Mutation:
+    """Return the mutation without what the API server's own admission plugins do.
+
+    `plain_pod` is the template after those plugins, without any webhook.
+    """
+    plain = plain_pod.spec
     snapshot = admission.snapshot
 
     def is_default(toleration: Toleration) -> bool:
-        return toleration in spec.tolerations or toleration.key in _DEFAULT_TOLERATIONS
+        return toleration in plain.tolerations or toleration.key in _DEFAULT_TOLERATIONS
 
-    def is_lost_class(name: str, value: object) -> bool:
-        is_known = value in SYSTEM_PRIORITIES or snapshot.get(PriorityClass, str(value)) is not None
-        return name == "priority_class_name" and snapshot.read(PriorityClass) and not is_known
+    def is_deleted_class(name: str, value: object) -> bool:
+        """Return whether a field names a PriorityClass that no longer exists."""
+        exists = value in SYSTEM_PRIORITIES or snapshot.get(PriorityClass, str(value)) is not None
+        return name == "priority_class_name" and snapshot.read(PriorityClass) and not exists
 
-    added = dict(found.added)
+    added = dict(mutation.added)
     added["tolerations"] = tuple(t for t in added.get("tolerations", ()) if not is_default(t))
-    needed = merge_tolerations(spec.tolerations, ()) if found.removed else ()
-    removed = tuple(t for t in found.removed.get("tolerations", ()) if t in needed)
-    removed = tuple(t for t in removed if not t.key.startswith(TAINT_PREFIX))
-    injected = (
-        each._replace(container=_without_limit_range(each.container, plain, admission))
-        for each in found.injected
+    # The API server itself drops redundant tolerations when it merges lists of them.
+    not_redundant = merge_tolerations(plain.tolerations, ()) if mutation.removed else ()
+    removed = tuple(
+        toleration
+        for toleration in mutation.removed.get("tolerations", ())
+        if toleration in not_redundant and not toleration.key.startswith(TAINT_PREFIX)
+    )
+    injected = tuple(
+        sidecar._replace(container=_without_limit_range(sidecar.container, plain_pod, admission))
+        for sidecar in mutation.injected
+    )
+    fields = tuple(
+        change
+        for change in mutation.fields
+        if getattr(plain, change.name) != change.actual
+        and not is_deleted_class(change.name, change.actual)
+    )
+    selectors = tuple(
+        change
+        for change in mutation.selectors
+        if plain.node_selector.get(change.name) != change.actual
     )
     return replace(
-        found,
-        injected=tuple(injected),
-        fields=tuple(
-            each
-            for each in found.fields
-            if getattr(spec, each.name) != each.actual and not is_lost_class(each.name, each.actual)
-        ),
-        selectors=tuple(e for e in found.selectors if spec.node_selector.get(e.name) != e.actual),
+        mutation,
+        injected=injected,
+        fields=fields,
+        selectors=selectors,
         added={name: entries for name, entries in added.items() if entries},
         removed={"tolerations": removed} if removed else {},
     )
 
 
 def _without_limit_range(container: Container, pod: Pod, admission: Admission) -> Container:
-    """Remove the amounts that equal the namespace's defaults, which the next pod gets anew."""
+    """Return an injected container without the amounts that equal the LimitRange's defaults.
+
+    The next pod gets the defaults anew, and they may have changed by then.
+    """
     defaults = admission.default_resources(pod.namespace)
     stated = container.resources
     for name, limit in stated.limits.items():
         if is_same_amount(limit, defaults.limits.get(name)):
             container = with_amount(container, LIMITS, name, None)
     for name, request in stated.requests.items():
-        # A limit that stays would become the request.
-        is_free = name not in container.resources.limits
-        if is_free and is_same_amount(request, defaults.requests.get(name)):
+        # Keep a request whose limit stays, since a missing request defaults to the limit.
+        has_limit = name in container.resources.limits
+        if not has_limit and is_same_amount(request, defaults.requests.get(name)):
             container = with_amount(container, REQUESTS, name, None)
     return container
 
 
-def _lasting_amounts(
-    found: Mutation, pod: Pod, plain: Pod, admission: Admission
+def _amounts_set_by_webhooks(
+    mutation: Mutation, pod: Pod, plain_pod: Pod, admission: Admission
 ) -> Iterator[ChangedAmount]:
-    """Yield the changed amounts that come neither from a LimitRange nor from a resize."""
+    """Yield the changed requests and limits that come neither from a LimitRange nor a resize.
+
+    Those that a VerticalPodAutoscaler has set are marked with its name.
+    """
     updates = VpaUpdates.of(pod)
-    defaulted = {container.name: container.resources for container in containers_of(plain.spec)}
-    for change in found.amounts:
+    defaulted = {container.name: container.resources for container in containers_of(plain_pod.spec)}
+    for change in mutation.amounts:
         default = getattr(defaulted[change.container], change.side).get(change.resource)
         if is_same_amount(default, change.actual):
             continue
@@ -249,59 +302,71 @@ def _lasting_amounts(
             yield change._replace(autoscaler=updates.autoscaler)
         elif change.actual is None:
             # Policies remove limits. Any other missing amount is a default that came later.
-            yield from [change] if change.side == LIMITS and pod.metadata.uid else ()
+            if change.side == LIMITS and pod.metadata.uid:
+                yield change
         elif pod.metadata.generation <= 1 and not _is_former_default(change, pod, admission):
             yield change
 
 
 def _is_former_default(change: ChangedAmount, pod: Pod, admission: Admission) -> bool:
-    """Return whether an amount that the template lacks may be the default of an earlier time."""
+    """Return whether an amount may be the default of a LimitRange that has changed since."""
     created = pod.metadata.creation_timestamp or ""
-    ranges = admission.limit_ranges
-    its_ranges = [
-        item.metadata
-        for item in ranges.get(pod.namespace, ())
-        if (item.metadata.creation_timestamp or "") <= created
+    older_ranges = [
+        limit_range.metadata
+        for limit_range in admission.limit_ranges.get(pod.namespace, ())
+        if (limit_range.metadata.creation_timestamp or "") <= created
     ]
-    times = [metadata.annotations.get(WRITTEN_AT, "") for metadata in its_ranges]
-    if change.written is not None or (times and all(times) and max(times) <= created):
+    write_times = [metadata.annotations.get(WRITTEN_AT, "") for metadata in older_ranges]
+    ranges_are_unchanged = write_times and all(write_times) and max(write_times) <= created
+    if change.written is not None or ranges_are_unchanged:
         return False
     defaults = getattr(admission.default_resources(pod.namespace), change.side)
-    is_noted = has_limit_range_default(pod, change.container, change.resource, change.side[:-1])
-    return is_noted or (bool(its_ranges) and change.resource in defaults)
+    # LimitRanger notes in an annotation of the pod which "request" or "limit" it has set.
+    singular_side = change.side[:-1]
+    is_noted = has_limit_range_default(pod, change.container, change.resource, singular_side)
+    return is_noted or (bool(older_ranges) and change.resource in defaults)
 
 
-def _without_controllers_rules(found: Mutation, pod: Pod, snapshot: Snapshot) -> Mutation:
-    """Remove the rules and volumes that the pod's controller or queue has added."""
+def _without_controllers_rules(mutation: Mutation, pod: Pod, snapshot: Snapshot) -> Mutation:
+    """Return the mutation without the rules and volumes that the pod's controller or Kueue adds."""
     owner = labelled_owner(pod, snapshot) or stored_workload(owner_of(pod.metadata), snapshot)
     if owner is None or owner.claim_templates:
-        found = found.without_lists(["claims"])
+        # The added claims may come from volumeClaimTemplates.
+        mutation = mutation.without_lists(["claims"])
     if isinstance(owner, Templated) and owner.generated_terms:
-        domain = pod.metadata.annotations.get(EXCLUSIVE_TOPOLOGY)
-        selectors = tuple(each for each in found.selectors if each.name != domain)
-        found = replace(found.without_lists(POD_RULES), selectors=selectors)
-    if _QUEUED in pod.labels:
-        found = replace(found.without_lists(["tolerations"]), selectors=())
-    if is_one_per_node(pod):  # its node affinity is replaced, and it tolerates nodes' conditions
-        added = dict(found.without_lists(["tolerations"]).added)
-        tolerations = found.added.get("tolerations", ())
+        # The controllers of LeaderWorkerSets and Argo Rollouts add pod affinity of their own.
+        topology_key = pod.metadata.annotations.get(EXCLUSIVE_TOPOLOGY)
+        selectors = tuple(change for change in mutation.selectors if change.name != topology_key)
+        mutation = replace(mutation.without_lists(POD_RULES), selectors=selectors)
+    if _MANAGED_BY_KUEUE in pod.labels:
+        mutation = replace(mutation.without_lists(["tolerations"]), selectors=())
+    if is_one_per_node(pod):
+        # A DaemonSet replaces the node affinity, and adds tolerations for the nodes' conditions.
+        added = dict(mutation.without_lists(["tolerations"]).added)
+        tolerations = mutation.added.get("tolerations", ())
         if others := tuple(t for t in tolerations if not t.key.startswith(TAINT_PREFIX)):
             added["tolerations"] = others
-        fields = tuple(each for each in found.fields if each.name != NODE_TERMS)
-        found = replace(found, added=added, fields=fields)
-    return found
+        fields = tuple(change for change in mutation.fields if change.name != NODE_TERMS)
+        mutation = replace(mutation, added=added, fields=fields)
+    return mutation
 
 
 def _added_labels(pod: Pod, template: PodTemplate, siblings: Sequence[Pod]) -> dict[str, str]:
-    """Return the added labels, except those that tell pods apart, such as a leader's."""
+    """Return the labels that webhooks have added to a pod.
+
+    A label counts only if the workload's other pods, its `siblings`, have the same value. That
+    leaves out labels that tell pods apart, such as a leader's.
+    """
     added = {
         key: value
         for key, value in pod.labels.items()
         if key not in template.metadata.labels and key not in OPERATOR_LABELS
-        if not key.startswith(_CONTROLLERS_LABELS)
+        if not key.startswith(_CONTROLLER_LABEL_PREFIXES)
     }
+    if not added:
+        return added
     created = pod.metadata.creation_timestamp or ""
-    for other in siblings if added else ():
+    for other in siblings:
         # A pod that is older than the webhook has none of its labels.
         is_older = (other.metadata.creation_timestamp or "") < created
         if not (is_older and added.keys().isdisjoint(other.labels)):

@@ -16,7 +16,7 @@ from kschedx.model.api.meta import Object, ObjectMeta, StringMap
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.workloads.replicaset import ReplicaSet, ReplicaSetSpec, ReplicationController
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.ownership import Owner, owner_of
 from kschedx.model.cluster.pod_view import PodView

@@ -10,7 +10,7 @@ from typing import Self, TypeVar
 from kschedx.base.record import Record, field, replace
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.workloads.revision import ControllerRevision
-from kschedx.model.api.workloads.workload import Rollable
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.ownership import Owner, owner_of
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.controllers.controller import Controller

@@ -20,8 +20,9 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.job import CronJob, Job
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.statefulset import StatefulSet
-from kschedx.model.api.workloads.workload import Rollable, Scalable, Workload, is_suspended
+from kschedx.model.api.workloads.workload import Scalable, Workload, is_suspended
 from kschedx.model.cluster import workload_progress as progress
 from kschedx.model.cluster.budgets import format_budget_limit
 from kschedx.model.cluster.clock import CONTROLLER_SECONDS, age_of
