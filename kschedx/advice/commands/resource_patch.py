@@ -26,8 +26,8 @@ from kschedx.model.cluster.operated.pod_sets import (
 from kschedx.model.cluster.operated.run_pods import STAGES, RunStage
 from kschedx.model.cluster.operators import Operated, followers_of, part_of, whole_resource
 from kschedx.model.cluster.printed_commands import ResourcePatch
-from kschedx.model.ecosystem.operator_pods import POD_RULES, PodRules
-from kschedx.model.ecosystem.operators import (
+from kschedx.model.ecosystem.operator_pods import POD_RULES
+from kschedx.model.ecosystem.owner_kind import (
     ANTI_AFFINITY,
     CONTAINERS,
     INIT_CONTAINERS,
@@ -38,6 +38,7 @@ from kschedx.model.ecosystem.operators import (
     TOLERATIONS,
 )
 from kschedx.model.ecosystem.pod_replacement import REPLACEMENTS, UNLISTED
+from kschedx.model.ecosystem.pod_rules import PodRules
 from kschedx.model.snapshot.custom_resources import TYPES, CustomResource, key_of_items, value_at
 from kschedx.model.snapshot.files.field_path import FieldPath, Where
 from kschedx.model.snapshot.snapshot import Snapshot

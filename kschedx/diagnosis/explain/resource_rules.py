@@ -17,8 +17,9 @@ from kschedx.model.cluster.template_differences import (
     TemplateDifferences,
     node_rules,
 )
-from kschedx.model.ecosystem.operator_pods import COMPARED_PODS, OWN_SELECTORS, POD_RULES, PodRules
-from kschedx.model.ecosystem.operators import NODE_AFFINITY, POD_SPEC, SELECTOR
+from kschedx.model.ecosystem.operator_pods import COMPARED_PODS, OWN_SELECTORS, POD_RULES
+from kschedx.model.ecosystem.owner_kind import NODE_AFFINITY, POD_SPEC, SELECTOR
+from kschedx.model.ecosystem.pod_rules import PodRules
 from kschedx.model.snapshot.custom_resources import CustomResource, split_path
 from kschedx.model.snapshot.files.convert import convert
 from kschedx.model.snapshot.snapshot import Snapshot

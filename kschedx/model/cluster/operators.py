@@ -1,4 +1,9 @@
-"""Finds the operator or deployment tool that manages an object and may revert changes to it."""
+"""Finds the custom resource from which an operator has created a pod or a workload.
+
+If an operator runs a database, a patch of its StatefulSet may be reverted. The fix has to go into
+the custom resource instead, such as a CloudNativePG Cluster. `Operated` identifies such a resource.
+What kschedx knows about each operator comes from the tables in `model/ecosystem`.
+"""
 
 from kschedx.base.record import Record
 from kschedx.model.api.meta import Object, OwnerReference
@@ -6,9 +11,11 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.named_pod import copies_of_resources
 from kschedx.model.cluster.ownership import top_controller_of
 from kschedx.model.cluster.references import ObjectIdentity
-from kschedx.model.ecosystem.operator_pods import POD_RULES, PodRules
-from kschedx.model.ecosystem.operators import OWNER_KINDS, OwnerKind
+from kschedx.model.ecosystem.operator_pods import POD_RULES
+from kschedx.model.ecosystem.operators import OWNER_KINDS
+from kschedx.model.ecosystem.owner_kind import OwnerKind
 from kschedx.model.ecosystem.pod_replacement import PARTS, REPLACEMENTS
+from kschedx.model.ecosystem.pod_rules import PodRules
 from kschedx.model.ecosystem.top_owners import SHORT_NAMES, TOPS_BY_LABEL
 from kschedx.model.snapshot.custom_resources import CustomResource
 from kschedx.model.snapshot.kinds import BY_NAME, is_group_meant
@@ -26,13 +33,17 @@ class Operated(Record):
         return f"{self.kind} {self.name}"
 
     def is_called(self, word: str) -> bool:
-        """Return whether `word`, such as "clusters.postgresql.cnpg.io", names its kind."""
+        """Return whether `word` names the resource's kind as kubectl would accept it.
+
+        The word can be the singular, the plural or a short name. It may end with the API group, as
+        "clusters.postgresql.cnpg.io" does.
+        """
         name, _, group = word.lower().partition(".")
         kind = self.kind.lower().partition(".")[0]
-        names = (kind, f"{kind}s", f"{kind}es", f"{kind.removesuffix('y')}ies", *self.known.short)
-        return (name in names or SHORT_NAMES.get(name) == kind) and is_group_meant(
-            group, self.group
-        )
+        possible_plurals = (f"{kind}s", f"{kind}es", f"{kind.removesuffix('y')}ies")
+        spellings = (kind, *possible_plurals, *self.known.short)
+        names_kind = name in spellings or SHORT_NAMES.get(name) == kind
+        return names_kind and is_group_meant(group, self.group)
 
     @property
     def known(self) -> OwnerKind:
@@ -41,7 +52,7 @@ class Operated(Record):
 
 
 def find_object(target: ObjectIdentity, snapshot: Snapshot) -> Object | None:
-    """Return the object that a step changes; None if it is not in the snapshot."""
+    """Return the object that `target` identifies; None if it is not in the snapshot."""
     kind = BY_NAME[target.kind].type_if_loaded if target.kind in BY_NAME else None
     key = f"{target.namespace}/{target.name}".removeprefix("/")
     return snapshot.get(kind, key) if kind is not None else None
@@ -49,73 +60,116 @@ def find_object(target: ObjectIdentity, snapshot: Snapshot) -> Object | None:
 
 def operator_of_pod(pod: Pod, snapshot: Snapshot) -> Operated | None:
     """Return the operator's custom resource that owns the pod, even indirectly, or else None."""
-    top = top_controller_of(pod, snapshot)
-    if top is None:
+    top_owner = top_controller_of(pod, snapshot)
+    if top_owner is None:
         return None
+    # For some operators the owner references do not lead to the resource, but a pod label does.
     for rule in TOPS_BY_LABEL:
-        witnessed = rule.witness is None or rule.witness in pod.labels.items()
-        if top.kind in rule.below and rule.label in pod.labels and witnessed:
-            name = top.name if rule.same_name else pod.labels[rule.label]
+        has_extra_label = rule.witness is None or rule.witness in pod.labels.items()
+        if top_owner.kind in rule.below and rule.label in pod.labels and has_extra_label:
+            name = top_owner.name if rule.same_name else pod.labels[rule.label]
             return Operated(rule.group, rule.kind, name)
-    item = find_object(ObjectIdentity(top.kind, pod.namespace, top.name), snapshot)
-    return _custom(top) if item is None or isinstance(item, CustomResource) else operator_of(item)
+    item = find_object(ObjectIdentity(top_owner.kind, pod.namespace, top_owner.name), snapshot)
+    if item is None or isinstance(item, CustomResource):
+        return _as_custom_resource(top_owner)
+    return operator_of(item)
 
 
 def operators_of_pod(pod: Pod, snapshot: Snapshot) -> tuple[Operated, ...]:
-    """Return all custom resources that a pod belongs to, such as a node pool and its Kafka."""
-    top = operator_of_pod(pod, snapshot)
-    if top is None:
+    """Return all custom resources that a pod belongs to, such as a KafkaNodePool and its Kafka."""
+    resource = operator_of_pod(pod, snapshot)
+    if resource is None:
         return ()
-    return tuple(dict.fromkeys(filter(None, (top, whole_resource(top, pod), operator_of(pod)))))
+    direct_owner = operator_of(pod)
+    resources = filter(None, (resource, whole_resource(resource, pod), direct_owner))
+    return tuple(dict.fromkeys(resources))
 
 
 def pause_of(owner: Operated, namespace: str, snapshot: Snapshot) -> str:
-    """Return a clause that says that the resource, or the one that it is a part of, is paused."""
+    """Return a clause such as "Cluster pg is hibernated (...)" if the custom resource is paused.
+
+    If `owner` is a part of a larger resource, that resource is checked instead. Return "" if the
+    resource is not paused, or is not in the snapshot.
+    """
     item = snapshot.custom_resource(owner.group, owner.kind, namespace, owner.name)
-    if item is not None and (whole := whole_resource(owner, item)) != owner:
-        item = snapshot.custom_resource(whole.group, whole.kind, namespace, whole.name)
+    if item is None:
+        return ""
+    parent = whole_resource(owner, item)
+    if parent != owner:
+        item = snapshot.custom_resource(parent.group, parent.kind, namespace, parent.name)
     return "" if item is None else item.pause
 
 
 def followers_of(pod: Pod, name: str, snapshot: Snapshot) -> tuple[str, ...]:
-    """Return the init containers to which the pod's operator copies a container's resources."""
+    """Return the init containers to which an operator copies the resources of container `name`.
+
+    A change to that container's requests in the custom resource changes theirs too.
+    """
     container = next(
         (candidate for candidate in pod.spec.containers if candidate.name == name), None
     )
-    copies = () if container is None else copies_of_resources(pod.spec, container)
-    top = operator_of_pod(pod, snapshot) if copies else None
-    row = REPLACEMENTS.get((top.group, top.kind)) if top else None
-    return copies if row is not None and row.init_containers_follow else ()
+    if container is None:
+        return ()
+    init_container_names = copies_of_resources(pod.spec, container)
+    if not init_container_names:
+        return ()
+    resource = operator_of_pod(pod, snapshot)
+    if resource is None:
+        return ()
+    behaviour = REPLACEMENTS.get((resource.group, resource.kind))
+    if behaviour is None or not behaviour.init_containers_follow:
+        return ()
+    return init_container_names
 
 
-def whole_resource(top: Operated, item: Object) -> Operated:
-    """Return the resource that `top` is a part of, such as a node pool's Kafka; else `top`."""
-    kind, label = PARTS.get((top.group, top.kind), ("", ""))
-    name = item.metadata.labels.get(label)
-    return Operated(top.group, kind, name) if kind and name else top
+def whole_resource(resource: Operated, item: Object) -> Operated:
+    """Return the larger resource that `resource` is a part of, or else `resource` itself.
+
+    For example, a KafkaNodePool is a part of a Kafka. The larger resource's name is read from a
+    label of `item`, which is the object of `resource` or one of its pods.
+    """
+    parent_kind, name_label = PARTS.get((resource.group, resource.kind), ("", ""))
+    parent_name = item.metadata.labels.get(name_label)
+    if parent_kind and parent_name:
+        return Operated(resource.group, parent_kind, parent_name)
+    return resource
 
 
 def operator_of(item: Object) -> Operated | None:
-    """Return the custom resource that owns the object: its controller, or else its only owner."""
-    owners = item.metadata.owner_references
-    owners = tuple(owner for owner in owners if owner.controller) or owners
-    return _custom(owners[0]) if len(owners) == 1 else None
+    """Return the custom resource that directly owns the object, or None.
+
+    The owner is the object's controller, or else its only owner.
+    """
+    all_owners = item.metadata.owner_references
+    controllers = tuple(owner for owner in all_owners if owner.controller)
+    owners = controllers or all_owners
+    return _as_custom_resource(owners[0]) if len(owners) == 1 else None
 
 
-def _custom(owner: OwnerReference) -> Operated | None:
+def _as_custom_resource(owner: OwnerReference) -> Operated | None:
+    """Return the custom resource that an owner reference names; None for a built-in kind."""
     group = owner.api_version.rpartition("/")[0]
-    if ("." not in group or group.endswith(".k8s.io")) and (group, owner.kind) not in OWNER_KINDS:
+    # Built-in API groups have no dot, as "apps" shows, or end with ".k8s.io".
+    looks_built_in = "." not in group or group.endswith(".k8s.io")
+    if looks_built_in and (group, owner.kind) not in OWNER_KINDS:
         return None
     return Operated(group, owner.kind.removesuffix(f".{group}"), owner.name)
 
 
 def part_of(operated: Operated, pod: Pod, field: str = "") -> str:
-    """Return the name of the pod's set, such as a node set; empty if its labels do not show it."""
+    """Return the name of the part of a custom resource that the pod belongs to.
+
+    A part is one set of equal pods, such as a node set of Elasticsearch. Return "" if the pod's
+    labels do not show it. With `field`, only the parts that this field of the resource defines
+    count.
+    """
     rules = POD_RULES.get((operated.group, operated.kind), PodRules())
     rules = rules.of_part.get(field, rules)
-    start, part, _ = rules.labels.get(rules.part_label, "").partition("{part}")
-    start = start.replace("{name}", operated.name)
+    # The label's value follows a template, in which {name} is the resource and {part} is the part.
+    template = rules.labels.get(rules.part_label, "")
+    prefix, placeholder, _ = template.partition("{part}")
+    prefix = prefix.replace("{name}", operated.name)
     value = pod.labels.get(rules.part_label, "")
     if field and value in rules.part_names.values() and value != rules.part_names.get(field):
-        return ""  # the set of another field, such as Ray's head
-    return value.removeprefix(start) if part and value.startswith(start) else ""
+        return ""  # The part is defined by another field, as Ray's head is.
+    return value.removeprefix(prefix) if placeholder and value.startswith(prefix) else ""

@@ -1,7 +1,9 @@
 """The well-known programs that provide what a pod waits for, such as a volume or a new node.
 
-A row makes the search for a provider more certain, and its words better. A program without a row is
-found too, by the words in its name.
+What a pod waits for is a "need", and the program that should provide it is an "actor". If no node
+offers nvidia.com/gpu, this table tells kschedx to look at the pods of NVIDIA's device plugin, and
+what to advise. An entry only makes that search more certain and its wording better: a program
+without an entry is found too, by the words in its name.
 """
 
 from __future__ import annotations
@@ -17,44 +19,51 @@ from kschedx.model.ecosystem.taints import UNINITIALIZED
 
 
 class KnownActor(Record):
-    """A program that provides one kind of need."""
+    """A program that provides one kind of need, with the ways to recognize it in a cluster."""
 
     provides: tuple[str, ...]
-    """The starts of the names that it provides, such as "nvidia.com/" for resources."""
+    """Prefixes of the names of the needs that it provides, such as "nvidia.com/" for resources.
+
+    For a taint, the need is that the program removes the taint from a new node.
+    """
     name: str = ""
-    """Its name in a sentence, such as "the Cilium agent"."""
+    """The program's name in a sentence, such as "the Cilium agent"."""
     pods: str = ""
-    """A regular expression for the names of its workloads and their app labels."""
+    """A regular expression for the names and the app labels of the program's workloads."""
     others: str = ""
-    """A regular expression for other workloads of its chart, which `pods` would match too."""
+    """A regular expression for workloads that `pods` matches too, but that are other programs."""
     per_node: bool = True
-    """Whether it runs on each node for which it provides a label, a resource or the like."""
+    """Whether the program has a pod on each node that it serves, unlike a central controller."""
     may_be_hidden: bool = False
-    """Whether a managed cluster may run it out of sight."""
+    """Whether a managed cluster may run the program where users cannot see its pods."""
     lease: str = ""
     """The name of the Lease with which its pods elect their leader."""
     components: tuple[str, ...] = ()
-    """The sources of its events."""
+    """The source components that the program's events name."""
     follows_kubernetes: bool = False
-    """Whether it is a part of Kubernetes, so that its Lease is usually in kube-system."""
+    """Whether the program is a part of Kubernetes, whose Leases are usually in kube-system."""
     remover: str = ""
-    """The program that removes its startup taint, if that is another one."""
+    """The name of the program that removes the startup taint, if this one does not do so itself."""
     hardware_labels: tuple[str, ...] = ()
     """The node labels which show that the hardware for a resource is present."""
     check: str = ""
-    """What to check or to install if it provides nothing, as a Note row.
+    """A note for the user on what to check or to install if the program provides nothing.
 
-    For a resource that no agent on the node provides, it is a line of action.
+    For a resource whose provider is not `per_node`, it is shown as the action to take.
     """
     limit: str = ""
     """A sentence on what limits a node's amount of a resource, unless that is obvious."""
 
     def shares_devices_with(self, other: KnownActor) -> bool:
-        """Return whether a request for a resource of one row may have meant one of the other."""
+        """Return whether two entries are about the same devices, such as whole and MIG GPUs.
+
+        If so, a request for a resource of one entry may have meant a resource of the other.
+        """
         return (self.pods, self.limit) == (other.pods, other.limit)
 
 
 _controller: Final = partial(KnownActor, per_node=False, may_be_hidden=True)
+"""Makes the entry for a central controller, which does not run on each node."""
 _nvidia: Final = partial(
     KnownActor,
     name="NVIDIA's device plugin",
@@ -74,8 +83,9 @@ _KARPENTER: Final = _controller(
     lease="karpenter-leader-election",
     components=KARPENTER_COMPONENTS,
 )
+# The positional arguments of each entry are `provides`, `name` and `pods`.
 KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
-    "decision": (
+    "decision": (  # a scheduler's decision about the pod
         _controller(
             (DEFAULT_NAME,),
             "kube-scheduler",
@@ -84,7 +94,7 @@ KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
             follows_kubernetes=True,
         ),
     ),
-    "pods": (
+    "pods": (  # the creation of a workload's pods
         _controller(
             ("kube-controller-manager",),
             "kube-controller-manager",
@@ -93,7 +103,7 @@ KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
             follows_kubernetes=True,
         ),
     ),
-    "admission": (
+    "admission": (  # a queue's decision that a job may start
         _controller(
             ("Kueue",),
             "Kueue",
@@ -140,7 +150,7 @@ KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
             "|kube-ovn|kube-router|ovnkube|terway|weave-net|multus|^sdn$",
         ),
     ),
-    "taint": (
+    "taint": (  # the removal of a startup taint from a new node
         KnownActor(
             ("node.cilium.io/agent-not-ready",),
             "the Cilium agent",
@@ -222,18 +232,19 @@ KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
         ),
     ),
 }
-"""The providers of each kind of need. The first that matches a name applies."""
+"""The providers of each kind of need, by the value of `NeedKind`. The first match applies."""
 UNLISTED_ACTOR: Final = KnownActor(())
+"""The empty entry, which stands for a program that is not in the table."""
 ACTOR_KEYS: Final = frozenset(
     (
         *(key for actor in KNOWN_ACTORS["taint"] for key in actor.provides if "/" in key),
         *(key for actor in KNOWN_ACTORS["resource"] for key in actor.hardware_labels),
     )
 )
-"""The keys of startup taints, and of labels that show hardware. Redaction keeps them."""
+"""The keys of startup taints and of hardware labels, which a redacted snapshot keeps readable."""
 
 
 def known_actor(need: str, name: str) -> KnownActor:
-    """Return the row for a kind of need and its name, or an empty one."""
-    rows = KNOWN_ACTORS.get(need, ())
-    return next((actor for actor in rows if name.startswith(actor.provides)), UNLISTED_ACTOR)
+    """Return the provider of a need, such as ("resource", "amd.com/gpu"), or `UNLISTED_ACTOR`."""
+    actors = KNOWN_ACTORS.get(need, ())
+    return next((actor for actor in actors if name.startswith(actor.provides)), UNLISTED_ACTOR)

@@ -1,4 +1,8 @@
-"""How a change of a custom resource reaches a pod that its operator has already created."""
+"""How a change of a custom resource reaches a pod that its operator has already created.
+
+After a fix such as "lower the request in the custom resource", some operators replace the Pending
+pod, and others leave it. The advice then has to tell the user what else to do.
+"""
 
 from enum import Enum, auto
 
@@ -11,6 +15,7 @@ class TakesEffect(Enum):
     AFTER_DELETION = auto()
     """The user may have to delete the pod."""
     IN_NEW_RUN = auto()
+    """The pod stays as it is. Only a new run, such as a new Workflow, gets the change."""
     AFTER_RESTART = auto()
     """The user must restart the virtual machine."""
     BY_RESTARTING = auto()

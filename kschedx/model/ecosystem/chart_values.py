@@ -1,4 +1,8 @@
-"""The keys under which Helm charts usually offer the fields of a workload."""
+"""The keys under which Helm charts usually offer the fields of a workload in their values.
+
+If Helm manages a workload, a fix belongs in the chart's values. This table suggests where to look:
+`spec.replicas`, for example, is usually called `replicaCount` there.
+"""
 
 from collections.abc import Mapping
 from typing import Final
@@ -9,6 +13,7 @@ _SAME_NAME: Final = (
     *("schedulerName", "tolerations", "topologySpreadConstraints"),
     *("maxUnavailable", "minAvailable", "maxReplicas", "minReplicas"),
 )
+"""The fields whose key in the values is usually the field's own name."""
 VALUE_KEYS: Final[Mapping[str, tuple[str, ...]]] = {
     **{field: (field,) for field in _SAME_NAME},
     "replicas": ("replicaCount", "replicas"),

@@ -1,9 +1,16 @@
-"""How other programs spell the options with which kubectl chooses a cluster and a user."""
+"""How other programs spell the options with which kubectl chooses a cluster and a user.
+
+A command that kschedx prints must act on the cluster that was examined. If the user gave
+`--context`, a printed `helm` command therefore gets `--kube-context`.
+"""
 
 from typing import Final
 
 MANAGEMENT_CONTEXT: Final = "--context=MANAGEMENT_CONTEXT"
-"""The first option of a command for Cluster API's management cluster, which gets no others."""
+"""A placeholder option for a command that is meant for Cluster API's management cluster.
+
+A command that begins with it does not get the options that select the examined cluster.
+"""
 OPTION_NAMES: Final = {
     "helm": {
         "--kubeconfig": "--kubeconfig",
@@ -14,4 +21,7 @@ OPTION_NAMES: Final = {
     },
     "vcctl": {"--kubeconfig": "--kubeconfig", "--server": "--master"},
 }
-"""The options that each program has. One that is not listed spells them all as kubectl does."""
+"""For each program, its spelling of each kubectl option that it supports.
+
+A program that is not listed spells all options as kubectl does.
+"""

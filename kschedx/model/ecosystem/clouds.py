@@ -1,6 +1,11 @@
-"""The command lines that change a cloud's node pools and add-ons, and where their names come from.
+"""Templates of the aws, gcloud and az commands that change node pools, add-ons and quotas.
 
-Compared with the sources of gcloud 588, azure-cli 2.91 and botocore 1.45.
+A fix such as "add 2 nodes" comes with the command for the user's cloud. A template has parts such
+as `{cluster_name}`, whose values are extracted from a node's labels and provider ID, or from the
+kubeconfig. An unknown value is printed as a placeholder in capitals, CLUSTER_NAME, together with a
+`Lookup`: a read-only command that shows the value.
+
+The commands were compared with the sources of gcloud 588, azure-cli 2.91 and botocore 1.45.
 """
 
 import re
@@ -15,34 +20,48 @@ from kschedx.model.ecosystem.karpenter import INSTANCE_TYPE
 from kschedx.model.ecosystem.node_groups import GKE_POOL
 
 Names = Mapping[str, str]
+"""The names that commands need, such as {"region": "eu-west-1", "cluster_name": "prod"}."""
 Values = Mapping[str, str | int | tuple[str, ...]]
-"""The parts of a command. A tuple gives several words."""
+"""The values for the parts of a command template. A tuple gives several words."""
 _Sources = tuple[tuple[str, str], ...]
-"""The keys of texts, each with a pattern that captures names. The first match of a name counts."""
+"""Where to find names: pairs of the key of a text, such as a label, and a pattern for the text.
+
+The pattern's named groups capture the names. If several pairs give a name, the first one counts.
+"""
 
 
 class Lookup(NamedTuple):
     """A read-only command that shows the values for some placeholders."""
 
     names: tuple[str, ...]
+    """The placeholders whose values the command shows, in lower case."""
     command: str
     look_for: str = ""
-    """Set if the command reads the cluster itself. It is then a Check, and gets the context."""
+    """What to look for in the output. If this is set, the command is shown as a separate check."""
 
 
 class Cloud(Record):
-    """A cloud, and the sources of the names that its commands need."""
+    """A cloud provider: how to recognize its nodes, and how to fill in its commands."""
 
     name: str
     marks: tuple[str, ...]
-    """The starts of a provider ID or label key that show a node of this cloud."""
+    """Prefixes of a provider ID or a label key that identify a node of this cloud."""
     in_node: _Sources
-    """The keys are those of labels and annotations, "providerID" and "group"."""
+    """Where a node shows names. The keys are those of its labels and annotations.
+
+    Two more keys are "providerID", and "group" for the name of the node's group in Cluster
+    Autoscaler's status.
+    """
     in_kubeconfig: _Sources = ()
-    """The keys are "cluster", "context", "user/cluster", and a plugin's options and variables."""
+    """Where the kubeconfig shows names.
+
+    The keys "cluster", "context" and "user/cluster" stand for the names of those entries. Other
+    keys are options and environment variables of the credential plugin.
+    """
     quotas: str = ""
     """The command that lists the quotas of a region."""
     global_quotas: str = ""
+    """The command that lists the quotas which apply to all regions together."""
     lookups: tuple[Lookup, ...] = ()
     more_quota: str = ""
     """The command that asks for a higher quota."""
@@ -53,36 +72,38 @@ _ARN: Final = r"arn:aws[\w-]*:eks:(?P<region>[^:]+):\d+:cluster/(?P<cluster_name
 _GKE_ENTRY: Final = "gke_(?P<project>[^_]+)_(?P<location>[^_]+)_(?P<cluster_name>[^_]+)"
 # The default name of the nodes' resource group. With more underscores, it is ambiguous.
 _NODE_RESOURCE_GROUP: Final = "(?i:MC)_(?P<resource_group>[^_/]+)_(?P<cluster_name>[^_/]+)_[^_/]+"
-_AWS_PLACE: Final = "--region {region} --profile {profile}"
-_EKS_GROUP: Final = f"{_AWS_PLACE} --cluster-name {{cluster_name}} --nodegroup-name {{pool}}"
+_AWS_OPTIONS: Final = "--region {region} --profile {profile}"
+_EKS_GROUP: Final = f"{_AWS_OPTIONS} --cluster-name {{cluster_name}} --nodegroup-name {{pool}}"
 _COMPUTE: Final = "--service compute.googleapis.com --project {project}"
-_GKE_PLACE: Final = "--location {location} --project {project}"
-_ROLES: Final = "aws iam list-roles --profile {profile} --query Roles[].Arn"
-_SUBNETS: Final = (
-    f"aws eks describe-cluster {_AWS_PLACE} --name {{cluster_name}} "
+_GKE_OPTIONS: Final = "--location {location} --project {project}"
+_LIST_ROLES: Final = "aws iam list-roles --profile {profile} --query Roles[].Arn"
+_LIST_SUBNETS: Final = (
+    f"aws eks describe-cluster {_AWS_OPTIONS} --name {{cluster_name}} "
     "--query cluster.resourcesVpcConfig.subnetIds"
 )
 _EKS_ADD_ON: Final = (
-    f"aws eks create-addon {_AWS_PLACE} --cluster-name {{cluster_name}} --service-account-role-arn"
+    f"aws eks create-addon {_AWS_OPTIONS} --cluster-name {{cluster_name}} "
+    "--service-account-role-arn"
 )
 _GKE_ADD_ON: Final = (
-    f"gcloud container clusters update {{cluster_name}} {_GKE_PLACE} --update-addons"
+    f"gcloud container clusters update {{cluster_name}} {_GKE_OPTIONS} --update-addons"
 )
 _AKS_ADD_ON: Final = (
     "az aks update --subscription {subscription} --resource-group {resource_group} "
     "--name {cluster_name}"
 )
 NEW_POOL: Final = "NEW_POOL"
+"""The placeholder for the name of a pool that a fix creates."""
 
 AWS: Final = Cloud(
-    "AWS",
-    ("aws://", "eks.amazonaws.com/", "alpha.eksctl.io/"),
-    (
+    name="AWS",
+    marks=("aws://", "eks.amazonaws.com/", "alpha.eksctl.io/"),
+    in_node=(
         _REGION,
         ("providerID", r"aws:///(?P<region>[a-z-]+-\d+)[^/]*/(?P<instance_id>i-\w+)"),
         ("alpha.eksctl.io/cluster-name", "(?P<cluster_name>.+)"),
     ),
-    (
+    in_kubeconfig=(
         ("cluster", _ARN),
         ("cluster", r"(?P<cluster_name>[^.]+)\.(?P<region>[^.]+)\.eksctl\.io"),
         ("--cluster-name", "(?P<cluster_name>.+)"),
@@ -90,14 +111,14 @@ AWS: Final = Cloud(
         ("--profile", "(?P<profile>.+)"),
         ("AWS_PROFILE", "(?P<profile>.+)"),
     ),
-    f"aws service-quotas list-service-quotas --service-code ec2 {_AWS_PLACE} "
+    quotas=f"aws service-quotas list-service-quotas --service-code ec2 {_AWS_OPTIONS} "
     "--query Quotas[].[Value,QuotaCode,QuotaName] --output text",
     lookups=(
         Lookup(("region",), "aws configure get region --profile {profile}"),
-        Lookup(("cluster_name",), f"aws eks list-clusters {_AWS_PLACE}"),
+        Lookup(("cluster_name",), f"aws eks list-clusters {_AWS_OPTIONS}"),
         Lookup(
             ("group",),
-            f"aws autoscaling describe-auto-scaling-instances {_AWS_PLACE} "
+            f"aws autoscaling describe-auto-scaling-instances {_AWS_OPTIONS} "
             "--instance-ids {instance_id}",
         ),
         Lookup(
@@ -106,44 +127,44 @@ AWS: Final = Cloud(
         ),
         Lookup(
             ("subnet_in_zone",),
-            f"aws ec2 describe-subnets {_AWS_PLACE} --output text "
+            f"aws ec2 describe-subnets {_AWS_OPTIONS} --output text "
             "--query Subnets[].[SubnetId,AvailabilityZone,VpcId]",
         ),
         Lookup(
             ("machine_type",),
-            f"aws ec2 describe-instance-types {_AWS_PLACE} --output text "
+            f"aws ec2 describe-instance-types {_AWS_OPTIONS} --output text "
             "--query InstanceTypes[].[InstanceType,VCpuInfo.DefaultVCpus,MemoryInfo.SizeInMiB]",
         ),
-        Lookup(("private_subnet_id",), _SUBNETS),
-        Lookup(("pod_role_arn",), _ROLES, "the pod execution role of Fargate"),
+        Lookup(("private_subnet_id",), _LIST_SUBNETS),
+        Lookup(("pod_role_arn",), _LIST_ROLES, "the pod execution role of Fargate"),
         # The policies are those in the EKS user guide, on the pages of these add-ons.
         Lookup(
             ("ebs_role_arn",),
-            _ROLES,
+            _LIST_ROLES,
             "a role with AmazonEBSCSIDriverPolicy, for ServiceAccount ebs-csi-controller-sa. "
             "Create one if there is none",
         ),
         Lookup(
             ("efs_role_arn",),
-            _ROLES,
+            _LIST_ROLES,
             "a role with AmazonEFSCSIDriverPolicy, for the ServiceAccounts efs-csi-*. "
             "Create one if there is none",
         ),
     ),
-    more_quota=f"aws service-quotas request-service-quota-increase --service-code ec2 {_AWS_PLACE} "
-    "--quota-code {quota_code} --desired-value {new_limit}",
+    more_quota="aws service-quotas request-service-quota-increase --service-code ec2 "
+    f"{_AWS_OPTIONS} --quota-code {{quota_code}} --desired-value {{new_limit}}",
 )
 GOOGLE: Final = Cloud(
-    "Google Cloud",
-    ("gce://", GKE_POOL),
-    (
+    name="Google Cloud",
+    marks=("gce://", GKE_POOL),
+    in_node=(
         _REGION,
         ("providerID", r"gce://(?P<project>[^/]+)/(?P<region>[^/]+)-[a-z]/.+"),
         ("group", "https://[^/]+/compute/[^/]+/projects/(?P<project>[^/]+)/.+"),
     ),
-    (("cluster", _GKE_ENTRY), ("context", _GKE_ENTRY)),
-    "gcloud compute regions describe {region} --project {project} --format yaml(quotas)",
-    "gcloud compute project-info describe --project {project} --format yaml(quotas)",
+    in_kubeconfig=(("cluster", _GKE_ENTRY), ("context", _GKE_ENTRY)),
+    quotas="gcloud compute regions describe {region} --project {project} --format yaml(quotas)",
+    global_quotas="gcloud compute project-info describe --project {project} --format yaml(quotas)",
     lookups=(
         Lookup(("project",), "gcloud projects list"),
         Lookup(("cluster_name", "location"), "gcloud container clusters list --project {project}"),
@@ -159,9 +180,9 @@ GOOGLE: Final = Cloud(
     "--dimensions {dimensions} --preferred-value {new_limit} --email {your_email}",
 )
 AZURE: Final = Cloud(
-    "Azure",
-    ("azure://", "kubernetes.azure.com/"),
-    (
+    name="Azure",
+    marks=("azure://", "kubernetes.azure.com/"),
+    in_node=(
         _REGION,
         ("kubernetes.azure.com/cluster", _NODE_RESOURCE_GROUP),
         ("providerID", "azure:///subscriptions/(?P<subscription>[^/]+)/.+"),
@@ -169,13 +190,13 @@ AZURE: Final = Cloud(
         ("group", r"\w+/(?P<vm_size>\w+)"),
         (INSTANCE_TYPE, "(?P<vm_size>.+)"),
     ),
-    (
+    in_kubeconfig=(
         (
             "user/cluster",
             "cluster(?:User|Admin)_(?P<resource_group>.+)_(?P<cluster_name>.+)/(?P=cluster_name)",
         ),
     ),
-    "az vm list-usage --location {region} --subscription {subscription} --output table",
+    quotas="az vm list-usage --location {region} --subscription {subscription} --output table",
     lookups=(
         Lookup(("subscription",), "az account list --output table"),
         Lookup(
@@ -198,37 +219,39 @@ AZURE: Final = Cloud(
 )
 CLOUDS: Final = (AWS, GOOGLE, AZURE)
 GLOBAL_QUOTA: Final = "_ALL_REGIONS"
-"""The end of the name of a quota of Google Cloud that no region lists."""
+"""The suffix of the names of Google Cloud's global quotas, which no region lists."""
 
 
 class PoolKind(Record):
-    """The commands for one kind of pool. One that is empty does not exist."""
+    """The command templates for one kind of node pool. An empty one means that there is none."""
 
     cloud: Cloud
     label: str
     """The node label whose value is `{pool}`; empty if the commands name `{group}` instead."""
     resize: str
-    """Sets the size of a pool without an autoscaler."""
+    """The command that sets the size of a pool without an autoscaler."""
     maximum: str
+    """The command that sets the maximum size of an autoscaled pool."""
     minimum: tuple[str, ...]
-    """Set both limits, and make the pool grow to its minimum."""
+    """The commands that set the minimum and the maximum size, and grow the pool to that minimum."""
     create: str = ""
+    """The command that creates a new pool."""
     with_maximum: str = ""
-    """What `resize` needs at its end for a size above the group's maximum."""
+    """The text to append to `resize` if the new size is above the group's maximum."""
     note: str = ""
-    """What else to know about each of these commands."""
+    """A note for the user that goes with each of these commands."""
     sizes: str = ""
     """The command that shows the present size, if a pool's nodes may be in several groups."""
 
 
-_EKS: Final = f"aws eks update-nodegroup-config {_EKS_GROUP} --scaling-config"
-_ASG: Final = (
-    f"aws autoscaling update-auto-scaling-group {_AWS_PLACE} --auto-scaling-group-name {{group}}"
+_EKS_SCALE: Final = f"aws eks update-nodegroup-config {_EKS_GROUP} --scaling-config"
+_ASG_UPDATE: Final = (
+    f"aws autoscaling update-auto-scaling-group {_AWS_OPTIONS} --auto-scaling-group-name {{group}}"
 )
-_GKE_POOL: Final = f"{{pool}} --cluster {{cluster_name}} {_GKE_PLACE}"
-_GKE: Final = f"gcloud container node-pools update {_GKE_POOL} --enable-autoscaling"
+_GKE_POOL: Final = f"{{pool}} --cluster {{cluster_name}} {_GKE_OPTIONS}"
+_GKE_AUTOSCALE: Final = f"gcloud container node-pools update {_GKE_POOL} --enable-autoscaling"
 _GKE_RESIZE: Final = (
-    f"gcloud container clusters resize {{cluster_name}} --node-pool {{pool}} {_GKE_PLACE} "
+    f"gcloud container clusters resize {{cluster_name}} --node-pool {{pool}} {_GKE_OPTIONS} "
     "--num-nodes {size} --quiet"
 )
 _AKS_CLUSTER: Final = (
@@ -238,19 +261,19 @@ _AKS_POOL: Final = f"{_AKS_CLUSTER} --name {{pool}}"
 _AKS_PROFILE: Final = (
     f"az aks nodepool auto-scale update {_AKS_POOL} --current-node-vm-size {{vm_size}}"
 )
-_AKS: Final = (
+_AKS_AUTOSCALE: Final = (
     f"az aks nodepool update {_AKS_POOL} --update-cluster-autoscaler "
     "--min-count {minimum} --max-count {maximum}"
 )
 
 EKS: Final = PoolKind(
-    AWS,
-    "eks.amazonaws.com/nodegroup",
-    f"{_EKS} desiredSize={{size}}",
-    f"{_EKS} maxSize={{maximum}}",
+    cloud=AWS,
+    label="eks.amazonaws.com/nodegroup",
+    resize=f"{_EKS_SCALE} desiredSize={{size}}",
+    maximum=f"{_EKS_SCALE} maxSize={{maximum}}",
     # EKS refuses a minimum above the desired size.
-    (f"{_EKS} minSize={{minimum}},maxSize={{maximum}},desiredSize={{size}}",),
-    f"aws eks create-nodegroup {_AWS_PLACE} --cluster-name {{cluster_name}} "
+    minimum=(f"{_EKS_SCALE} minSize={{minimum}},maxSize={{maximum}},desiredSize={{size}}",),
+    create=f"aws eks create-nodegroup {_AWS_OPTIONS} --cluster-name {{cluster_name}} "
     "--nodegroup-name {new_pool} --node-role {node_role_arn} --subnets {subnet_id} "
     "--instance-types {machine_type} --labels {labels} --taints {eks_taints} "
     "--scaling-config minSize={size},maxSize={most},desiredSize={size}",
@@ -259,18 +282,21 @@ EKS: Final = PoolKind(
 FIRST_GROUP_LOOKUPS: Final = (
     Lookup(
         ("node_role_arn",),
-        _ROLES,
+        _LIST_ROLES,
         "a role for EC2 nodes, not that of Fargate. Create one if there is none",
     ),
-    Lookup(("subnet_id",), _SUBNETS),
+    Lookup(("subnet_id",), _LIST_SUBNETS),
 )
 """Where to find the values for a node group of EKS if there is none to copy them from."""
-_PROFILE: Final = f"{_AWS_PLACE} --cluster-name {{cluster_name}} --fargate-profile-name NEW_PROFILE"
+_PROFILE: Final = (
+    f"{_AWS_OPTIONS} --cluster-name {{cluster_name}} --fargate-profile-name NEW_PROFILE"
+)
 FARGATE_PROFILE: Final = (
     f"aws eks create-fargate-profile {_PROFILE} --pod-execution-role-arn {{pod_role_arn}} "
     "--subnets {private_subnet_id} --selectors namespace={namespace}",
     f"aws eks wait fargate-profile-active {_PROFILE}",
 )
+"""The commands that create a Fargate profile for a namespace, and wait until it is active."""
 DRIVER_ADD_ONS: Final = {
     "ebs.csi.aws.com": (AWS, f"{_EKS_ADD_ON} {{ebs_role_arn}} --addon-name aws-ebs-csi-driver"),
     "efs.csi.aws.com": (AWS, f"{_EKS_ADD_ON} {{efs_role_arn}} --addon-name aws-efs-csi-driver"),
@@ -280,60 +306,70 @@ DRIVER_ADD_ONS: Final = {
     "file.csi.azure.com": (AZURE, f"{_AKS_ADD_ON} --enable-file-driver"),
     "blob.csi.azure.com": (AZURE, f"{_AKS_ADD_ON} --enable-blob-driver"),
 }
-"""The command that installs a storage driver in a managed cluster of its cloud."""
+"""For each CSI driver, its cloud and the command that installs it in a managed cluster."""
 AUTO_SCALING_GROUP: Final = PoolKind(
-    AWS,
-    "",
-    f"{_ASG} --desired-capacity {{size}}",
-    f"{_ASG} --max-size {{maximum}}",
-    (f"{_ASG} --min-size {{minimum}} --max-size {{maximum}}",),  # that raises the desired capacity
+    cloud=AWS,
+    label="",
+    resize=f"{_ASG_UPDATE} --desired-capacity {{size}}",
+    maximum=f"{_ASG_UPDATE} --max-size {{maximum}}",
+    minimum=(
+        f"{_ASG_UPDATE} --min-size {{minimum}} --max-size {{maximum}}",
+    ),  # that raises the desired capacity
     with_maximum="--max-size {size}",
 )
+"""An Auto Scaling group of EC2 that is not a managed node group of EKS."""
 GKE: Final = PoolKind(
-    GOOGLE,
-    GKE_POOL,
-    _GKE_RESIZE,
-    f"{_GKE} --max-nodes {{maximum}}",
-    (f"{_GKE} --min-nodes {{minimum}} --max-nodes {{maximum}}", _GKE_RESIZE),
-    f"gcloud container node-pools create {{new_pool}} --cluster {{cluster_name}} {_GKE_PLACE} "
-    "--machine-type {machine_type} "
+    cloud=GOOGLE,
+    label=GKE_POOL,
+    resize=_GKE_RESIZE,
+    maximum=f"{_GKE_AUTOSCALE} --max-nodes {{maximum}}",
+    minimum=(f"{_GKE_AUTOSCALE} --min-nodes {{minimum}} --max-nodes {{maximum}}", _GKE_RESIZE),
+    create=f"gcloud container node-pools create {{new_pool}} --cluster {{cluster_name}} "
+    f"{_GKE_OPTIONS} --machine-type {{machine_type}} "
     "--node-locations {zone} --node-labels {labels} --node-taints {taints} --num-nodes {size} "
     "{autoscaling} --max-nodes {maximum}",
 )
 GKE_WITH_TOTAL: Final = PoolKind(
-    GOOGLE,
-    GKE_POOL,
-    _GKE_RESIZE,
-    f"{_GKE} --total-max-nodes {{maximum}}",
-    (f"{_GKE} --total-min-nodes {{minimum}} --total-max-nodes {{maximum}}", _GKE_RESIZE),
-    GKE.create,
+    cloud=GOOGLE,
+    label=GKE_POOL,
+    resize=_GKE_RESIZE,
+    maximum=f"{_GKE_AUTOSCALE} --total-max-nodes {{maximum}}",
+    minimum=(
+        f"{_GKE_AUTOSCALE} --total-min-nodes {{minimum}} --total-max-nodes {{maximum}}",
+        _GKE_RESIZE,
+    ),
+    create=GKE.create,
 )
+"""A GKE pool whose limits count the nodes of all zones together, and not those of each zone."""
 AKS: Final = PoolKind(
-    AZURE,
-    "kubernetes.azure.com/agentpool",
-    f"az aks nodepool scale {_AKS_POOL} --node-count {{size}}",
-    _AKS,
-    (_AKS,),  # the autoscaler of AKS grows a pool to its minimum
-    f"az aks nodepool add {_AKS_CLUSTER} --name {{new_pool}} --node-vm-size {{machine_type}} "
+    cloud=AZURE,
+    label="kubernetes.azure.com/agentpool",
+    resize=f"az aks nodepool scale {_AKS_POOL} --node-count {{size}}",
+    maximum=_AKS_AUTOSCALE,
+    minimum=(_AKS_AUTOSCALE,),  # the autoscaler of AKS grows a pool to its minimum
+    create=f"az aks nodepool add {_AKS_CLUSTER} --name {{new_pool}} "
+    "--node-vm-size {machine_type} "
     "--zones {zone_number} --labels {label_words} --node-taints {taints} --node-count {size} "
     "{cluster_autoscaler} --min-count {minimum} --max-count {maximum}",
 )
 AKS_OF_MACHINES: Final = PoolKind(
-    AZURE,
-    AKS.label,
-    # Its help calls --vm-sizes optional, but its code fails without that.
-    f"az aks nodepool manual-scale update {_AKS_POOL} --current-vm-sizes {{vm_size}} "
+    cloud=AZURE,
+    label=AKS.label,
+    # The help of az calls --vm-sizes optional, but the command fails without it.
+    resize=f"az aks nodepool manual-scale update {_AKS_POOL} --current-vm-sizes {{vm_size}} "
     "--vm-sizes {vm_size} --node-count {size}",
-    f"{_AKS_PROFILE} --max-count {{maximum}}",
-    (f"{_AKS_PROFILE} --min-count {{minimum}} --max-count {{maximum}}",),
-    AKS.create,
+    maximum=f"{_AKS_PROFILE} --max-count {{maximum}}",
+    minimum=(f"{_AKS_PROFILE} --min-count {{minimum}} --max-count {{maximum}}",),
+    create=AKS.create,
     sizes=f"az aks nodepool show {_AKS_POOL} --query virtualMachinesProfile.scale",
 )
+"""An AKS pool of the type VirtualMachines, which has a count for each size of machine."""
 SELF_MANAGED_LABEL: Final = "alpha.eksctl.io/nodegroup-name"
-"""The label of a node in an Auto Scaling group of eksctl's."""
+"""The label of a node in an Auto Scaling group that eksctl has created."""
 OF_MACHINES: Final = ("kubernetes.azure.com/nodepool-type", "VirtualMachines")
-"""The label of a pool of AKS that is no scale set. It has a count for each size of machine."""
+"""The node label, as (key, value), of an AKS pool of single machines instead of a scale set."""
 _OPTIONAL: Final = {"profile": ""}
+"""The parts whose option is dropped if their value is unknown, and gets no placeholder."""
 # A name that begins with "-" would be read as an option, and "@" or "://" as a file.
 _PLAIN_NAME: Final = lazy_compile(r"(?!.*://)\w[\w.():+@ -]*", re.ASCII)
 
@@ -341,35 +377,48 @@ _PLAIN_NAME: Final = lazy_compile(r"(?!.*://)\w[\w.():+@ -]*", re.ASCII)
 def cloud_of(node: Node) -> Cloud | None:
     """Return the cloud that runs the node; None if it is none of those in the table."""
     marks = (node.spec.provider_id, *node.labels)
-    return next((c for c in CLOUDS if any(mark.startswith(c.marks) for mark in marks)), None)
+    for cloud in CLOUDS:
+        if any(mark.startswith(cloud.marks) for mark in marks):
+            return cloud
+    return None
 
 
 def names_in(texts: Mapping[str, str], sources: _Sources) -> dict[str, str]:
-    """Return the names that these texts tell."""
-    matches = (re.fullmatch(pattern, texts.get(key, "")) for key, pattern in reversed(sources))
-    return plain_names(item for match in matches if match for item in match.groupdict().items())
+    """Return the names, such as the region, that the patterns of `sources` capture in `texts`."""
+    names: list[tuple[str, str]] = []
+    # In reverse, so that the first source overwrites the others.
+    for key, pattern in reversed(sources):
+        if match := re.fullmatch(pattern, texts.get(key, "")):
+            names += match.groupdict().items()
+    return plain_names(names)
 
 
 def plain_names(names: Iterable[tuple[str, str]]) -> dict[str, str]:
-    """Return those names that a cloud's command line reads as nothing but a name."""
+    """Return the (key, name) pairs as a dict, without names that are unsafe in a command."""
     return {key: name for key, name in names if _PLAIN_NAME.fullmatch(name)}
 
 
 class _WithPlaceholders(dict[str, object]):
+    """Values for `format_map`, in which a missing key gives a placeholder such as REGION."""
+
     def __missing__(self, key: str) -> str:
         return key.upper()
 
 
 def cloud_command(template: str, values: Values) -> str:
-    """Fill in a command. A missing value is a placeholder, and an empty one drops its option."""
+    """Return a command template filled in with `values`, and quoted for the shell.
+
+    A missing value becomes a placeholder in capitals. An empty value drops the option before it.
+    """
     known = _WithPlaceholders({**_OPTIONAL, **values})
-    words = list[str]()
+    words: list[str] = []
     for word in template.split():
-        value = known[word[1:-1]] if re.fullmatch(r"\{\w+\}", word) else word.format_map(known)
+        is_single_part = re.fullmatch(r"\{\w+\}", word)
+        value = known[word[1:-1]] if is_single_part else word.format_map(known)
         if isinstance(value, tuple):
             words += value
         elif value == "":
-            words.pop()
+            words.pop()  # the option that the value belongs to, such as --profile
         else:
             words.append(str(value))
     return shlex.join(words)

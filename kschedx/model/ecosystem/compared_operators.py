@@ -1,13 +1,16 @@
-"""The kinds that were compared with their real operators, and what these add to the pods.
+"""What the best-known operators add to their pods, beyond what the custom resource states.
 
-Only these kinds get a printed patch. The judge is tests/judges/operators, which has the versions.
+RabbitMQ's operator, for example, adds an init container with requests of its own. For the kinds in
+`COMPARED`, tests/judges/operators compares the pods that kschedx derives with those of the real
+operator, and names the versions. Only for these kinds does a fix print a ready `kubectl patch`. All
+fields are given as paths below the resource's `spec`.
 """
 
 from collections.abc import Mapping
 from typing import Any, Final
 
 from kschedx.base.record import Record, field
-from kschedx.model.ecosystem.operators import (
+from kschedx.model.ecosystem.owner_kind import (
     CONTAINERS,
     INIT_CONTAINERS,
     LABELS,
@@ -17,8 +20,11 @@ from kschedx.model.ecosystem.operators import (
 )
 
 NOT_COMPARED: Final = "kschedx knows this operator only from its source code"
+"""The caveat for the user about an operator whose behaviour was not compared."""
 NO_DEFAULT_SPREAD: Final = "rabbitmq.com/disable-default-topology-spread-constraints"
+"""The annotation that stops RabbitMQ's operator from adding its spread over zones."""
 POD_PATCH: Final = "cnpg.io/podPatch"
+"""The annotation with a JSON patch that CloudNativePG applies to its pods."""
 
 
 class Helper(Record):
@@ -28,22 +34,25 @@ class Helper(Record):
     requests: Mapping[str, str] = field(default_factory=dict)
     """Its requests, which are also its limits."""
     group: str = INIT_CONTAINERS
+    """The list of the pod spec that gets the container: "initContainers" or "containers"."""
     is_first: bool = True
+    """Whether the container goes before those that the resource states."""
     part: str = ""
-    """The field of the only set of pods that gets it; empty for all sets."""
+    """The field of the only set of pods that gets it, such as "headGroupSpec"; empty for all."""
     enabled_by: str = ""
+    """The field that turns the container on unless it is absent or false; empty if always on."""
     replaced_by: str = ""
-    """The field with other resources for it."""
+    """The field whose resources, if it is set, replace the container's default `requests`."""
 
 
 class Additions(Record):
-    """What an operator puts into the pods, besides the fields in `OWNER_KINDS`."""
+    """What an operator puts into its pods, besides what it copies from the resource."""
 
     helpers: tuple[Helper, ...] = ()
     sidecars: tuple[str, ...] = ()
-    """The containers whose requests come from the operator's own configuration."""
+    """The names of added containers whose requests come from the operator's own configuration."""
     requests: Mapping[str, str] = field(default_factory=dict)
-    """The default of each single request of the main container."""
+    """The main container's default requests. Each applies if that resource is not requested."""
     for_sidecars: bool = False
     """Whether the other containers get `requests` too."""
     raises_limits: bool = False
@@ -51,37 +60,38 @@ class Additions(Record):
     init_containers_inherit: bool = False
     """Whether an init container without resources gets those of the main container."""
     spreads_by: str = ""
-    """The label by which the pods are spread over zones if possible."""
+    """The pod label that the operator's default spread over zones selects; empty for no spread."""
     avoids_by: str = ""
-    """The label by which pods without an affinity avoid each other's nodes if possible."""
+    """The pod label that a preferred anti-affinity selects, added if no affinity is stated."""
     labels: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
-    """The labels that only one set of pods gets, by its field."""
+    """The labels that only one set of pods gets, by the field that describes the set."""
     more_labels: str = ""
     """The field with labels that override those of the pod template."""
     unknown: tuple[str, ...] = ()
-    """The fields that add something to the pods which is not derived."""
+    """The fields that make the operator add something to the pods that kschedx does not model."""
     overriding: tuple[str, ...] = ()
-    """The fields that override others in a way that is not derived."""
+    """The fields that override other fields in a way that kschedx does not model."""
     annotations: tuple[str, ...] = ()
-    """The annotations that do so."""
+    """The annotations of the resource that override its fields in a way that is not modelled."""
     jobs: Mapping[str, bool] = field(default_factory=dict)
-    """The container of each Job that prepares a new pod, and whether a new Job needs new claims."""
+    """The Jobs that prepare a new pod, by container name. True if a new Job needs new claims."""
 
     @property
     def read_paths(self) -> dict[str, Any]:
-        """The fields to keep of the resource, each with what it holds."""
+        """The fields that a snapshot must keep for these additions, each with what it holds."""
         paths: dict[str, Any] = dict.fromkeys((*self.unknown, *self.overriding), Scalar.PRESENCE)
         for helper in self.helpers:
-            paths |= (
-                {helper.enabled_by: Scalar.FLAG}
-                if helper.enabled_by not in helper.replaced_by
-                else {}
-            )
-            paths |= {helper.replaced_by: RESOURCES} if helper.replaced_by else {}
-        return paths | ({self.more_labels: LABELS} if self.more_labels else {})
+            # A field such as "thanos" is no flag, and is kept anyway with "thanos.resources".
+            if helper.enabled_by not in helper.replaced_by:
+                paths[helper.enabled_by] = Scalar.FLAG
+            if helper.replaced_by:
+                paths[helper.replaced_by] = RESOURCES
+        if self.more_labels:
+            paths[self.more_labels] = LABELS
+        return paths
 
 
-def _sized(cpu: str, memory: str) -> dict[str, str]:
+def _requests(cpu: str, memory: str) -> dict[str, str]:
     return {"cpu": cpu, "memory": memory}
 
 
@@ -92,13 +102,13 @@ COMPARED: Final[Mapping[tuple[str, str], Additions]] = {
         unknown=("plugins",), annotations=(POD_PATCH,), jobs={"initdb": False, "join": True}
     ),
     ("acid.zalan.do", "postgresql"): Additions(
-        requests=_sized("100m", "100Mi"),  # as in the configuration that it comes with
+        requests=_requests("100m", "100Mi"),  # as in the operator's default configuration
         for_sidecars=True,
         raises_limits=True,
         unknown=("init_containers", "pod_priority_class_name"),
     ),
     ("rabbitmq.com", "RabbitmqCluster"): Additions(
-        helpers=(Helper("setup-container", _sized("20m", "64Mi"), is_first=False),),
+        helpers=(Helper("setup-container", _requests("20m", "64Mi"), is_first=False),),
         spreads_by="app.kubernetes.io/name",
         overriding=("override.statefulSet.spec.replicas",),
     ),
@@ -120,7 +130,7 @@ COMPARED: Final[Mapping[tuple[str, str], Additions]] = {
         sidecars=_RELOADERS, requests={"memory": "200Mi"}
     ),
     ("elasticsearch.k8s.elastic.co", "Elasticsearch"): Additions(
-        helpers=(Helper("elastic-internal-init-filesystem", _sized("100m", "50Mi")),),
+        helpers=(Helper("elastic-internal-init-filesystem", _requests("100m", "50Mi")),),
         init_containers_inherit=True,
         avoids_by="elasticsearch.k8s.elastic.co/cluster-name",
         unknown=("monitoring",),
@@ -128,11 +138,14 @@ COMPARED: Final[Mapping[tuple[str, str], Additions]] = {
     ("ray.io", "RayCluster"): Additions(
         helpers=(
             Helper(
-                "wait-gcs-ready", _sized("200m", "256Mi"), is_first=False, part="workerGroupSpecs"
+                "wait-gcs-ready",
+                _requests("200m", "256Mi"),
+                is_first=False,
+                part="workerGroupSpecs",
             ),
             Helper(
                 "autoscaler",
-                _sized("500m", "512Mi"),
+                _requests("500m", "512Mi"),
                 group=CONTAINERS,
                 is_first=False,
                 part="headGroupSpec",

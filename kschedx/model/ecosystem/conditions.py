@@ -1,6 +1,8 @@
-"""The types of conditions whose polarity is known. Like kstatus, kschedx compares whole types.
+"""The types of status conditions for which it is known whether "True" is good or bad.
 
-Any other condition is shown, and not judged: FailoverReady=True is no failure.
+With them, kschedx judges the health of any object, even of an unknown kind. Like kstatus, it
+compares whole type names, and not parts such as "Fail": FailoverReady=True is no failure. A
+condition of any other type is shown, but not judged.
 """
 
 from typing import Final

@@ -1,7 +1,9 @@
-"""Tables of known custom resources.
+"""Tells what a custom resource in the user's manifests is for, above all whether it makes pods.
 
-Some custom resources make an operator create pods. Others, such as Flux's HelmRelease, deploy a set
-of manifests.
+kschedx cannot simulate most custom resources, but must not pass over one that creates pods in
+silence. Known kinds are in tables; for other kinds, the field names in the spec decide. Some
+resources, such as Flux's HelmRelease, deploy further manifests. For those, `RENDERERS` gives the
+command that prints the manifests, so that they can be checked.
 """
 
 from collections.abc import Callable, Mapping
@@ -35,7 +37,7 @@ _MAKE_PODS: Final = {
     "tekton.dev": "PipelineRun TaskRun",
     "trainer.kubeflow.org": "TrainJob",
 }
-"""Custom resource kinds that always create pods, by API group."""
+"""Custom resource kinds that always create pods, separated by spaces, by API group."""
 _MAKE_NONE: Final = frozenset(
     {
         "argoproj.io/AnalysisTemplate",
@@ -73,12 +75,14 @@ _ABOUT_SERVERS: Final = frozenset({"members", "resources", "size", "storage"})
 They are used for unknown kinds, and are searched for only at the top level of the spec.
 """
 _MAX_DEPTH: Final = 8
+"""How many levels of a spec are searched for the field names in `_ABOUT_PODS`."""
 
 
 class ResourcePurpose(Enum):
     """What a known custom resource is for, if it makes no pods itself."""
 
     ROUTE = auto()
+    """It routes traffic to Services."""
     MAKES_SECRET = auto()
     RUNS_NO_PODS = auto()
     POLICY = auto()
@@ -93,7 +97,10 @@ SECRET_NAMES: Final = {
     ("secrets.hashicorp.com", "VaultDynamicSecret"): "spec.destination.name",
     ("secrets.hashicorp.com", "VaultStaticSecret"): "spec.destination.name",
 }
-"""The field with the name of the Secret that a resource makes. By default, it is its own name."""
+"""For each (API group, kind) that makes a Secret, the field with the Secret's name.
+
+If the field is absent, the Secret has the name of the resource.
+"""
 _PURPOSES: Final = {
     ResourcePurpose.ROUTE: {
         "gateway.networking.k8s.io": "GRPCRoute Gateway HTTPRoute TCPRoute TLSRoute UDPRoute",
@@ -125,13 +132,17 @@ _PURPOSES: Final = {
         "templates.gatekeeper.sh": "*",
     },
 }
-"""The kinds with each purpose, by API group."""
+"""The kinds with each purpose, by API group. "*" stands for all kinds of the group."""
 
 
 def purpose_of(group: str, word: str) -> ResourcePurpose | None:
-    """Return the purpose of a kind, which may be written as kubectl takes it; None if unlisted."""
-    if any(group == its and word.lower() in kind_spellings(kind) for its, kind in SECRET_NAMES):
-        return ResourcePurpose.MAKES_SECRET
+    """Return the purpose of a kind; None if the tables do not list it.
+
+    `word` is the kind, or a spelling that kubectl accepts for it, such as "httproutes".
+    """
+    for secret_group, kind in SECRET_NAMES:
+        if group == secret_group and word.lower() in kind_spellings(kind):
+            return ResourcePurpose.MAKES_SECRET
     for purpose, by_group in _PURPOSES.items():
         kinds = by_group.get(group, "").split()
         if any(kind == "*" or word.lower() in kind_spellings(kind) for kind in kinds):
@@ -142,29 +153,30 @@ def purpose_of(group: str, word: str) -> ResourcePurpose | None:
 def pod_making_kind(word: str) -> str | None:
     """Return the kind for a kubectl resource name, such as "Rollout" for "rollouts".
 
-    Only the custom resources that are known to create pods are recognized.
+    Return None unless it is one of the custom resources that are known to create pods.
     """
     name, _, group = word.lower().partition(".")
-    kinds = (
-        kind
-        for each, listed in _MAKE_PODS.items()
-        if group in ("", each)
-        for kind in listed.split()
-    )
-    return next((kind for kind in kinds if name in (kind.lower(), f"{kind.lower()}s")), None)
+    for listed_group, kinds in _MAKE_PODS.items():
+        if group not in ("", listed_group):
+            continue
+        for kind in kinds.split():
+            if name in (kind.lower(), f"{kind.lower()}s"):
+                return kind
+    return None
 
 
 def makes_pods(group: str, kind: str, spec: Any) -> bool:
-    """Return whether an operator creates pods for a custom resource."""
+    """Return whether an operator creates pods for a custom resource; a guess for unknown kinds."""
     if kind in _MAKE_PODS.get(group, "").split():
         return True
-    is_listed = purpose_of(group, kind) or not _MAKE_NONE.isdisjoint((group, f"{group}/{kind}"))
-    if is_listed or not isinstance(spec, dict):
+    makes_none = purpose_of(group, kind) or not _MAKE_NONE.isdisjoint((group, f"{group}/{kind}"))
+    if makes_none or not isinstance(spec, dict):
         return False
     return not _ABOUT_SERVERS.isdisjoint(spec) or _is_about_pods(spec, _MAX_DEPTH)
 
 
 def _is_about_pods(value: Any, depth: int) -> bool:
+    """Return whether `value` has a field named in `_ABOUT_PODS`, at most `depth` levels down."""
     if isinstance(value, dict):
         if not _ABOUT_PODS.isdisjoint(value):
             return True
@@ -185,11 +197,12 @@ Command = tuple[str, ...]
 
 
 def _helm_template(release: str, chart: str, options: Mapping[str, str]) -> Command:
+    """Return a `helm template` command. Options with an empty value are left out."""
     stated = (f"--{name}={value}" for name, value in options.items() if value)
     return "helm", "template", release, chart, *stated
 
 
-def _helm_release(name: str, namespace: str, spec: Any) -> Command:
+def _helm_release_command(name: str, namespace: str, spec: Any) -> Command:
     """Return the `helm template` command for a Flux HelmRelease.
 
     The command has placeholders, such as URL and VALUES, for values that are defined in other
@@ -203,25 +216,27 @@ def _helm_release(name: str, namespace: str, spec: Any) -> Command:
         "values": "VALUES",
     }
     chart = text_at(spec, "chart.spec.chart") or "CHART"
-    return _helm_template(
-        text_at(spec, "releaseName") or f"{target}-{name}".lstrip("-"), chart, options
-    )
+    # Flux's default name for the release is "[targetNamespace-]name".
+    release = text_at(spec, "releaseName") or f"{target}-{name}".lstrip("-")
+    return _helm_template(release, chart, options)
 
 
-def _kustomization(name: str, namespace: str, spec: Any) -> Command:
+def _kustomization_command(name: str, namespace: str, spec: Any) -> Command:
+    """Return the `flux build` command for a Flux Kustomization."""
     path = text_at(spec, "path") or "."
     return "flux", "build", "kustomization", name, f"--namespace={namespace}", f"--path={path}"
 
 
-def _application(name: str, namespace: str, spec: Any) -> Command:
+def _application_command(name: str, namespace: str, spec: Any) -> Command:
+    """Return the command that renders an Argo CD Application: `helm template` for a chart."""
     chart = text_at(spec, "source.chart")
     repository = text_at(spec, "source.repoURL")
     if not chart:
         return "argocd", "app", "manifests", name
-    # A repository's address may hold a password.
-    public = repository.startswith("https://") and not set("@?") & set(repository)
+    # An address with "@" or "?" may hold a password or a token, and must not be printed.
+    is_printable = repository.startswith("https://") and not set("@?") & set(repository)
     options = {
-        "repo": repository if public else "URL",
+        "repo": repository if is_printable else "URL",
         "version": text_at(spec, "source.targetRevision"),
         "namespace": text_at(spec, "destination.namespace"),
         "values": "VALUES" if "helm" in spec["source"] else "",
@@ -230,9 +245,9 @@ def _application(name: str, namespace: str, spec: Any) -> Command:
 
 
 RENDERERS: Final[Mapping[tuple[str, str], Callable[[str, str, Any], Command]]] = {
-    ("argoproj.io", "Application"): _application,
-    ("helm.toolkit.fluxcd.io", "HelmRelease"): _helm_release,
-    ("kustomize.toolkit.fluxcd.io", "Kustomization"): _kustomization,
+    ("argoproj.io", "Application"): _application_command,
+    ("helm.toolkit.fluxcd.io", "HelmRelease"): _helm_release_command,
+    ("kustomize.toolkit.fluxcd.io", "Kustomization"): _kustomization_command,
 }
 """Functions that build the command to render the manifests of a custom resource.
 

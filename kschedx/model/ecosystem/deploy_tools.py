@@ -1,5 +1,10 @@
 """Tools that apply manifests (Helm, Argo CD, Flux): how to detect them and how they behave.
 
+What a change of manifests does to a cluster depends on the tool: whether it deletes the objects
+that are gone, runs hooks, or recreates an object whose update is refused. Each `DeployTool` lists
+these traits. An "option" (`ToolOption`) is an annotation or label with which one object changes the
+tool's behaviour, such as `helm.sh/resource-policy: keep`.
+
 Upstream: Helm pkg/kube/client.go (v4.2.0); Argo CD's gitops-engine pkg/sync; the documentation of
 Flux's Kustomization and HelmRelease, and fluxcd/pkg ssa.
 """
@@ -15,6 +20,7 @@ from kschedx.model.ecosystem.tool_options import ToolOption
 RELEASE_NAME: Final = "meta.helm.sh/release-name"
 INSTANCE: Final = "app.kubernetes.io/instance"
 TRACKING_ID: Final = "argocd.argoproj.io/tracking-id"
+"""The annotation with which Argo CD marks its objects: "application:group/Kind:namespace/name"."""
 ARGO_CD_INSTANCE: Final = "argocd.argoproj.io/instance"
 """The tracking label of Argo CD before 3.0, as its Helm chart configures it."""
 RELEASE_NAMESPACE: Final = "meta.helm.sh/release-namespace"
@@ -22,6 +28,7 @@ FLUX_RECONCILE: Final = options.FLUX_NO_RECONCILE.key
 FLUX_APPLY: Final = options.FLUX_IGNORE.key
 _FLUX_IGNORES: Final = (options.FLUX_NO_RECONCILE, options.FLUX_IGNORE)
 ADD_ON_MODE: Final = "addonmanager.kubernetes.io/mode"
+"""The label of the objects that Kubernetes' add-on manager applies."""
 EKS_MANAGER: Final = "eks"
 """The field manager name that EKS writes into managedFields of its add-ons' objects."""
 
@@ -62,7 +69,7 @@ class DeployTool(Record):
     labels: tuple[tuple[str, str], ...] = ()
     """The labels that the tool adds to every object with the same value."""
     other_marks: tuple[str, ...] = ()
-    """Keys of the further labels and annotations that it adds, beside `mark`."""
+    """Keys of the further labels and annotations that the tool adds, beside `mark`."""
     keeps_releases: bool = False
     """Whether the tool remembers its previous release, as Helm does.
 
@@ -80,7 +87,7 @@ class DeployTool(Record):
     ignored_fields: str = ""
     """The setting of an application that lists the fields which the tool does not apply."""
     hooks: tuple[HookOptions, ...] = ()
-    """The kinds of hooks that it runs, in order of precedence."""
+    """The kinds of hooks that the tool runs, in order of precedence."""
     keep: tuple[ToolOption, ...] = ()
     """Options that stop the tool from pruning an object. The first is the one to advise."""
     prune_last: ToolOption | None = None
@@ -101,6 +108,7 @@ class DeployTool(Record):
 
     @property
     def marks(self) -> tuple[str, ...]:
+        """The keys of all labels and annotations with which the tool marks its objects."""
         return self.mark, *self.other_marks
 
 
@@ -125,6 +133,7 @@ FLUX_RELEASE: Final = replace(
     other_marks=(*HELM.marks, "helm.toolkit.fluxcd.io/namespace"),
     stops_at_conflicts="",
 )
+"""Flux when it installs a chart for a HelmRelease."""
 FLUX: Final = DeployTool(
     "flux-kustomize",
     "Flux",
@@ -138,6 +147,7 @@ FLUX: Final = DeployTool(
     create_only=options.FLUX_CREATE_ONLY,
     force=options.FLUX_FORCE,
 )
+"""Flux when it applies a Kustomization."""
 ARGO_CD: Final = DeployTool(
     "argo-cd",
     "Argo CD",
@@ -172,7 +182,7 @@ UNKNOWN: Final = DeployTool(
     "your tool",
     stops_at_conflicts="a server-side apply",
     hooks=(ARGO_CD_HOOKS, _HELM_HOOKS),
-    keep=tuple(option for each in DEPLOY_TOOLS for option in each.keep),
+    keep=tuple(option for tool in DEPLOY_TOOLS for option in tool.keep),
     prune_last=ARGO_CD.prune_last,
     ignore=FLUX.ignore,
     create_only=FLUX.create_only,
@@ -184,8 +194,9 @@ UNKNOWN: Final = DeployTool(
 KUBECTL: Final = DeployTool(
     "kubectl", "kubectl", manager="kubectl", stops_at_conflicts="kubectl apply --server-side"
 )
-"""kubectl in a script. No object shows that it is used."""
+"""kubectl, when a script calls it. `deploy_tool_of` never detects it from an object."""
 FORCE_OPTIONS: Final = (options.ARGO_CD_FORCE, options.ARGO_CD_REPLACE, options.FLUX_FORCE)
+"""The options with which a tool replaces or recreates an object, instead of patching it."""
 _SAVED_OPTIONS: Final = (
     *UNKNOWN.keep,
     *ARGO_CD_DELETION.keep,
@@ -193,23 +204,37 @@ _SAVED_OPTIONS: Final = (
     options.ARGO_CD_PRUNE_LAST,
     options.HELM_KEEP_AT_UNINSTALL,
 )
+"""The options that a saved snapshot records for each object."""
 
 
 def deploy_tool_of(item: Object, managers: Collection[str]) -> DeployTool:
-    """Detect the tool that deployed an object. `managers` are the names in its managedFields."""
+    """Return the tool that deployed an object, or else `UNKNOWN`.
+
+    `managers` are the names in the object's managedFields.
+    """
     marks = {**item.metadata.labels, **item.metadata.annotations}
-    # Controllers copy a tracking id to other objects: it counts only on the one that it names.
-    # That of a cluster-scoped object has the application's namespace.
-    kind, _, key = marks.get(TRACKING_ID, "").rpartition(":")
-    named = key if item.namespace else f"/{key.partition('/')[2]}"
-    is_kind = kind.endswith(f"/{item.kind_name.partition('.')[0]}")
-    if not is_kind or named != f"{item.namespace}/{item.name}":
+    # Controllers copy Argo CD's tracking ID to other objects. It counts only on the one it names.
+    if not _tracking_id_names(marks.get(TRACKING_ID, ""), item):
         marks.pop(TRACKING_ID, None)
-    matching = (each for each in DEPLOY_TOOLS if each.mark in marks or each.manager in managers)
-    is_copy = item.metadata.controller is not None or TRACKING_ID in item.metadata.annotations
-    return next(matching, ARGO_CD if ARGO_CD_INSTANCE in marks and not is_copy else UNKNOWN)
+    for tool in DEPLOY_TOOLS:
+        if tool.mark in marks or tool.manager in managers:
+            return tool
+    # Argo CD's older tracking label names no object, so it does not count where it may be a copy.
+    may_be_copy = item.metadata.controller is not None or TRACKING_ID in item.metadata.annotations
+    return ARGO_CD if ARGO_CD_INSTANCE in marks and not may_be_copy else UNKNOWN
 
 
+def _tracking_id_names(tracking_id: str, item: Object) -> bool:
+    """Return whether a tracking ID of Argo CD has this object's kind, namespace and name."""
+    application_and_kind, _, key = tracking_id.rpartition(":")
+    if not item.namespace:
+        # The ID of a cluster-scoped object has the application's namespace, so ignore that part.
+        key = f"/{key.partition('/')[2]}"
+    has_kind = application_and_kind.endswith(f"/{item.kind_name.partition('.')[0]}")
+    return has_kind and key == f"{item.namespace}/{item.name}"
+
+
+# Flux has two labels for each of its kinds, whose keys end in "/name" and "/namespace".
 MARK_LABELS: Final = (
     ADD_ON_MODE,
     ARGO_CD_INSTANCE,
@@ -243,5 +268,5 @@ def release_of(manifest: Object, stored: Object | None) -> str:
 def saved_options(item: Object) -> tuple[str, ...]:
     """Return the codes of an object's options for pruning and forcing, which snapshots record."""
     marks = item.metadata.labels.keys() | item.metadata.annotations.keys()
-    stated = (each for each in _SAVED_OPTIONS if each.key in marks)
-    return tuple(sorted({each.code for each in stated if each.is_in(item.metadata)}))
+    candidates = (option for option in _SAVED_OPTIONS if option.key in marks)
+    return tuple(sorted({option.code for option in candidates if option.is_in(item.metadata)}))

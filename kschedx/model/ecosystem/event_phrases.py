@@ -1,7 +1,9 @@
 """Known phrases in the messages of kubelets, network plugins, provisioners and autoscalers.
 
-These messages can contain credentials, so a snapshot stores only the known phrases in them.
-Diagnoses use only these phrases too. They are thus the same for a live cluster and its snapshot.
+An event's message is free text, in which a phrase such as "no space left on device" shows the kind
+of failure: its `Meaning`. Messages can contain credentials, so a saved snapshot keeps only the
+known phrases in them. Diagnoses use only these phrases too, and so are the same for a live cluster
+and its snapshot.
 """
 
 import re
@@ -26,12 +28,13 @@ _REASONS: Final = """
 MACHINE_GONE: Final = "DeletingNode"
 """The event of a Node that is deleted because the cloud no longer has its machine."""
 SCALED_DOWN: Final = "ScaleDown"
+"""The reason with which Cluster Autoscaler reports that it removes a node."""
 NODE_HISTORY: Final = (MACHINE_GONE, "NodeNotReady", "RemovingNode", SCALED_DOWN)
 """The reasons of the Normal events which tell that a node has gone, or was down."""
 TAINT_IN_EVENT: Final = lazy_compile(
     r"taint \{([\w./-]+): ?([\w.-]*)\}|did not tolerate (?:taint \(taint=)?([\w./-]+)=?([\w.-]*):No"
 )
-"""A taint's key and value, as Cluster Autoscaler or Karpenter writes them."""
+"""Matches a taint's key and value, as Cluster Autoscaler or Karpenter writes them."""
 NOMINATED: Final = "Nominated"
 """The reason with which Karpenter announces a node or a NodeClaim for a pod."""
 NO_CAPACITY: Final = "InsufficientCapacityError"
@@ -39,7 +42,10 @@ NO_CAPACITY: Final = "InsufficientCapacityError"
 NO_TYPES: Final = "NoCompatibleInstanceTypes"
 """The reason with which Karpenter reports a NodePool that has no available offering."""
 KARPENTER_COMPONENTS: Final = ("karpenter", "eks-auto-mode/compute")
-"""The sources of Karpenter's events. Its FailedScheduling is not the scheduler's."""
+"""The source components of Karpenter's events.
+
+They tell Karpenter's FailedScheduling events from the scheduler's, which have the same reason.
+"""
 EVENT_WORDS: Final = frozenset(
     (
         *_REASONS.split(),
@@ -59,9 +65,10 @@ EVENT_WORDS: Final = frozenset(
 
 
 class Meaning(Enum):
-    """The kind of failure that a phrase in an event's message indicates, such as an exceeded quota.
+    """The kind of failure that a phrase in an event's message indicates.
 
-    It does not say which operation failed. The event's `reason` field does.
+    It does not say which operation failed; the event's `reason` field does. `PHRASES` has the
+    phrases of each member. The order of the members matters: the more specific ones come first.
     """
 
     REJECTED = auto()
@@ -90,6 +97,7 @@ class Meaning(Enum):
     ATTACH_LIMIT = auto()
     NO_IP_ADDRESS = auto()
     NO_ATTACHMENT = auto()
+    """A NetworkAttachmentDefinition is missing."""
     NO_PLUGIN_BINARY = auto()
     NO_FLANNEL_SUBNET = auto()
     NO_PLUGIN_CONFIG = auto()
@@ -146,7 +154,9 @@ class Meaning(Enum):
     SIZE_MISMATCH = auto()
     RUNTIME_STORAGE = auto()
     SERVICE = auto()
+    """No failure: the phrase only keeps the name of the Service of a webhook that was called."""
     GATE = auto()
+    """No failure: the phrase only keeps the name of a scheduling gate."""
     VOLUME_SECRET = auto()
     NO_SPOT = auto()
     NOMINATED = auto()
@@ -418,7 +428,7 @@ PHRASES: Final[Mapping[Meaning, tuple[str, ...]]] = {
     ),
     # tidb-operator: pkg/scheduler/predicates/ha.go
     Meaning.REPLICAS_ON_ALL_NODES: ("because these pods had been scheduled to nodes",),
-    # The runtime's storage comes last, because a cause such as a full disk says more.
+    # This comes late in `Meaning`, because a cause such as a full disk says more.
     Meaning.RUNTIME_STORAGE: (
         "error creating overlay mount",
         "error creating aufs mount",
@@ -435,21 +445,28 @@ If a message has several meanings, the one that comes first in `Meaning` is the 
 """
 
 _NAME: Final = r"([\w./-]{1,253})"
-_ANY_NAME: Final = "..."
+"""Matches what "{}" stands for in a phrase."""
+_REDACTED_NAME: Final = "..."
+"""The text in place of a name that redaction has removed."""
 _QUOTED_WORD: Final = lazy_compile(r'"[^"\s]*"')
-_NO_PROSE: Final = lazy_compile(
+_NAMES_AND_URLS: Final = lazy_compile(
     r'https?://\S+|(?<![a-z0-9.])[a-z0-9.]+(?:[-/][a-z0-9.]+)+|exceeded quota: ""'
 )
-"""The texts in which one word says nothing: names, and Cluster Autoscaler's term for a limit."""
+"""Matches text in which a one-word phrase such as "quota" does not count.
+
+That is URLs, names with hyphens or slashes, and Cluster Autoscaler's wording for its own limits.
+"""
 _NEXT_PULL: Final = lazy_compile(
     r", (?=rpc error: |failed to pull and unpack |initializing source )"
 )
-"""The start of a further error of a pull.
+"""Matches the separator between two errors of an image pull.
 
 The kubelet tries each credential, and joins the errors.
 """
 _MAX_CHARACTERS: Final = 8192
+"""How much of the end of a message is searched."""
 _UNSUITABLE: Final = lazy_compile(r"[:,;] (\d{1,4}) (?:node\(s\) |Insufficient |unsuitable groups)")
+"""Matches a count of node groups in a message of Cluster Autoscaler: ", 2 Insufficient cpu"."""
 
 
 class Phrase(NamedTuple):
@@ -457,6 +474,7 @@ class Phrase(NamedTuple):
 
     meaning: Meaning
     template: str
+    """The phrase as `PHRASES` has it, with "{}" for each name."""
     names: tuple[str, ...]
     """The names that the phrase contains, such as that of a missing Secret.
 
@@ -466,11 +484,12 @@ class Phrase(NamedTuple):
     @property
     def text(self) -> str:
         """The phrase with object names filled in, such as 'secret "db" not found'."""
-        return self.template.format(*self.names or [_ANY_NAME] * self.template.count("{}"))
+        return self.template.format(*self.names or [_REDACTED_NAME] * self.template.count("{}"))
 
 
 @cache
 def _pattern(template: str) -> re.Pattern[str]:
+    """Return the regular expression for a phrase, with a group for each "{}"."""
     return re.compile(_NAME.join(map(re.escape, template.split("{}"))), re.IGNORECASE | re.ASCII)
 
 
@@ -478,26 +497,33 @@ def _pattern(template: str) -> re.Pattern[str]:
 def phrases_in(message: str) -> tuple[Phrase, ...]:
     """Return the known error phrases in an event's message, the most specific first."""
     message = message[-_MAX_CHARACTERS:]
-    # A credential with which the image is not found has worked, whatever became of the others.
-    pulls = map(_phrases_in, _NEXT_PULL.split(message) if _NEXT_PULL.search(message) else ())
-    absent = (pull for pull in pulls if pull and pull[0].meaning is Meaning.NOT_FOUND)
-    return next(absent, None) or _phrases_in(message)
+    if _NEXT_PULL.search(message):
+        # The message has one error for each credential of an image pull. If one of them says
+        # "not found", that credential has worked, and the errors of the others do not matter.
+        for error in _NEXT_PULL.split(message):
+            phrases = _search_phrases(error)
+            if phrases and phrases[0].meaning is Meaning.NOT_FOUND:
+                return phrases
+    return _search_phrases(message)
 
 
-def _phrases_in(message: str) -> tuple[Phrase, ...]:
-    # The name of an image such as "quota-service" says nothing about the failure.
-    prose = _QUOTED_WORD.sub('""', message)
-    prose, words = prose.lower(), _NO_PROSE.sub(" ", prose).lower()
-    found = []
+def _search_phrases(message: str) -> tuple[Phrase, ...]:
+    """Return every phrase that occurs in a message, in the order of `Meaning`."""
+    # The name of an image such as "quota-service" says nothing about the failure. So quoted names
+    # are always ignored, and for phrases of one word, unquoted names are too.
+    without_quoted = _QUOTED_WORD.sub('""', message)
+    text = without_quoted.lower()
+    text_without_names = _NAMES_AND_URLS.sub(" ", without_quoted).lower()
+    phrases = []
     for meaning in Meaning:
         for template in PHRASES[meaning]:
             if "{}" not in template:
-                if template.lower() in (words if template.isalpha() else prose):
-                    found.append(Phrase(meaning, template, ()))
+                if template.lower() in (text_without_names if template.isalpha() else text):
+                    phrases.append(Phrase(meaning, template, ()))
             elif match := _pattern(template).search(message):
-                names = () if _ANY_NAME in match.groups() else match.groups()
-                found.append(Phrase(meaning, template, names))
-    return tuple(found)
+                names = () if _REDACTED_NAME in match.groups() else match.groups()
+                phrases.append(Phrase(meaning, template, names))
+    return tuple(phrases)
 
 
 def only_phrases(message: str, *, with_names: bool = True) -> str:
@@ -507,9 +533,13 @@ def only_phrases(message: str, *, with_names: bool = True) -> str:
     are replaced by "...".
     """
     phrases = phrases_in(message) if message else ()
-    texts = [(each if with_names else each._replace(names=())).text for each in phrases]
+    if not with_names:
+        phrases = tuple(phrase._replace(names=()) for phrase in phrases)
+    texts = [phrase.text for phrase in phrases]
     if figures := quota_figures(message, with_names=with_names):
         texts = [figures, *(text for text in texts if text.lower() not in figures.lower())]
+    # Keep the number of node groups if Cluster Autoscaler has declined to scale up. The second
+    # wording is this function's own, for a message that was reduced before.
     is_declined = "trigger scale-up" in message or "unsuitable groups" in message
     if texts and is_declined and (count := unsuitable_groups(message)) > 1:
         texts.append(f"{count} unsuitable groups")

@@ -1,4 +1,8 @@
-"""The scheduling gates of well-known controllers, and what each of them waits for."""
+"""The scheduling gates of well-known controllers, and what each of them waits for.
+
+The scheduler ignores a pod until all its `spec.schedulingGates` are removed. With this table, an
+answer can say that Kueue has yet to admit the pod, and which objects show why.
+"""
 
 from typing import Final
 
@@ -53,4 +57,4 @@ GATES: Final = {
 
 def known_gate(name: str) -> Gate | None:
     """Return what is known about the gate with this name, or None."""
-    return next((gate for start, gate in GATES.items() if name.startswith(start)), None)
+    return next((gate for prefix, gate in GATES.items() if name.startswith(prefix)), None)

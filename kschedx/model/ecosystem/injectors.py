@@ -1,7 +1,11 @@
 """The common programs that inject containers into pods: their switches, defaults and overrides.
 
-The table only matters where no running pod shows what is injected. Installations change the
-defaults. Sources: the charts and webhooks of istio/istio, linkerd/linkerd2, hashicorp/vault-k8s,
+A "switch" is a label or annotation that turns an injector on or off, such as `istio-injection:
+enabled`. An "override" is an annotation that sets a request or limit of the sidecar. kschedx uses
+this table to predict a new pod's sidecars only where no running pod shows them, since installations
+change the defaults.
+
+Sources: the charts and webhooks of istio/istio, linkerd/linkerd2, hashicorp/vault-k8s,
 dapr/dapr, GoogleCloudPlatform/gcs-fuse-csi-driver and DataDog/datadog-agent.
 """
 
@@ -17,9 +21,11 @@ AUTOPILOT_ADJUSTMENT: Final = "autopilot.gke.io/resource-adjustment"
 REQUESTS: Final = "requests"
 LIMITS: Final = "limits"
 SWITCH_VALUES: Final = ("true", "false", "enabled", "disabled")
+"""The usual values of a switch, by which those of unknown injectors are recognized."""
 _NAMED_SWITCH: Final = lazy_compile(r".*/inject|instrumentation\.opentelemetry\.io/inject-[a-z-]+")
 """Matches the switches whose value may name a configuration, as those of OpenTelemetry do."""
 _CONFIGURATION: Final = lazy_compile(r"([a-z0-9-]{1,63}/)?[a-z0-9.-]{1,63}")
+"""Matches the name of such a configuration: "name" or "namespace/name"."""
 
 
 class SwitchPlace(enum.Enum):
@@ -37,13 +43,14 @@ class InjectorSwitch(NamedTuple):
     place: SwitchPlace
     key: str
     values: tuple[str, ...] = ()
-    """The values that count; empty for any."""
+    """The values with which the switch counts as set; empty for any value."""
     turns_on: bool = True
+    """Whether the switch, if it is set, turns the injector on. If not, it turns it off."""
     other_than: str | None = None
-    """A value that does not count."""
+    """A value with which the switch does not count as set."""
 
     def is_set_in(self, marks: Mapping[str, str]) -> bool:
-        """Return whether the labels or annotations of its place have it."""
+        """Return whether the switch is set in `marks`, the labels or annotations of its `place`."""
         value = marks.get(self.key)
         return value not in (None, self.other_than) and (not self.values or value in self.values)
 
@@ -54,10 +61,11 @@ class Sidecar(NamedTuple):
     name: str
     is_init: bool = False
     keeps_running: bool = True
+    """False for an init container that runs once, before the pod's other containers."""
     unless: InjectorSwitch | None = None
     """The pod annotation that leaves this container out."""
     needs_net_admin: bool = False
-    """Whether it adds NET_ADMIN and NET_RAW. With the product's CNI plugin, it is not injected."""
+    """Whether it needs NET_ADMIN and NET_RAW. With the product's CNI plugin, it is not injected."""
 
 
 class Injector(NamedTuple):
@@ -65,24 +73,29 @@ class Injector(NamedTuple):
 
     product: str
     domain: str
-    """The end of its webhooks' names."""
+    """The suffix of the names of the injector's webhooks."""
     switches: tuple[InjectorSwitch, ...]
-    """The first one that a pod or its namespace has decides."""
+    """The switches in order of precedence: the first that a pod or its namespace has decides."""
     sidecars: tuple[Sidecar, ...]
     defaults: Mapping[tuple[str, str], str] = {}
     """The amounts of its containers, by "requests" or "limits" and by resource."""
     overrides: Mapping[tuple[str, str], str] = {}
-    """The pod annotations that set these amounts."""
+    """The keys of the pod annotations that set these amounts, keyed like `defaults`."""
     override_drops_defaults: bool = False
+    """Whether any override removes all default amounts, and not only the one that it sets."""
     overrides_in_pairs: bool = False
     """Whether a request or a limit alone sets both, and 0 removes an amount."""
     namespace_overrides: bool = False
     """Whether a namespace may have the overriding annotations too."""
     skips_host_network: bool = False
+    """Whether pods with `hostNetwork` get no containers, whatever the switches say."""
     completes: str = ""
-    """Its container that a template may have in part, beside its own. It adds what that lacks."""
+    """The name of a container that a template may list in part, to customize it; else empty.
+
+    The injector then adds what that container lacks.
+    """
     other_names: tuple[str, ...] = ()
-    """The names that its containers have with other settings."""
+    """Further names of the injector's containers, which it uses with other configurations."""
 
     @property
     def container_names(self) -> tuple[str, ...]:
@@ -90,21 +103,30 @@ class Injector(NamedTuple):
 
     @property
     def settings(self) -> tuple[str, ...]:
-        """The pod annotations that change what it injects."""
-        return *self.overrides.values(), *(each.unless.key for each in self.sidecars if each.unless)
+        """The keys of the pod annotations that resize the containers or leave one out."""
+        opt_outs = (sidecar.unless.key for sidecar in self.sidecars if sidecar.unless)
+        return *self.overrides.values(), *opt_outs
 
 
 def _in_any_case(*words: str) -> tuple[str, ...]:
-    return tuple(dict.fromkeys(f for word in words for f in (word, word.title(), word.upper())))
+    """Return each word in three spellings, such as "true", "True" and "TRUE"."""
+    spellings: list[str] = []
+    for word in words:
+        spellings += (word, word.title(), word.upper())
+    return tuple(dict.fromkeys(spellings))
 
 
 def _amounts(*texts: str) -> dict[tuple[str, str], str]:
-    """Return the requests of cpu and memory, and then their limits, by side and resource."""
-    places = ((side, resource) for side in (REQUESTS, LIMITS) for resource in (CPU, MEMORY))
-    return dict(zip(places, texts, strict=False))
+    """Key `texts` as cpu request, memory request, cpu limit and memory limit, in that order."""
+    keys = ((side, resource) for side in (REQUESTS, LIMITS) for resource in (CPU, MEMORY))
+    return dict(zip(keys, texts, strict=False))
 
 
 def _annotations(prefix: str, names: str) -> dict[tuple[str, str], str]:
+    """Return the `overrides` whose keys are `prefix` plus each word of `names`.
+
+    The words are in the order that `_amounts` expects.
+    """
     return _amounts(*(prefix + name for name in names.split()))
 
 
@@ -219,35 +241,45 @@ INJECTORS: Final = (
         defaults=_amounts("200m", "256Mi", "200m", "256Mi"),
     ),
 )
-INJECTOR_OF: Final = {name: row for row in INJECTORS for name in row.container_names}
+INJECTOR_OF: Final = {name: injector for injector in INJECTORS for name in injector.container_names}
 """The injector of each well-known container."""
 WITH_NET_ADMIN: Final = frozenset(
-    sidecar.name for row in INJECTORS for sidecar in row.sidecars if sidecar.needs_net_admin
+    sidecar.name
+    for injector in INJECTORS
+    for sidecar in injector.sidecars
+    if sidecar.needs_net_admin
 )
-SWITCH_KEYS: Final = frozenset(switch.key for row in INJECTORS for switch in row.switches)
+"""The names of the injected containers that need the capability NET_ADMIN."""
+SWITCH_KEYS: Final = frozenset(switch.key for injector in INJECTORS for switch in injector.switches)
+"""The keys of the labels and annotations that turn any of the injectors on or off."""
 _SWITCHES: Final = (
-    *(switch for row in INJECTORS for switch in row.switches),
-    *(sidecar.unless for row in INJECTORS for sidecar in row.sidecars if sidecar.unless),
+    *(switch for injector in INJECTORS for switch in injector.switches),
+    *(sidecar.unless for injector in INJECTORS for sidecar in injector.sidecars if sidecar.unless),
 )
 SWITCH_MARKS: Final = frozenset((each.key, value) for each in _SWITCHES for value in each.values)
+"""Every (key, value) that sets a switch, or that leaves out a container."""
 SWITCH_ANNOTATIONS: Final = frozenset(
     switch.key
     for switch in _SWITCHES
     if switch.place in (_ANNOTATION, SwitchPlace.NAMESPACE_ANNOTATION)
 )
-OVERRIDE_ANNOTATIONS: Final = frozenset(key for row in INJECTORS for key in row.overrides.values())
+"""The keys of those switches that are annotations, and not labels."""
+OVERRIDE_ANNOTATIONS: Final = frozenset(
+    key for injector in INJECTORS for key in injector.overrides.values()
+)
 
 
 def is_unlisted_switch(key: str, value: str) -> bool:
-    """Return whether a label or annotation looks like the switch of an injector without a row."""
+    """Return whether a label or annotation looks like the switch of an unknown injector."""
     if "inject" not in key and "sidecar" not in key:
         return False
-    is_named = bool(_NAMED_SWITCH.fullmatch(key) and _CONFIGURATION.fullmatch(value))
-    is_switch = value in SWITCH_VALUES or is_named
-    return is_switch and key not in SWITCH_KEYS and not any(row.domain in key for row in INJECTORS)
+    names_configuration = bool(_NAMED_SWITCH.fullmatch(key) and _CONFIGURATION.fullmatch(value))
+    if not (value in SWITCH_VALUES or names_configuration):
+        return False
+    return key not in SWITCH_KEYS and not any(injector.domain in key for injector in INJECTORS)
 
 
 def amount_annotation(container: str, resource: str, side: str = REQUESTS) -> str:
-    """Return the pod annotation that sets an amount of an injected container; else empty."""
-    row = INJECTOR_OF.get(container)
-    return row.overrides.get((side, resource), "") if row else ""
+    """Return the pod annotation that sets a request or limit of an injected container; else ""."""
+    injector = INJECTOR_OF.get(container)
+    return injector.overrides.get((side, resource), "") if injector else ""

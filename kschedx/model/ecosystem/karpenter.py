@@ -1,6 +1,8 @@
 """Karpenter's cloud providers, and its well-known and restricted labels.
 
-A provider is identified by the API group of its node classes.
+Karpenter can launch a node for a pod's node selector only if the NodePool defines the label, or if
+the label is "well known", such as `karpenter.k8s.aws/instance-family`. Which labels are well known
+depends on the provider, which is identified by the API group of its node classes.
 
 Upstream: sigs.k8s.io/karpenter pkg/apis/v1/labels.go (v1.15.0).
 Sources: aws/karpenter-provider-aws and Azure/karpenter-provider-azure, each pkg/apis/*/labels.go;
@@ -14,6 +16,7 @@ from typing import Final
 from kschedx.base.record import Record, field
 
 AWS: Final = "karpenter.k8s.aws"
+"""The API group of Karpenter's AWS provider, which is also the domain of its labels."""
 _AUTO_MODE: Final = "eks.amazonaws.com"
 _AZURE: Final = "karpenter.azure.com"
 _AKS: Final = "kubernetes.azure.com"
@@ -25,8 +28,11 @@ class Ec2Types(Record):
     domain: str
     """Prefix of the label keys that describe the instance types, such as "karpenter.k8s.aws"."""
     min_cpu: int = 0
+    """The provider offers no instance type with fewer vCPUs."""
     left_out_sizes: tuple[str, ...] = ()
+    """The sizes, such as "micro", that the provider does not offer."""
     max_pods: int | None = None
+    """The provider's own limit on the pods of a node; None if it has none."""
 
 
 class Provider(Record):
@@ -44,27 +50,32 @@ class Provider(Record):
     zone_labels: tuple[str, ...] = ()
     """Labels that the provider's disk driver uses for the zone of a node."""
     unknown_labels: tuple[str, ...] = ("",)
-    """Prefixes of labels that the provider may support, although kschedx does not know them."""
+    """Prefixes of labels that the provider may support, although kschedx does not know them.
+
+    The default, an empty prefix, matches every label.
+    """
     ec2: Ec2Types | None = None
+    """None unless the provider launches EC2 instances."""
 
 
 def _labels(domain: str, names: str) -> frozenset[str]:
+    """Return the label keys in `domain` for the names, which are separated by whitespace."""
     return frozenset(f"{domain}/{name}" for name in names.split())
 
 
-_OF_EC2: Final = """
+_EC2_LABEL_NAMES: Final = """
     instance-category instance-cpu instance-cpu-manufacturer instance-ebs-bandwidth
     instance-encryption-in-transit-supported instance-family instance-generation
     instance-gpu-count instance-gpu-manufacturer instance-gpu-memory instance-gpu-name
     instance-hypervisor instance-local-nvme instance-memory instance-network-bandwidth instance-size
 """
-_AWS_ALONE: Final = """
+_AWS_ONLY_LABEL_NAMES: Final = """
     capacity-reservation-id capacity-reservation-interruptible capacity-reservation-type
     instance-accelerator-count instance-accelerator-manufacturer instance-accelerator-name
     instance-capability-flex instance-cpu-sustained-clock-speed-mhz instance-tenancy
     placement-group-id placement-group-partition
 """
-_OF_AZURE: Final = """
+_AZURE_LABEL_NAMES: Final = """
     sku-cpu sku-family sku-gpu-count sku-gpu-manufacturer sku-gpu-name sku-memory sku-name
     sku-networking-accelerated sku-series sku-storage-ephemeralos-maxsize
     sku-storage-premium-capable sku-storage-ultra-ssd sku-version
@@ -79,13 +90,13 @@ On such a node, the zone label of the Azure disk driver is "" instead.
 
 PROVIDERS: Final = {
     AWS: Provider(
-        type_labels=_labels(AWS, _OF_EC2 + _AWS_ALONE) | {ZONE_ID},
+        type_labels=_labels(AWS, _EC2_LABEL_NAMES + _AWS_ONLY_LABEL_NAMES) | {ZONE_ID},
         zone_labels=("topology.ebs.csi.aws.com/zone",),
         unknown_labels=(),
         ec2=Ec2Types(AWS),
     ),
     _AUTO_MODE: Provider(
-        type_labels=_labels(_AUTO_MODE, _OF_EC2) | {ZONE_ID},
+        type_labels=_labels(_AUTO_MODE, _EC2_LABEL_NAMES) | {ZONE_ID},
         fixed_labels={f"{_AUTO_MODE}/compute-type": "auto"},
         zone_labels=("topology.ebs.csi.eks.amazonaws.com/zone",),
         unknown_labels=(f"{_AUTO_MODE}/instance-", f"{_AUTO_MODE}/capacity-reservation-"),
@@ -94,7 +105,7 @@ PROVIDERS: Final = {
         ),
     ),
     _AZURE: Provider(
-        type_labels=_labels(_AZURE, _OF_AZURE) | _labels(_AKS, "sku-cpu sku-memory"),
+        type_labels=_labels(_AZURE, _AZURE_LABEL_NAMES) | _labels(_AKS, "sku-cpu sku-memory"),
         other_labels=_labels(_AKS, "cluster fips_enabled mode os-sku priority scalesetpriority")
         | _labels(_AZURE, "placement-scope"),
         zone_labels=(AZURE_DISK_ZONE,),
@@ -103,6 +114,7 @@ PROVIDERS: Final = {
     "karpenter.k8s.gcp": Provider(),
     "karpenter.kwok.sh": Provider(),
 }
+"""The known providers, by the API group of their node classes."""
 
 NODE_POOL: Final = "karpenter.sh/nodepool"
 CAPACITY_TYPE: Final = "karpenter.sh/capacity-type"
@@ -124,7 +136,10 @@ SIZE_LABELS: Final = (
 """The labels in which the instance types of one family differ."""
 FAMILY_LABELS: Final = (f"{AWS}/instance-family", f"{_AUTO_MODE}/instance-family")
 ADJUSTABLE_LABELS: Final = (ZONE, CAPACITY_TYPE, *SIZE_LABELS)
-"""The labels for which a NodePool can allow one more value, and still serve the same pods."""
+"""The labels for which a fix may allow one more value in a NodePool, such as another zone.
+
+The NodePool then still serves the same pods.
+"""
 
 RESTRICTED_DOMAINS: Final = ("karpenter.k8s.aws", "karpenter.sh")
 """Label domains that Karpenter reserves. Users cannot define their own labels in them."""
@@ -175,9 +190,8 @@ ALIASES: Final = {
 def restricted(label: str) -> bool:
     """Return whether pods and NodePools must not use this label."""
     domain = label.rpartition("/")[0]
-    return label not in well_known_labels(AWS) and (
-        label == HOSTNAME
-        or any(
-            domain == reserved or domain.endswith(f".{reserved}") for reserved in RESTRICTED_DOMAINS
-        )
+    if label in well_known_labels(AWS):
+        return False
+    return label == HOSTNAME or any(
+        domain == reserved or domain.endswith(f".{reserved}") for reserved in RESTRICTED_DOMAINS
     )

@@ -1,4 +1,10 @@
-"""The `reason` values in a kubelet's pod statuses and events. Upstream: pkg/kubelet (v1.35.4)."""
+"""The `reason` values in a kubelet's pod statuses and events.
+
+A pod that has a node may still be Pending, or be rejected by that node's kubelet. These groups of
+reasons tell whether its image, a volume, the sandbox or the node is at fault.
+
+Upstream: pkg/kubelet (v1.35.4).
+"""
 
 import re
 from typing import Final, NamedTuple
@@ -16,12 +22,14 @@ IMAGE_ERRORS: Final = (
 )
 """Values of a container's `state.waiting.reason` that mean that its image is unavailable."""
 VOLUME_EVENTS: Final = ("FailedMount", "FailedAttachVolume", "FailedMapVolume")
+"""Reasons of the events that say that a pod's volume cannot be attached or mounted."""
 SANDBOX_EVENTS: Final = (
     "FailedCreatePodSandBox",
     "FailedCreatePodContainer",
     "FailedPrepareDynamicResources",
     "NetworkNotReady",
 )
+"""Reasons of the events that say that a pod's sandbox, network or devices cannot be set up."""
 RUNTIME_FAILURES: Final = (
     "FailedCreatePodSandBox",
     "FailedCreatePodContainer",
@@ -52,15 +60,18 @@ REJECTIONS: Final = {
 
 
 class MeantMemory(NamedTuple):
-    """The amount that was probably meant by one with the wrong unit."""
+    """The memory that was probably meant by an amount with the wrong unit."""
 
     amount: str
     explanation: str
+    """A clause on what the written unit really means."""
 
 
 def likely_intended_memory(written: str) -> MeantMemory | None:
-    """Return what a memory limit such as "512m" or "512" stands for; None if it is plausible."""
-    if not (typo := re.fullmatch(r"([1-9]\d{1,3})(m?)", written)):
+    """Return "512Mi" for a memory limit such as "512m" or "512"; None if it is no such typo."""
+    typo = re.fullmatch(r"([1-9]\d{1,3})(m?)", written)
+    if typo is None:
         return None
-    means = "m means thousandths of a byte" if typo[2] else "a plain number means bytes"
-    return MeantMemory(f"{typo[1]}Mi", means)
+    number, unit = typo.groups()
+    explanation = "m means thousandths of a byte" if unit else "a plain number means bytes"
+    return MeantMemory(f"{number}Mi", explanation)

@@ -1,4 +1,10 @@
-"""How Kueue manages each kind. Upstream: kueue pkg/controller/jobs (v0.19.2)."""
+"""How Kueue manages each kind of workload, which Kueue calls an integration.
+
+Kueue holds a Job back by suspending it, but a Deployment by gating each pod. The kinds also differ
+in what may be changed later, which limits the fixes for a workload that waits for quota.
+
+Upstream: kueue pkg/controller/jobs (v0.19.2).
+"""
 
 from typing import Final
 
@@ -16,13 +22,15 @@ class Integration(Record):
     suspends: bool = False
     """Whether Kueue suspends the object, alone or with its controller, and gates no pod of it."""
     admits_each_pod: bool = False
+    """Whether Kueue admits each pod on its own, and not all the object's pods together."""
     admits_each_group: bool = False
+    """Whether Kueue admits each group of a leader and its workers on its own."""
     keeps_queue: bool = False
-    """Whether Kueue's webhook refuses another queue once a pod of the object runs."""
+    """Whether Kueue's webhook refuses a change of the queue once a pod of the object runs."""
     keeps_size: bool = False
     """Whether the object cannot be changed to run fewer pods at once."""
     keeps_pods: bool = False
-    """Whether Kueue's webhook refuses a change of the `pod_shape` of its pods."""
+    """Whether Kueue's webhook refuses a change of those template fields that `pod_shape` has."""
 
 
 INTEGRATIONS: Final = {
@@ -52,25 +60,29 @@ COUNT_FIELDS: Final = {
     "RayCluster": ("spec.workerGroupSpecs[{name}]", "replicas", "numOfHosts"),
     "RayJob": ("spec.rayClusterSpec.workerGroupSpecs[{name}]", "replicas", "numOfHosts"),
 }
-"""The place of a pod set in each kind, and the fields there whose product is its count."""
+"""For each kind, the path of a pod set, then the fields there whose product is its pod count.
+
+A pod set is a group of equal pods, such as the workers. In a path, {name} stands for the pod set's
+name, and {role} for the same name as a role of Kubeflow, such as "Worker".
+"""
 ROLES: Final = {"ps": "PS"}
-"""Kubeflow's roles that are not the name of their pod set with a capital."""
-_SHAPE: Final = fields_with(Trait.IN_KUEUE_SHAPE)
+"""Kubeflow's roles by the name of their pod set, where capitalizing the name is not enough."""
+_SHAPE_FIELDS: Final = fields_with(Trait.IN_KUEUE_SHAPE)
 _UNKNOWN: Final = Integration()
 
 
 def integration_of(kind: str) -> Integration:
-    """Return the row of a kind; one without a framework if the table has none."""
+    """Return how Kueue manages a kind. For an unknown kind, the result has no `framework`."""
     return INTEGRATIONS.get(kind, _UNKNOWN)
 
 
 def pod_shape(spec: PodSpec) -> dict[str, object]:
-    """Return the values in which Kueue compares two templates, by the names of their fields."""
+    """Return the values by which Kueue decides whether two pod templates are equal, by field."""
 
     def amounts(quantities: ResourceList) -> list[tuple[str, int]]:
         return sorted((name, to_nano(quantity)) for name, quantity in quantities.items())
 
-    return {field.name: field.value_in(spec) for field in _SHAPE} | {
+    return {field.name: field.value_in(spec) for field in _SHAPE_FIELDS} | {
         # The order of keys and the spelling of amounts make no difference.
         "nodeSelector": sorted(spec.node_selector.items()),
         "overhead": amounts(spec.overhead),

@@ -1,4 +1,10 @@
-"""The commands that give more nodes to a group of Cluster API or of OpenShift's Machine API."""
+"""The commands that give more nodes to a group of Cluster API or of OpenShift's Machine API.
+
+Such a group must be scaled through its MachineDeployment, MachinePool or MachineSet, which would
+undo a change made in the cloud. Each `PoolKind` has the kubectl commands as templates. Their parts
+`{name}` and `{namespace}` are captured by regular expressions from a node's annotations, or from
+"group": the name of the node's group in Cluster Autoscaler's status.
+"""
 
 import shlex
 from typing import Final
@@ -9,38 +15,49 @@ from kschedx.model.ecosystem.node_groups import MACHINE_ANNOTATIONS, OWNER_ANNOT
 
 _MACHINE, _OPENSHIFT_MACHINE = MACHINE_ANNOTATIONS
 _NAMESPACE, _OWNER_KIND, _OWNER_NAME = OWNER_ANNOTATIONS
-# A generated suffix has no vowels, so that few names of a person's end like one.
-_GENERATED: Final = "(?P<name>.+)-[b-df-hj-np-tv-z0-9]{5,10}"
-_IN_STATUS: Final = ("group", "Machine[A-Za-z]+/(?P<namespace>[^/]+)/(?P<name>[^/]+)")
-_MANAGEMENT: Final = shlex.join(("kubectl", MANAGEMENT_CONTEXT))
-_LIMIT: Final = "cluster.x-k8s.io/cluster-api-autoscaler-node-group"
+_NAME_WITH_SUFFIX: Final = "(?P<name>.+)-[b-df-hj-np-tv-z0-9]{5,10}"
+"""Captures a name without its generated suffix. Unlike most chosen words, that has no vowels."""
+_FROM_GROUP_NAME: Final = ("group", "Machine[A-Za-z]+/(?P<namespace>[^/]+)/(?P<name>[^/]+)")
+"""Captures the names from a group in Cluster Autoscaler's status, "MachineSet/namespace/name"."""
+_MANAGEMENT_KUBECTL: Final = shlex.join(("kubectl", MANAGEMENT_CONTEXT))
+"""The start of a kubectl command for the management cluster, which has Cluster API's objects."""
+_SIZE_ANNOTATION: Final = "cluster.x-k8s.io/cluster-api-autoscaler-node-group"
+"""The prefix of the annotations with a group's minimum and maximum size for the autoscaler."""
 
 
-def _of_cluster_api(kind: str, owner_name: str) -> PoolKind:
-    """`owner_name` captures the name of the object in that of the owner of a node's Machine."""
+def _cluster_api_pool_kind(kind: str, owner_pattern: str) -> PoolKind:
+    """Return the commands for one kind of Cluster API, such as "machinedeployment".
+
+    A node's annotation names the direct owner of its Machine. `owner_pattern` is the pattern that
+    captures, from that annotation, the name of the object to scale.
+    """
     resource = f"{kind}.cluster.x-k8s.io"
-    listing = f"{_MANAGEMENT} get {resource} --all-namespaces"
-    sources = (_IN_STATUS, (_NAMESPACE, "(?P<namespace>.+)"), (_OWNER_NAME, owner_name))
+    listing = f"{_MANAGEMENT_KUBECTL} get {resource} --all-namespaces"
+    sources = (_FROM_GROUP_NAME, (_NAMESPACE, "(?P<namespace>.+)"), (_OWNER_NAME, owner_pattern))
     lookups = (
         Lookup(("management_context",), "kubectl config get-contexts"),
         Lookup(("name", "namespace"), listing),
     )
     target = f"{resource} {{name}} -n {{namespace}}"
-    scale = f"{_MANAGEMENT} scale {target} --replicas={{size}}"
-    maximum = f"{_MANAGEMENT} annotate {target} --overwrite {_LIMIT}-max-size={{maximum}}"
+    scale = f"{_MANAGEMENT_KUBECTL} scale {target} --replicas={{size}}"
+    maximum = (
+        f"{_MANAGEMENT_KUBECTL} annotate {target} --overwrite "
+        f"{_SIZE_ANNOTATION}-max-size={{maximum}}"
+    )
     return PoolKind(
-        Cloud("Cluster API", (), sources, lookups=lookups),
-        "",
-        scale,
-        maximum,
-        (f"{maximum} {_LIMIT}-min-size={{minimum}}", scale),
+        cloud=Cloud(name="Cluster API", marks=(), in_node=sources, lookups=lookups),
+        label="",
+        resize=scale,
+        maximum=maximum,
+        minimum=(f"{maximum} {_SIZE_ANNOTATION}-min-size={{minimum}}", scale),
         note="if the Cluster's spec.topology or another owner sets that, change it there instead",
         sizes=listing,
     )
 
 
-MACHINE_DEPLOYMENT: Final = _of_cluster_api("machinedeployment", _GENERATED)
-MACHINE_POOL: Final = _of_cluster_api("machinepool", "(?P<name>.+)")
+# A Machine's direct owner is a MachineSet, named after its MachineDeployment plus a suffix.
+MACHINE_DEPLOYMENT: Final = _cluster_api_pool_kind("machinedeployment", _NAME_WITH_SUFFIX)
+MACHINE_POOL: Final = _cluster_api_pool_kind("machinepool", "(?P<name>.+)")
 
 _SCALE_SET: Final = (
     "kubectl scale machineset.machine.openshift.io {name} -n {namespace} --replicas={size}"
@@ -49,6 +66,7 @@ _PATCH: Final = "kubectl patch machineautoscaler {machine_autoscaler} -n {namesp
 _LIST_SETS: Final = "kubectl get machineset.machine.openshift.io --all-namespaces"
 MACHINE_SET: Final = "machineset.machine.openshift.io"
 SET_LABEL: Final = "machine.openshift.io/cluster-api-machineset"
+"""The label with which an OpenShift MachineSet selects its Machines."""
 MACHINE_TYPE_FIELDS: Final = {
     AWS.name: "instanceType",
     GOOGLE.name: "machineType",
@@ -56,12 +74,12 @@ MACHINE_TYPE_FIELDS: Final = {
 }
 """The field of a Machine's providerSpec that has its size, by cloud."""
 OPENSHIFT: Final = PoolKind(
-    Cloud(
-        "OpenShift",
-        (),
-        (
-            _IN_STATUS,
-            (_OPENSHIFT_MACHINE, f"(?P<namespace>[^/]+)/{_GENERATED}"),
+    cloud=Cloud(
+        name="OpenShift",
+        marks=(),
+        in_node=(
+            _FROM_GROUP_NAME,
+            (_OPENSHIFT_MACHINE, f"(?P<namespace>[^/]+)/{_NAME_WITH_SUFFIX}"),
             (_OPENSHIFT_MACHINE, "(?P<namespace>[^/]+)/.+"),
         ),
         lookups=(
@@ -73,21 +91,28 @@ OPENSHIFT: Final = PoolKind(
             ),
         ),
     ),
-    "",
-    _SCALE_SET,
-    _PATCH + ' -p {{"spec":{{"maxReplicas":{maximum}}}}}',
-    (_PATCH + ' -p {{"spec":{{"minReplicas":{minimum},"maxReplicas":{maximum}}}}}', _SCALE_SET),
+    label="",
+    resize=_SCALE_SET,
+    maximum=_PATCH + ' -p {{"spec":{{"maxReplicas":{maximum}}}}}',
+    minimum=(
+        _PATCH + ' -p {{"spec":{{"minReplicas":{minimum},"maxReplicas":{maximum}}}}}',
+        _SCALE_SET,
+    ),
     note="in a managed service such as ROSA, change its machine pool instead",
     sizes=_LIST_SETS,
 )
 MACHINE_KINDS: Final = (
     (_OPENSHIFT_MACHINE, ".+", OPENSHIFT),
     ("group", "MachineSet/openshift-machine-api/.+", OPENSHIFT),
-    ("group", "MachineSet/.+", _of_cluster_api("machineset", "(?P<name>.+)")),
+    ("group", "MachineSet/.+", _cluster_api_pool_kind("machineset", "(?P<name>.+)")),
     ("group", "MachinePool/.+", MACHINE_POOL),
     ("group", "MachineDeployment/.+", MACHINE_DEPLOYMENT),
     (_OWNER_KIND, "MachinePool", MACHINE_POOL),
     (_OWNER_KIND, ".*ControlPlane", None),
     (_MACHINE, ".+", MACHINE_DEPLOYMENT),
 )
-"""A node's annotation or its group's name, a pattern for that, and the kind. The first counts."""
+"""Rules that find the `PoolKind` of a node, as (key, pattern, kind). The first match counts.
+
+The key is that of a node's annotation, or "group". The pattern must match its whole value. The kind
+None means that no command is offered, as for the nodes of the control plane.
+"""

@@ -1,4 +1,9 @@
-"""How providers name their node groups, and their documented defaults for upgrading them."""
+"""How providers name their node groups, and their documented defaults for upgrading them.
+
+Cluster Autoscaler's status names its node groups, but not their nodes. To say "this pod's pool is
+at its maximum", kschedx matches those names with the nodes' labels and names, using the formats
+here. `SERVICES` has what a simulation of a node upgrade assumes for GKE, EKS and AKS.
+"""
 
 import re
 from typing import Final
@@ -13,7 +18,7 @@ The name is spelled as in Cluster Autoscaler's status. kschedx adds this label t
 simulated nodes, because the names of these nodes do not reveal their group.
 """
 PROPOSED_GROUP: Final = "new:"
-"""The start of the name of a node group that a fix proposes."""
+"""The prefix of the name of a node group that does not exist yet, and that a fix proposes."""
 GKE_POOL: Final = "cloud.google.com/gke-nodepool"
 GROUP_LABELS: Final = (
     "eks.amazonaws.com/nodegroup",
@@ -35,7 +40,9 @@ POOL_KEY: Final = lazy_compile(
 """Matches the key of any other label that names a pool, such as "example.com/node-pool"."""
 KARPENTER: Final = "Karpenter"
 _TOLERATED_UNREADY_NODES: Final = 3
+"""The default of Cluster Autoscaler's --ok-total-unready-count."""
 _TOLERATED_UNREADY_PERCENT: Final = 45
+"""The default of Cluster Autoscaler's --max-total-unready-percentage."""
 EXPENDABLE_PRIORITY_CUTOFF: Final = -10
 """Priority below which the autoscaler ignores pods (--expendable-pods-priority-cutoff)."""
 CLUSTER_AUTOSCALER: Final = "Cluster Autoscaler"
@@ -136,6 +143,7 @@ AUTOSCALER_TAINTS: Final = (
     "ToBeDeletedByClusterAutoscaler",
     "DeletionCandidateOfClusterAutoscaler",
 )
+"""The keys of the taints that Cluster Autoscaler puts on nodes that it removes or may remove."""
 AUTOSCALER_NAME: Final = "cluster-autoscaler"
 AUTOSCALER_IMAGE: Final = lazy_compile(rf"(?:.*/)?{AUTOSCALER_NAME}(?:-[a-z0-9]+)?(?:[:@].*)?")
 """Pattern that matches Cluster Autoscaler's container image.
@@ -153,14 +161,19 @@ class ManagedService(Record):
     This is a number, a percentage of the pool, or None for one node per zone.
     """
     max_unavailable: int
+    """How many nodes may be drained at once, besides those that surge nodes make up for."""
     timeout_seconds: int
     """Seconds that a drain waits for PodDisruptionBudgets to allow an eviction."""
     by_force: bool = False
+    """Whether a node is replaced even if its drain does not finish in time."""
     cordon_first: bool = False
+    """Whether all old nodes are cordoned before the first one is drained."""
     keeps_names: bool = False
+    """Whether an upgraded node comes back under its old name."""
     until_empty: bool = False
     """Whether the upgrade fails if an evicted pod comes back to its node."""
     any_order: bool = False
+    """Whether the service chooses the order of the nodes at random."""
     any_zone: bool = False
     """Whether a surge node may come in any zone, unless there are enough for all zones."""
 
@@ -175,7 +188,7 @@ SERVICES: Final = {
         until_empty=True,
         any_order=True,
     ),
-    # One page of Microsoft's still says 1; new pools get 10%.
+    # New pools get a surge of 10%, although one page of Microsoft's documentation says 1.
     "aks": ManagedService(
         surge="10%", max_unavailable=0, timeout_seconds=1800, keeps_names=True, any_zone=True
     ),
@@ -183,7 +196,7 @@ SERVICES: Final = {
 
 
 def zonal_name(pool: str, zone: str) -> str:
-    """Return the name of a pool's node group in one zone. The zone is its end."""
+    """Return a name such as "workers in us-east-1a" for the node group of a pool in one zone."""
     return f"{pool} in {zone}"
 
 

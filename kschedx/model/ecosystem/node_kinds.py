@@ -1,4 +1,9 @@
-"""Special nodes, such as virtual, provider-managed or local ones: their marks and their limits."""
+"""How to recognize special nodes, such as virtual, provider-managed or local ones.
+
+The kind of node decides which advice makes sense: users cannot add a node to GKE Autopilot, and a
+minikube cluster grows with another command than a cloud's pool. The module also has the labels that
+describe a node's machine and, at its end, the reasons for which EKS Fargate refuses a pod.
+"""
 
 from collections.abc import Iterator
 from typing import Final, NamedTuple
@@ -12,6 +17,7 @@ from kschedx.model.ecosystem.taints import FARGATE
 NO_MACHINE: Final = (FARGATE, ("type", "virtual-kubelet"))
 """Labels, as (key, value), of Fargate and virtual-kubelet nodes, which are not real machines."""
 VIRTUAL_TAINT: Final = "virtual-kubelet.io/provider"
+"""The key of the taint of a virtual-kubelet node."""
 MADE_BY_PROVIDER: Final = (*NO_MACHINE, (FARGATE[0], "auto"))
 """Labels, as (key, value), of nodes that users cannot add themselves, as in EKS Auto Mode."""
 AUTOPILOT_PREFIX: Final = "gk3-"
@@ -20,7 +26,7 @@ AUTOPILOT_LABEL: Final = "kschedx.io/autopilot"
 LOCAL_LABEL: Final = "kschedx.io/local-cluster"
 SELF_CONTAINED_LABEL: Final = "kschedx.io/self-contained"
 KIND_LABELS: Final = (AUTOPILOT_LABEL, LOCAL_LABEL, SELF_CONTAINED_LABEL)
-"""Labels that say in a redacted snapshot what a node's name or provider ID said before."""
+"""Labels that mark a node's kind in a redacted snapshot, which hides names and provider IDs."""
 LOCAL_MARKS: Final = ("kind://", "minikube.k8s.io/", "docker-desktop", "k3d-", LOCAL_LABEL)
 """Prefixes that identify a node of a local cluster, such as kind or minikube.
 
@@ -41,7 +47,10 @@ SYSTEM_LABEL: Final = lazy_compile(
     r"(kubernetes\.io|k8s\.io|k8s\.aws|amazonaws\.com|google\.com|gke\.io|azure\.com|nvidia\.com"
     r"|karpenter\.sh|openshift\.io|kschedx\.io)/|zone|region|rack|version|hostname"
 )
-"""Matches the keys of node labels that no person chose to say what a node is for."""
+"""Matches the keys of node labels that are set automatically, or that only describe the node.
+
+Any other label was probably chosen by a person, to say what the node is for.
+"""
 
 GPU_MODEL_LABELS: Final = (
     "nvidia.com/gpu.product",
@@ -51,6 +60,7 @@ GPU_MODEL_LABELS: Final = (
     "amd.com/gpu.product-name",
 )
 POOL_LABELS: Final = (*GROUP_LABELS, *NAME_LABELS, "agentpool")
+"""The keys of the labels that name a node's pool."""
 OS_LABELS: Final = ("kubernetes.io/os", "beta.kubernetes.io/os")
 MACHINE_LABELS: Final = {
     **dict.fromkeys(("kubernetes.io/arch", "beta.kubernetes.io/arch"), "{} processors"),
@@ -105,7 +115,7 @@ MORE_SLOTS: Final = {
         "on EKS, prefix delegation with a higher maxPods also gives new nodes more pod slots"
     ),
 }
-"""A provider's other way to more pods per node, by the prefixes of its node labels."""
+"""A note on how else a provider allows more pods per node, by the prefixes of its node labels."""
 ADDRESS_LIMITED_AGENTS: Final = ("aws-node", "azure-cns", "terway-eniip")
 """Names of the DaemonSets of network plugins that give each node a fixed number of addresses."""
 MAX_PODS_IN_DEFAULT_RANGE: Final = 250
@@ -113,7 +123,7 @@ MAX_PODS_IN_DEFAULT_RANGE: Final = 250
 
 
 def kind_labels(node: Node) -> Iterator[str]:
-    """Yield those of `KIND_LABELS` that the node's name, provider ID or labels stand for."""
+    """Yield each of `KIND_LABELS` that applies to a node, by its name, provider ID or labels."""
     marks = (node.spec.provider_id, *node.labels)
     if node.name.startswith(AUTOPILOT_PREFIX):
         yield AUTOPILOT_LABEL
@@ -131,6 +141,7 @@ MANAGED_LABELS: Final = (
 )
 """Keys of node labels which show that a provider runs the control plane."""
 
+# The rest of this module is about EKS Fargate.
 SCHEDULER: Final = "fargate-scheduler"
 """The schedulerName that EKS's own webhook gives to each pod that a Fargate profile matches."""
 EFS_DRIVER: Final = "efs.csi.aws.com"
@@ -141,15 +152,20 @@ class Restriction(NamedTuple):
     """One reason for which Fargate refuses a pod."""
 
     cause: str
+    """A clause for the user on why Fargate refuses the pod."""
     remedy: str = ""
     """A clause on how the pod can stay on Fargate; empty if it cannot."""
     in_template: bool = False
+    """Whether the remedy is a change of the pod template."""
     field: str = ""
     """The field of the pod's spec that the remedy changes, if kschedx does not read all of it."""
 
 
 FARGATE_MOST: Final = {"cpu": "16", "memory": "119Gi"}
-"""Requests that fit the largest size in EKS's user guide, of which the kubelet takes 256 MB."""
+"""The highest requests that a pod on Fargate can have.
+
+They fit the largest size in EKS's user guide, of whose memory the kubelet takes 256 MB.
+"""
 _USE_EFS: Final = "create an EFS volume, bind the claim to it, and recreate the pod"
 RESTRICTIONS: Final = {
     "daemon-set": Restriction("Fargate runs no DaemonSet pods"),
@@ -193,6 +209,7 @@ RESTRICTIONS: Final = {
     ),
     "other": Restriction("Fargate has refused it", "compare the pod's spec with Fargate's message"),
 }
+"""The reasons for which Fargate refuses a pod, by a short code."""
 BY_MEANING: Final = {
     Meaning.FARGATE_UNBOUND: "unbound-claim",
     Meaning.FARGATE_VOLUME: "volume",
@@ -200,4 +217,4 @@ BY_MEANING: Final = {
     Meaning.FARGATE_PROFILE: "profile",
     Meaning.FARGATE_SIZE: "size",
 }
-"""The code of the restriction that each phrase of Fargate's scheduler stands for."""
+"""The key in `RESTRICTIONS` for each known phrase in the events of Fargate's scheduler."""

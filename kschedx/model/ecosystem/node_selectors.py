@@ -1,4 +1,8 @@
-"""Node labels that were renamed, and the programs that add placement rules to pods."""
+"""Node labels that were renamed, and the programs that add placement rules to pods.
+
+Both explain a rule that no node meets: the pod may select a label by its former name, or may have
+got the rule from OpenShift, its namespace or Tekton, and not from its own manifest.
+"""
 
 from typing import Final
 
@@ -12,13 +16,16 @@ RENAMED_LABELS: Final = {
     "karpenter.sh/provisioner-name": "karpenter.sh/nodepool",
     "agentpool": "kubernetes.azure.com/agentpool",
 }
+"""The present key of each node label that was renamed, by its former key."""
 
 OPENSHIFT_NODE_LABEL: Final = "node.openshift.io/os_id"
 """A label of every OpenShift node."""
 OPENSHIFT_SCHEDULER: Final = ("schedulers.config.openshift.io", "cluster")
 """The resource and name of the object that has OpenShift's `spec.defaultNodeSelector`."""
 OPENSHIFT_MACHINES: Final = ("machines.machine.openshift.io", "-n", "openshift-machine-api")
+"""The arguments of `kubectl get` that list OpenShift's Machines."""
 OPENSHIFT_DEFAULT: Final = "OpenShift's cluster-wide defaultNodeSelector"
+"""The name of OpenShift's default selector in a sentence."""
 OPENSHIFT_SELECTOR: Final = "openshift.io/node-selector"
 NAMESPACE_SELECTORS: Final = (
     OPENSHIFT_SELECTOR,

@@ -1,11 +1,13 @@
-"""What operators do about their disruption budgets in a drain: one row for each custom resource.
+"""What operators do with their PodDisruptionBudgets during a drain, for each custom resource.
 
-The rows were read from the sources of CloudNativePG, Zalando's operator, ECK and Strimzi, and from
+A budget that allows no eviction need not block a drain: CloudNativePG, for example, moves the
+primary to another node, after which the old pod may be evicted. The simulation of a drain takes
+such reactions from `BUDGET_RULES`. `SCRATCH_VOLUMES` lists the operators' emptyDir volumes that do
+not count as lost data when a pod is evicted.
+
+The rules were read from the sources of CloudNativePG, Zalando's operator, ECK and Strimzi, and from
 the source and the design document of Rook's managed budgets. `SCRATCH_VOLUMES` was read from the
 source of each operator in it.
-
-Scratch volumes do not count as lost data. A volume that can hold the data, such as
-`elasticsearch-data`, always counts.
 """
 
 from collections.abc import Mapping
@@ -22,39 +24,54 @@ class Switchover(Record, kw_only=True):
     primary: tuple[str, ...]
     """The values of those labels that mark the primary."""
     replica: str = "replica"
+    """The value of those labels that marks a replica."""
     taints: tuple[str, ...] = ()
     """The keys of taints that count like a cordon."""
     needs_all_replicas: bool = False
-    """Whether it waits until all instances are Ready and no replica is on the primary's node.
+    """Whether the operator waits for all instances to be Ready before it switches over.
 
-    It does not wait for an instance that has no node.
+    It also waits until no replica is on the primary's node, but not for an instance that has no
+    node.
     """
     acts_once: bool = False
-    """Whether it acts only at the moment of the cordon, and gives up if that fails."""
+    """Whether the operator acts only at the moment of the cordon, and gives up if that fails."""
     deletes_pods: bool = False
-    """Whether it deletes a replica on a cordoned node to get a candidate, and a lone primary."""
+    """Whether the operator itself deletes pods on a cordoned node.
+
+    It deletes a replica to get one elsewhere that it can promote, and a primary without replicas.
+    """
 
 
 class HealthRule(Record):
-    """A budget that allows one eviction only while all pods are Ready and the cluster healthy."""
+    """A budget that allows one eviction only while the application is Ready and healthy."""
 
     healthy: str
-    """The operator's word for a healthy cluster."""
+    """The operator's word for good health in the resource's status, such as "green"."""
     roles: Mapping[str, str]
-    """The name of each role, by its label. No eviction is allowed if one of several pods has it."""
+    """The name of each role, such as "master", by the pod label that marks it.
+
+    If there are several pods and only one of them has a role, the budget allows no eviction.
+    """
     set_label: str
-    """The label that budgets by role select. These have maxUnavailable 0 until health is back."""
+    """The pod label by which the operator's per-role budgets select their pods.
+
+    Those budgets have maxUnavailable 0 until the application is healthy again.
+    """
 
 
 class DomainSwap(Record):
-    """A budget over all pods that gives way to blocking budgets while a failure domain is down."""
+    """Rook's way to let only one failure domain, such as a host or a zone, go down at a time.
+
+    Normally one budget covers all pods. While a domain is down, the operator replaces that budget
+    with one for each other domain, which blocks all evictions there.
+    """
 
     budget: str
-    """The name of the budget over all pods. Those of the blocking budgets begin with it."""
+    """The name of the budget over all pods, and the prefix of the blocking budgets' names."""
     app: str
     """The value of the pods' label `app`."""
     prefix: str
-    """The start of the keys of the pod labels that name failure domains."""
+    """The prefix of the keys of the pod labels that name failure domains."""
     domains: tuple[str, ...]
     """The types of failure domain, the smallest first. No snapshot shows which one is in use."""
     node_agents: tuple[str, ...] = ()
@@ -67,7 +84,7 @@ class BudgetSwitch(Record):
     fields: Mapping[str, bool]
     """The values that the fields must have, by their path below `spec`."""
     unless: str = ""
-    """The path of a field that must not be false."""
+    """The path of a field that keeps the switch from working if it is false."""
     keeps_primary: bool = False
     """Whether the primary's budget stays if there are replicas."""
 
@@ -78,20 +95,29 @@ class BudgetRules(Record, kw_only=True):
     operator: str
     """The operator's name in sentences, such as "Strimzi"."""
     names: tuple[str, ...]
-    """The names by which budgets without an owner are recognized. NAME is that of the resource."""
+    """The names by which the operator's budgets are recognized if they have no owner reference.
+
+    NAME stands for the name of the custom resource.
+    """
     switchover: Switchover | None = None
     health: HealthRule | None = None
     domains: DomainSwap | None = None
     freeze_label: str = ""
-    """The pod label that marks a critical operation. A budget that selects it ends with that."""
+    """The pod label that marks a critical operation, such as a major upgrade of the database.
+
+    A budget that selects this label blocks evictions only until the operation ends.
+    """
     switches: tuple[BudgetSwitch, ...] = ()
     """The ways to remove the budgets. The first one is tried as a fix."""
     max_unavailable: str = ""
     """The path of the field that says how many pods may be down."""
     mover: str = ""
-    """The label `app` of an optional component that has pods moved whose eviction is refused."""
+    """The label `app` of an optional component, such as Strimzi's Drain Cleaner.
+
+    If a pod's eviction is refused, that component has the operator move the pod.
+    """
     advice: str = ""
-    """What to change if a budget can never allow an eviction and no replayed fix helps."""
+    """What to change if a budget can never allow an eviction, and no simulated fix helps."""
 
 
 _ECK: Final = "elasticsearch.k8s.elastic.co"
@@ -133,9 +159,9 @@ BUDGET_RULES: Final[Mapping[tuple[str, str], BudgetRules]] = {
         operator="ECK",
         names=("NAME-es-default",),
         health=HealthRule(
-            "green",
-            {f"{_ECK}/node-{role}": role for role in ("master", "data", "ingest")},
-            f"{_ECK}/statefulset-name",
+            healthy="green",
+            roles={f"{_ECK}/node-{role}": role for role in ("master", "data", "ingest")},
+            set_label=f"{_ECK}/statefulset-name",
         ),
         advice="raise count in spec.nodeSets, or define a budget in spec.podDisruptionBudget",
     ),
@@ -149,10 +175,10 @@ BUDGET_RULES: Final[Mapping[tuple[str, str], BudgetRules]] = {
         operator="Rook",
         names=("rook-ceph-osd",),
         domains=DomainSwap(
-            "rook-ceph-osd",
-            "rook-ceph-osd",
-            "topology-location-",
-            (
+            budget="rook-ceph-osd",
+            app="rook-ceph-osd",
+            prefix="topology-location-",
+            domains=(
                 "host",
                 "chassis",
                 "rack",
@@ -164,7 +190,7 @@ BUDGET_RULES: Final[Mapping[tuple[str, str], BudgetRules]] = {
                 "zone",
                 "region",
             ),
-            ("rook-ceph-crashcollector", "rook-ceph-exporter"),
+            node_agents=("rook-ceph-crashcollector", "rook-ceph-exporter"),
         ),
     ),
 }
@@ -175,12 +201,13 @@ class UnsimulatedOperator(Record, kw_only=True):
     """What is known about the budgets of an operator that is not simulated."""
 
     lifts: str = ""
-    """A clause on what ends a budget."""
+    """A clause for the user on when the operator removes a blocking budget."""
     resources: str = ""
-    """The resources that show why it does not end, and in `look_for` what to look for in them."""
+    """The resources to `kubectl get` in order to see why a blocking budget stays."""
     look_for: str = ""
+    """What to look for in those resources."""
     instances: str = ""
-    """The field with the number of a database's pods, if its primary needs one to switch to."""
+    """The field with the number of a database's pods, if a switchover needs a second one."""
     switch: str = ""
     """The field that removes the budgets if it is false."""
 
@@ -201,7 +228,10 @@ EVICTION_WEBHOOKS: Final[Mapping[str, tuple[str, str]]] = {
     "strimzi-drain-cleaner.strimzi.io": ("strimzi.io/kind", "Kafka"),
     "virt-launcher-eviction-interceptor.kubevirt.io": ("kubevirt.io", "virt-launcher"),
 }
-"""The webhooks that see every eviction but refuse only some, with the label of those pods."""
+"""The webhooks that see every eviction, but refuse only those of certain pods, by name.
+
+Each value is the label of those pods, as (key, value).
+"""
 SCRATCH_VOLUMES: Final[Mapping[str, tuple[str, ...]]] = {
     "postgresql.cnpg.io": ("scratch-data", "shm", "plugins"),
     "acid.zalan.do": ("dshm", "postgresql-run"),
@@ -228,12 +258,12 @@ and `ceph-daemon-data`.
 _SWAPS: Final = [rules.domains for rules in BUDGET_RULES.values() if rules.domains]
 BUDGET_LABELS: Final = frozenset(
     {
-        *(swap.prefix + each for swap in _SWAPS for each in swap.domains),
+        *(swap.prefix + domain for swap in _SWAPS for domain in swap.domains),
         *(rules.freeze_label for rules in BUDGET_RULES.values() if rules.freeze_label),
         *(key for key, _ in EVICTION_WEBHOOKS.values()),
     }
 )
-"""The keys of the labels by which the operators' budgets are recognized, which redaction keeps."""
+"""The label keys that the tables above rely on, which a redacted snapshot keeps readable."""
 COMPONENT_NAMES: Final = frozenset(
     {
         *(name for swap in _SWAPS for name in (swap.budget, swap.app, *swap.node_agents)),
@@ -243,4 +273,4 @@ COMPONENT_NAMES: Final = frozenset(
         *(value for _, value in EVICTION_WEBHOOKS.values()),
     }
 )
-"""The fixed names of the operators' own budgets, components and volumes, which redaction keeps."""
+"""The fixed names of budgets, components and volumes, which a redacted snapshot keeps readable."""

@@ -1,7 +1,11 @@
-"""CustomResource: an operator's resource, reduced to the fields that affect scheduling.
+"""Operators' custom resources, reduced to the fields that affect scheduling.
 
-Such resources can hold secrets, so all fields that model/ecosystem/operators.py does not name
-are dropped when the object is created.
+An operator makes pods from a custom resource, such as a Cluster of CloudNativePG. To explain or
+change those pods, kschedx needs a few of its fields, such as replicas, resources and tolerations.
+The other fields can hold secrets, so `CustomResource` drops them as soon as it is created.
+
+The table `OWNER_KINDS` in model/ecosystem/operators.py lists the paths to keep for each kind.
+`shape_of` turns those paths into a nested dict, the *shape*, by which a spec is filtered.
 """
 
 import re
@@ -17,13 +21,13 @@ from kschedx.model.api.meta import Object, Struct
 from kschedx.model.api.numbers import Int32
 from kschedx.model.api.pod import PodSpec
 from kschedx.model.ecosystem.compared_operators import COMPARED, Additions
-from kschedx.model.ecosystem.operator_pods import only_roles
-from kschedx.model.ecosystem.operators import (
+from kschedx.model.ecosystem.operator_roles import only_roles
+from kschedx.model.ecosystem.operators import OWNER_KINDS
+from kschedx.model.ecosystem.owner_kind import (
     CONTAINERS,
     HOST_NETWORK,
     INIT_CONTAINERS,
     LABELS,
-    OWNER_KINDS,
     POD_SPEC,
     REPLICAS,
     RESOURCES,
@@ -38,9 +42,12 @@ UNREADABLE: Final = "unreadable"
 """The value that replaces a field of the wrong type. One bad resource must not hide a cluster."""
 
 Leaf = Scalar | str
-"""What a kept field holds: a single value, or a setting of a pod such as "tolerations"."""
+"""What a kept field holds: a `Scalar` type, or a part of a pod spec such as "tolerations"."""
 Shape = dict[str, "Shape | list[Shape] | Leaf"]
-"""The kept fields of an object. A list with one shape stands for a list of such objects."""
+"""The fields to keep, nested as in the spec, such as `{"nodeSets": [{"count": Scalar.NUMBER}]}`.
+
+A list with one shape stands for a list whose items all have that shape.
+"""
 
 
 class HealthStatus(Struct, frozen=True):
@@ -58,20 +65,21 @@ class CustomResource(Object, frozen=True, kw_only=True):
     """The kept fields as plain values, at their original paths. Lists keep all their items."""
 
     def __post_init__(self) -> None:
-        force_setattr(self, "spec", self.rewritten_spec(_normalized))
+        force_setattr(self, "spec", self.rewritten_spec(_normalize_field))
 
     @property
     def known(self) -> OwnerKind:
+        """The entry for this resource's kind in the table of operators."""
         return OWNER_KINDS[self.group, self.kind]
 
     @property
     def pause(self) -> str:
-        """A clause such as "Cluster pg is hibernated (...)"; empty if its operator acts on it."""
+        """A clause such as "Cluster pg is hibernated (...)"; empty if it is not paused."""
         return self.paused_as and f"{self.kind} {self.name} is {self.paused_as}"
 
     @property
     def paused_as(self) -> str:
-        """The end of the clause in `pause`, such as "hibernated (...)"."""
+        """How the resource is paused, such as "hibernated (KEY: VALUE)"; empty if it is not."""
         for pause in self.known.pauses:
             key, value = pause.mark or ("spec.paused", "true")
             marks = self.metadata.labels if pause.is_label else self.metadata.annotations
@@ -81,7 +89,7 @@ class CustomResource(Object, frozen=True, kw_only=True):
 
     @property
     def stop(self) -> str:
-        """The annotation that leaves the resource without pods, with its value; or else empty."""
+        """The annotation that leaves the resource without pods, as "KEY: true"; empty if unset."""
         key = self.known.stop_annotation
         is_set = key and self.metadata.annotations.get(key, "").lower() == "true"
         return f"{key}: true" if is_set else ""
@@ -89,6 +97,7 @@ class CustomResource(Object, frozen=True, kw_only=True):
     @property
     def health(self) -> str:
         """The application's health as its operator reports it; empty if it is not read."""
+        # Only the subclasses of some kinds have a `status`.
         return (getattr(self, "status", None) or HealthStatus()).health
 
     def value(self, path: str, default: Any = None) -> Any:
@@ -97,13 +106,13 @@ class CustomResource(Object, frozen=True, kw_only=True):
         return default if value is None or value == UNREADABLE else value
 
     def rewritten_spec(self, change: Callable[[Leaf, Any], Any]) -> Any:
-        """Return the kept fields of the spec, each replaced by the result of `change`."""
+        """Return the kept fields of the spec, each replaced by `change(leaf, value)`."""
         spec = {} if self.spec is None else self.spec
-        return _rewritten(spec, shape_of(self.group, self.kind), change)
+        return _rewrite_by_shape(spec, shape_of(self.group, self.kind), change)
 
     def unreadable_paths(self) -> list[str]:
         """Return the paths of the fields that had the wrong type."""
-        return list(_unreadable(self.spec, "spec"))
+        return list(_find_unreadable_paths(self.spec, "spec"))
 
 
 @lru_cache(maxsize=4096)
@@ -113,7 +122,7 @@ def split_path(path: str) -> tuple[str, ...]:
 
 
 def value_at(value: Any, path: str) -> Any:
-    """Return the part of plain values at a dotted path, where numbers select items, or None."""
+    """Return what nested dicts and lists hold at a path such as "ports.0.name"; None if nothing."""
     for step in split_path(path):
         if isinstance(value, list) and step.isdecimal():
             value = value[int(step)] if int(step) < len(value) else None
@@ -123,28 +132,29 @@ def value_at(value: Any, path: str) -> Any:
 
 
 def list_or_empty(value: Any) -> list[Any]:
-    """Return a value that should be a list, or else an empty one."""
+    """Return `value` if it is a list, and otherwise an empty list."""
     return value if isinstance(value, list) else []
 
 
 def mappings_in_list(value: Any) -> list[dict[str, Any]]:
-    """Return the mappings in a list."""
+    """Return the items of `value` that are mappings; none if `value` is not a list."""
     return [each for each in list_or_empty(value) if isinstance(each, dict)]
 
 
-def _subclass(group: str, kind: str) -> Any:
-    # These need another name than the built-in kinds.
+def _define_subclass(group: str, kind: str) -> Any:
+    """Return a new subclass of CustomResource for one kind."""
+    # Kinds are looked up by the name of their class, so it must not be that of a built-in kind.
     name = f"{kind}.{group}" if kind in ("DaemonSet", "Service") else kind
-    namespace = {"group": group, "kind": kind}
+    class_variables = {"group": group, "kind": kind}
     has_health = REPLACEMENTS.get((group, kind), UNLISTED).bad_health
     fields: list[Any] = [("status", HealthStatus | None, None)] if has_health else []
     return msgspec.defstruct(
-        name, fields, bases=(CustomResource,), namespace=namespace, module=__name__
+        name, fields, bases=(CustomResource,), namespace=class_variables, module=__name__
     )
 
 
 TYPES: Final[Mapping[tuple[str, str], type[CustomResource]]] = {
-    key: _subclass(*key) for key, known in OWNER_KINDS.items() if known.resource
+    key: _define_subclass(*key) for key, owner_kind in OWNER_KINDS.items() if owner_kind.resource
 }
 """The type of each kind that is read, by (API group, kind)."""
 
@@ -152,40 +162,53 @@ TYPES: Final[Mapping[tuple[str, str], type[CustomResource]]] = {
 @cache
 def shape_of(group: str, kind: str) -> Shape:
     """Return the fields that are kept of a kind of custom resource."""
-    known = OWNER_KINDS[group, kind]
-    leaves: dict[str, Leaf] = {path: setting for setting, path in known.read_paths.items()}
-    leaves |= known.settings
-    leaves |= COMPARED.get((group, kind), Additions()).read_paths
-    paths: dict[str, Leaf] = {}
-    for part in (*(known.parts or ("",)), *known.other_paths):
-        start = re.sub(r"\[\w+\]", "[]", part)
-        if key := key_of_items(part):
-            paths[f"{start}.{key}"] = Scalar.NAME
-        if part in known.other_paths:
-            paths |= {
-                f"{start}.{p}".lstrip("."): setting
-                for setting, p in known.other_paths[part].items()
-            }
-        else:
-            paths |= {path.replace(known.placeholder, start): leaf for path, leaf in leaves.items()}
     shape: Shape = {}
-    for path, leaf in paths.items():
-        *steps, last = split_path(path)
-        place: Any = shape
-        for step in steps:
-            inner: Any = {}
-            for _ in range(step.count("[]")):
-                inner = [inner]
-            place = place.setdefault(step.replace("[]", ""), inner)
-            while isinstance(place, list):
-                place = place[0]
-        kept = Scalar.NUMBER if leaf == REPLICAS else leaf
-        place[last.removesuffix("[]")] = [kept] if last.endswith("[]") else kept
+    for path, leaf in _kept_paths(group, kind).items():
+        _add_to_shape(shape, path, Scalar.NUMBER if leaf == REPLICAS else leaf)
     return shape
 
 
+def _kept_paths(group: str, kind: str) -> dict[str, Leaf]:
+    """Return the paths of a kind's kept fields, such as "nodeSets[].count", and what each holds.
+
+    A *part* is a place in the spec that describes one set of pods, such as "driver", or each item
+    of "nodeSets[name]". The table writes most paths once, with a placeholder for the part.
+    """
+    owner_kind = OWNER_KINDS[group, kind]
+    leaves: dict[str, Leaf] = {path: setting for setting, path in owner_kind.read_paths.items()}
+    leaves |= owner_kind.settings
+    leaves |= COMPARED.get((group, kind), Additions()).read_paths
+    paths: dict[str, Leaf] = {}
+    parts = owner_kind.parts or ("",)
+    for part in (*parts, *owner_kind.other_paths):
+        part_path = re.sub(r"\[\w+\]", "[]", part)
+        if key := key_of_items(part):
+            paths[f"{part_path}.{key}"] = Scalar.NAME
+        if part in owner_kind.other_paths:  # this part has fields of its own
+            for setting, path in owner_kind.other_paths[part].items():
+                paths[f"{part_path}.{path}".lstrip(".")] = setting
+        else:
+            for path, leaf in leaves.items():
+                paths[path.replace(owner_kind.placeholder, part_path)] = leaf
+    return paths
+
+
+def _add_to_shape(shape: Shape, path: str, leaf: Leaf) -> None:
+    """Add one field to `shape`, with its parents. Each "[]" in `path` stands for a list."""
+    *steps, last = split_path(path)
+    parent: Any = shape
+    for step in steps:
+        empty_child: Any = {}
+        for _ in range(step.count("[]")):
+            empty_child = [empty_child]
+        parent = parent.setdefault(step.replace("[]", ""), empty_child)
+        while isinstance(parent, list):
+            parent = parent[0]
+    parent[last.removesuffix("[]")] = [leaf] if last.endswith("[]") else leaf
+
+
 def key_of_items(part: str) -> str:
-    """Return "name" for "nodeSets[name]", and "" for a part that is no list of named items."""
+    """Return the field that identifies a list's items: "name" for "nodeSets[name]", or else ""."""
     return part[:-1].rpartition("[")[2] if part.endswith("]") else ""
 
 
@@ -203,62 +226,85 @@ def field_names() -> set[str]:
     return names
 
 
-def _rewritten(value: Any, shape: Any, change: Callable[[Leaf, Any], Any]) -> Any:
+def _rewrite_by_shape(value: Any, shape: Any, change: Callable[[Leaf, Any], Any]) -> Any:
+    """Return `value` with only the fields in `shape`, and with `change` applied to each leaf.
+
+    A mapping or a list that has the wrong type becomes UNREADABLE.
+    """
     if isinstance(shape, dict) and isinstance(value, dict):
-        for key in (key for key in shape if key.endswith("*")):
-            stated = (str(stated_key) for stated_key, part in value.items() if part is not None)
-            value = {
-                **value,
-                key: any(stated_key.startswith(key[:-1]) for stated_key in stated) or None,
-            }
-        for key in (key for key in shape if "/" in key and not value.get(key)):
-            name, _, inner = key.partition("/")  # it marks a field in the items of a list
-            if shape.get(name) and isinstance(items := value.get(name), list):
-                value = {**value, key: any(value_at(item, inner) for item in items) or None}
+        value = _with_presence_flags(value, shape)
         present = (key for key in shape if value.get(key) is not None)
-        return {key: _rewritten(value[key], shape[key], change) for key in present}
+        return {key: _rewrite_by_shape(value[key], shape[key], change) for key in present}
     if isinstance(shape, list) and isinstance(value, list):
-        return [_rewritten(item, shape[0], change) for item in value]
+        return [_rewrite_by_shape(item, shape[0], change) for item in value]
     if isinstance(shape, dict | list) or value == UNREADABLE:
         return UNREADABLE
     return change(shape, value)
 
 
-def _unreadable(value: Any, path: str) -> Iterator[str]:
+def _with_presence_flags(mapping: dict[Any, Any], shape: Shape) -> dict[Any, Any]:
+    """Return `mapping` with True or None for each key of `shape` that is not a real field.
+
+    A key such as "osd-*" is True if any key with that prefix is set. A key such as "LIST/FIELD" is
+    True if any item of LIST sets FIELD.
+    """
+    for key in shape:
+        if key.endswith("*"):
+            set_keys = (str(set_key) for set_key, child in mapping.items() if child is not None)
+            is_present = any(set_key.startswith(key[:-1]) for set_key in set_keys)
+            mapping = {**mapping, key: is_present or None}
+    for key in shape:
+        # The flag is set already if the spec has been reduced before, as in a snapshot file.
+        if "/" in key and not mapping.get(key):
+            list_name, _, item_field = key.partition("/")
+            if shape.get(list_name) and isinstance(items := mapping.get(list_name), list):
+                is_present = any(value_at(item, item_field) for item in items)
+                mapping = {**mapping, key: is_present or None}
+    return mapping
+
+
+def _find_unreadable_paths(value: Any, path: str) -> Iterator[str]:
+    """Yield the path of each UNREADABLE in `value`, whose own path is `path`."""
     if value == UNREADABLE:
         yield path
     elif isinstance(value, dict):
-        for key, part in value.items():
-            yield from _unreadable(part, f"{path}.{key}")
+        for key, child in value.items():
+            yield from _find_unreadable_paths(child, f"{path}.{key}")
     elif isinstance(value, list):
-        for index, part in enumerate(value):
-            yield from _unreadable(part, f"{path}[{index}]")
+        for index, child in enumerate(value):
+            yield from _find_unreadable_paths(child, f"{path}[{index}]")
 
 
 class _Scalars(Struct, frozen=True):
+    """A holder for one scalar, through which its type is checked and converted."""
+
     flag: bool | None = None
     number: Int32 | None = None
     text: str | None = None
 
 
 def through_pod_spec(setting: str, value: Any, change: Callable[[PodSpec], PodSpec]) -> Any:
-    """Put a setting's plain value into an empty pod spec, change that, and return the value.
+    """Apply a function for whole pod specs to one part of a pod spec, and return the changed part.
 
-    Raises WrongTypeError if the value has the wrong type.
+    `setting` names the part, such as "tolerations" or "affinity.nodeAffinity", and `value` is its
+    content as plain values. Fields that `PodSpec` does not declare are dropped on the way. Raises
+    WrongTypeError if `value` has the wrong type.
     """
     setting = SELECTOR if setting == LABELS else setting  # both are maps of labels
     steps = [] if setting == POD_SPEC else setting.split(".")
+    # Wrap the value in a pod spec. Resources need a container around them.
     for step in reversed(steps):
         value = {"containers": [{step: value}]} if step == RESOURCES else {step: value}
-    plain = as_document(change(_converted(value, PodSpec)))
+    plain = as_document(change(_convert_to_type(value, PodSpec)))
+    # Unwrap it again.
     if setting == RESOURCES:
         plain = plain["containers"][0]
     for step in steps:
         plain = plain.get(step, {})
-    return plain or _EMPTY.get(setting, dict)()
+    return plain or _EMPTY_VALUE_TYPES.get(setting, dict)()
 
 
-_EMPTY: Final[Mapping[str, Callable[[], Any]]] = {
+_EMPTY_VALUE_TYPES: Final[Mapping[str, Callable[[], Any]]] = {
     CONTAINERS: list,
     INIT_CONTAINERS: list,
     SCHEDULER: str,
@@ -267,16 +313,18 @@ _EMPTY: Final[Mapping[str, Callable[[], Any]]] = {
     "topologySpreadConstraints": list,
     "priorityClassName": str,
 }
+"""The type of each setting that is not a mapping. Calling it gives the empty value."""
 
 
-def _converted(value: Any, cls: Any) -> Any:
+def _convert_to_type(value: Any, cls: Any) -> Any:
+    """Convert plain values into an instance of `cls`. Raises WrongTypeError."""
     from kschedx.model.snapshot.files.convert import convert, with_texts
 
     return convert(with_texts(value, cls), cls)
 
 
-def _normalized(leaf: Leaf, value: Any) -> Any:
-    """Return the value without the fields that kschedx does not read, or UNREADABLE."""
+def _normalize_field(leaf: Leaf, value: Any) -> Any:
+    """Return a kept field's value with only what kschedx reads; UNREADABLE if its type is wrong."""
     if leaf is Scalar.PRESENCE:
         return True
     try:
@@ -284,7 +332,7 @@ def _normalized(leaf: Leaf, value: Any) -> Any:
             return only_roles(value)
         if isinstance(leaf, Scalar):
             name = leaf.value if leaf in (Scalar.FLAG, Scalar.NUMBER) else "text"
-            return getattr(_converted({name: value}, _Scalars), name)
+            return getattr(_convert_to_type({name: value}, _Scalars), name)
         return through_pod_spec(leaf, value, lambda spec: spec)
     except ValueError:
         return UNREADABLE

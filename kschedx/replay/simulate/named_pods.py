@@ -23,8 +23,9 @@ from kschedx.model.cluster.accounting import Accounting
 from kschedx.model.cluster.operators import Operated, operator_of_pod, whole_resource
 from kschedx.model.cluster.ownership import Owner, owner_of
 from kschedx.model.cluster.pod_view import PodView
-from kschedx.model.ecosystem.operator_pods import POD_RULES, PodRules
+from kschedx.model.ecosystem.operator_pods import POD_RULES
 from kschedx.model.ecosystem.pod_replacement import UNLISTED, PodReplacement, replacement_of
+from kschedx.model.ecosystem.pod_rules import PodRules
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.controllers.facts import Basis

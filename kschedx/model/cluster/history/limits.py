@@ -1,6 +1,11 @@
-"""When a quota, a LimitRange or a namespace was last changed, and what it was before."""
+"""Works out when a ResourceQuota, a LimitRange or a namespace's Pod Security level last changed.
 
-from collections.abc import Mapping
+If the API server refuses a workload's new pods, a recent change of one of these limits may be to
+blame. The time comes from managedFields, and a quota's earlier amounts from the annotation of the
+last `kubectl apply`.
+"""
+
+from collections.abc import Iterator, Mapping
 from operator import attrgetter
 from typing import Final
 
@@ -13,43 +18,46 @@ from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
 from kschedx.model.snapshot.admission.pod_security import ENFORCE
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.managed_fields import ManagerWrite, writes_in
-from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
+from kschedx.model.snapshot.snapshot import Original, Snapshot, decode_annotation
 
 LAST_CHANGE: Final = "kschedx.io/last-change"
-_FIELDS: Final[Mapping[type[Object], str]] = {
+"""The annotation in which a saved snapshot keeps an object's `LastChange`."""
+_LIMITING_FIELDS: Final[Mapping[type[Object], str]] = {
     ResourceQuota: "spec.hard",
     LimitRange: "spec.limits",
     Namespace: f"metadata.labels.{ENFORCE}",
 }
-"""For each kind, the start of the paths of the fields that admission reads."""
-LIMITING_KINDS: Final = tuple(_FIELDS)
+"""For each kind, the prefix of the paths of its limiting fields, which admission reads."""
+LIMITING_KINDS: Final = tuple(_LIMITING_FIELDS)
 
 
 class LastChange(Struct, frozen=True):
-    """The last change of what an object limits."""
+    """The last change of an object's limiting fields, such as a quota's `spec.hard`."""
 
     write: ManagerWrite | None = None
-    """The write of those fields; None without managedFields, or if it has created the object."""
+    """The last write of the limiting fields; None if managedFields show none after the creation."""
     is_time_certain: bool = False
-    """Whether its manager has set no other field, and so wrote these at that time."""
+    """Whether the limiting fields were certainly written at the time of `write`.
+
+    managedFields have one time per field manager, so the manager must own no other field.
+    """
     hard: dict[str, Quantity] = {}  # noqa: RUF012 - msgspec copies it
-    """The earlier amounts of a quota, as far as its last manifest has other ones."""
+    """The amounts of a quota in its last applied manifest, where they differ from today's."""
 
 
 def last_change_of(item: Object, snapshot: Snapshot) -> LastChange:
-    """Return what the object shows of its last change."""
+    """Return what an object shows of the last change of its limits; empty if it shows nothing."""
     original = snapshot.original_as_read(item)
     if original is None:
+        # A saved snapshot has no managedFields, and keeps the result in an annotation.
         return decode_annotation(item, LAST_CHANGE, LastChange) or LastChange()
-    start = _FIELDS[type(item)]
+    prefix = _LIMITING_FIELDS[type(item)]
     created = item.metadata.creation_timestamp or ""
-    writes = (w for w in writes_in(original) if any(path.startswith(start) for path in w.fields))
-    last = max(
-        (each for each in writes if each.time > created), key=attrgetter("time"), default=None
-    )
+    changes = (write for write in _writes_of_fields(original, prefix) if write.time > created)
+    last = max(changes, key=attrgetter("time"), default=None)
     return LastChange(
-        last and replace(last, fields=()),
-        is_time_certain=last is not None and all(path.startswith(start) for path in last.fields),
+        write=last and replace(last, fields=()),
+        is_time_certain=last is not None and all(path.startswith(prefix) for path in last.fields),
         hard=_earlier_amounts(item) if isinstance(item, ResourceQuota) else {},
     )
 
@@ -59,21 +67,26 @@ def is_unchanged_since_creation(item: Object, snapshot: Snapshot) -> bool:
     original = snapshot.original_as_read(item)
     if original is None:
         return False
-    start = _FIELDS[type(item)]
-    times = [
-        write.time
-        for write in writes_in(original)
-        if any(path.startswith(start) for path in write.fields)
-    ]
+    times = [write.time for write in _writes_of_fields(original, _LIMITING_FIELDS[type(item)])]
     return bool(times) and max(times) <= (item.metadata.creation_timestamp or "")
 
 
+def _writes_of_fields(original: Original, prefix: str) -> Iterator[ManagerWrite]:
+    """Yield the entries of managedFields that own a field whose path begins with `prefix`."""
+    for write in writes_in(original):
+        if any(path.startswith(prefix) for path in write.fields):
+            yield write
+
+
 def _earlier_amounts(quota: ResourceQuota) -> dict[str, Quantity]:
-    """Return the amounts in the quota's last manifest that differ. Other text could be a secret."""
+    """Return the amounts in the quota's last applied manifest that differ from `spec.hard`."""
     applied = value_at(decode_annotation(quota, LAST_APPLIED, dict), "spec.hard")
-    return {
-        name: amount
-        for name, amount in (applied.items() if isinstance(applied, dict) else ())
-        if name in quota.spec.hard and type(amount) in (str, int, float) and is_quantity(amount)
-        if to_nano(amount) != to_nano(quota.spec.hard[name])
-    }
+    if not isinstance(applied, dict):
+        return {}
+    amounts: dict[str, Quantity] = {}
+    for name, amount in applied.items():
+        # The result is saved in snapshots, and any text but a quantity could be a secret.
+        is_valid = name in quota.spec.hard and type(amount) in (str, int, float)
+        if is_valid and is_quantity(amount) and to_nano(amount) != to_nano(quota.spec.hard[name]):
+            amounts[name] = amount
+    return amounts

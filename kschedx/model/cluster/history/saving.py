@@ -1,4 +1,8 @@
-"""Adds to a snapshot that is saved what only the whole objects show of their past."""
+"""Keeps the evidence of recent changes in a snapshot that is about to be saved to a file.
+
+A saved snapshot has only some fields of each object, and no managedFields. So facts such as "this
+Deployment grew from 3 replicas at 10:00" are worked out before saving, and stored as annotations.
+"""
 
 from collections.abc import Iterator
 
@@ -21,15 +25,24 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of, with_annotation
 
 
 def with_history(saved: Snapshot, source: Snapshot) -> Snapshot:
-    """Annotate the objects in `saved` with the times and the earlier values in `source`."""
+    """Return `saved` with annotations on the recent changes that the objects of `source` show.
+
+    `source` is the cluster as it was read, and `saved` is the copy that will be written.
+    """
     annotated: dict[tuple[type[Object], str], Object] = {}
-    for item, key, value in _facts(source):
-        kind, name = place = type(item), key_of(item)
-        annotated[place] = with_annotation(annotated.get(place, saved.all(kind)[name]), key, value)
+    for item, annotation, value in _history_annotations(source):
+        kind = type(item)
+        key = key_of(item)
+        # One object may get several annotations.
+        saved_item = annotated.get((kind, key), saved.all(kind)[key])
+        annotated[kind, key] = with_annotation(saved_item, annotation, value)
     return replace(saved.with_objects(annotated.values()), lacks_history=source.lacks_history)
 
 
-def _facts(snapshot: Snapshot) -> Iterator[tuple[Object, str, Struct | tuple[Struct, ...]]]:
+def _history_annotations(
+    snapshot: Snapshot,
+) -> Iterator[tuple[Object, str, Struct | tuple[Struct, ...]]]:
+    """Yield (object, annotation key, value) for every fact about the past that is to be saved."""
     for workload in (item for kind in WORKLOADS for item in snapshot.all(kind).values()):
         if growth := ScalingHistory(workload, snapshot).without_events:
             yield workload, GROWTH, growth

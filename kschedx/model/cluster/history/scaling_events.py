@@ -1,4 +1,8 @@
-"""The steps by which a Deployment has scaled its ReplicaSets. Their events last for an hour."""
+"""Reads from a Deployment's events the steps by which it has scaled its ReplicaSets.
+
+A step is one event such as "Scaled up replica set web-5d8f from 3 to 10". The steps show when the
+Deployment got more replicas, but only for the hour that the API server keeps events by default.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -13,10 +17,10 @@ from kschedx.model.snapshot.events import SCALING
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
 
 SCALING_STEPS: Final = "kschedx.io/scaling-steps"
-"""The annotation that has the steps in a snapshot, which stores no text of these events."""
+"""The annotation in which a saved snapshot keeps the steps, as it drops the text of the events."""
 SAME_STEP_SECONDS: Final = 10
 """Within this time, a controller makes the writes of one step, and creates its pods."""
-_SCALED: Final = lazy_compile(
+_SCALED_MESSAGE: Final = lazy_compile(
     r"Scaled (?:up|down) replica set (?P<set>\S+) "
     r"(?=.*\bfrom (?P<before>\d{1,9})\b)(?=.*\bto (?P<after>\d{1,9})\b)"
 )
@@ -24,52 +28,61 @@ _SCALED: Final = lazy_compile(
 
 
 class ScalingStep(Struct, frozen=True):
-    """One event on the replicas of a ReplicaSet."""
+    """One change of a ReplicaSet's replicas, from `before` to `after`, at the timestamp `at`."""
 
     at: str
     replica_set: str
-    """Its name; empty if it is gone."""
+    """The name of the ReplicaSet; empty if it no longer exists."""
     before: int
     after: int
 
 
 def scaling_steps(workload: Workload, snapshot: Snapshot) -> Iterator[ScalingStep]:
-    """Yield all steps, the newest first."""
+    """Yield all known scaling steps of a workload, the newest first."""
     if stored := decode_annotation(workload, SCALING_STEPS, tuple[ScalingStep, ...]):
         yield from stored
         return
     for event in events_of(snapshot, workload, SCALING):
-        if event.seen_at and (found := _SCALED.search(event.text)):
-            counts = int(found["before"]), int(found["after"])
-            names = (each.name for each in revisions_of(workload, snapshot))
-            name = found["set"] if found["set"] in names else ""
-            yield ScalingStep(event.seen_at, name, *counts)
+        if event.seen_at and (match := _SCALED_MESSAGE.search(event.text)):
+            existing_names = (revision.name for revision in revisions_of(workload, snapshot))
+            name = match["set"] if match["set"] in existing_names else ""
+            yield ScalingStep(event.seen_at, name, int(match["before"]), int(match["after"]))
 
 
 def unbroken_series(workload: Workload, snapshot: Snapshot) -> Iterator[ScalingStep]:
-    """Yield the steps that have led to the workload's replicas, the newest first.
+    """Yield the steps that have led to the workload's present replicas, the newest first.
 
-    Each begins where the one before has ended. The recorder overwrites events if there are many,
-    so nothing is known beyond a gap.
+    The steps of rollouts are left out. Each step ends at the count at which the next newer one
+    begins. The event recorder overwrites events if there are many, so the series stops at a gap.
     """
     steps = list(scaling_steps(workload, snapshot))
     owners = workload, *revisions_of(workload, snapshot)
-    created = [each.metadata.creation_timestamp for each in owners]
-    left = [step for step in steps if not _is_of_rollout(step, steps, created)]
+    creation_times = [owner.metadata.creation_timestamp for owner in owners]
+    remaining = [step for step in steps if not _belongs_to_rollout(step, steps, creation_times)]
     replicas = workload.replicas
-    # Steps of the same second come in any order.
-    while step := next((s for s in left if s.at == left[0].at and s.after == replicas), None):
-        yield step
-        left.remove(step)
-        replicas = step.before
+    while remaining:
+        # Steps of the same second come in any order.
+        newest = (step for step in remaining if step.at == remaining[0].at)
+        last_step = next((step for step in newest if step.after == replicas), None)
+        if last_step is None:
+            return
+        yield last_step
+        remaining.remove(last_step)
+        replicas = last_step.before
 
 
-def _is_of_rollout(
-    step: ScalingStep, steps: Sequence[ScalingStep], created: Sequence[str | None]
+def _belongs_to_rollout(
+    step: ScalingStep, steps: Sequence[ScalingStep], creation_times: Sequence[str | None]
 ) -> bool:
-    """Return whether the step begins a revision, or goes with a step of another one."""
-    others = [other.at for other in steps if other.replica_set != step.replica_set]
-    if others and not step.before:  # with Recreate, the old pods have stopped in between
+    """Return whether a step belongs to a rollout, and so is no change of the workload's size.
+
+    Such a step happens together with a step of another ReplicaSet, or with one of the
+    `creation_times` of the workload and its revisions.
+    """
+    other_sets_times = [other.at for other in steps if other.replica_set != step.replica_set]
+    # With the strategy Recreate, the new ReplicaSet starts from 0 only after the old pods have
+    # stopped, which may take long.
+    if other_sets_times and not step.before:
         return True
-    gaps = (abs(seconds_between(time, step.at)) for time in (*others, *created))
+    gaps = (abs(seconds_between(time, step.at)) for time in (*other_sets_times, *creation_times))
     return any(gap <= SAME_STEP_SECONDS for gap in gaps)

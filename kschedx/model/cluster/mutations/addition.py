@@ -1,4 +1,9 @@
-"""Addition: one change that admission makes to a simulated pod, with its source and its words."""
+"""Records what mutating admission has added to a simulated pod, and describes that for users.
+
+An `Addition` is one such change, for example an injected sidecar, together with the evidence from
+which kschedx predicts it. A simulated pod carries its additions in an annotation, so that an answer
+can say "new pods get istio-proxy with 500m cpu, from Istio".
+"""
 
 import enum
 from collections.abc import Iterable, Iterator, Sequence
@@ -21,28 +26,32 @@ class AdditionSource(enum.Enum):
     """The evidence for an addition."""
 
     POD = "pod"
-    """The workload's own newest pod has it."""
+    """The workload's own newest pod has the addition."""
     DRY_RUN = "dry-run"
+    """The API server has returned a pod with the addition in a dry run."""
     VPA = "vpa"
+    """A VerticalPodAutoscaler sets the amounts."""
     REFUSAL = "refusal"
     """A quota's refusal of the workload's pods names the amount."""
     NAMESPACE = "namespace"
+    """An annotation of the namespace asks for the addition, as OpenShift's node selector does."""
     NEIGHBOUR = "neighbour"
-    """The pods of another workload have it."""
+    """The pods of another, similar workload have the addition."""
     INJECTOR = "injector"
-    """The table of injectors has it."""
+    """The table of well-known injectors, such as Istio, has the container."""
     VPA_MINIMUM = "vpa-minimum"
-    """A VerticalPodAutoscaler has no recommendation yet, and cannot make a lower one."""
+    """A VerticalPodAutoscaler has no recommendation yet, and will not go below `minAllowed`."""
     UNKNOWN = "unknown"
-    """The template changes something that admission reacts to, and no pod shows the result."""
+    """Nothing shows what admission does. The addition only carries an assumption for the user."""
 
 
-_ASSUMED: Final = (
+_ASSUMED_SOURCES: Final = (
     AdditionSource.NEIGHBOUR,
     AdditionSource.INJECTOR,
     AdditionSource.VPA_MINIMUM,
     AdditionSource.UNKNOWN,
 )
+"""The sources that are not certain, so that answers state their additions as assumptions."""
 
 
 class Addition(Struct, frozen=True):
@@ -50,16 +59,20 @@ class Addition(Struct, frozen=True):
 
     source: AdditionSource
     name: str
-    """The name of the source, such as a pod's, an injector's or "Deployment web"."""
+    """The name of the source, such as that of a pod or an injector, or "Deployment web".
+
+    For the source `UNKNOWN`, it is the whole assumption as a clause.
+    """
     container: str = ""
+    """The name of the injected or changed container; empty if the addition is about none."""
     written: ResourceRequirements | None = None
     """The container's resources without the change; None if the container is injected."""
     rule: str = ""
-    """The rule in words, such as "nodeSelector for disk"."""
+    """The added placement rule in words, such as "nodeSelector for disk"; else empty."""
 
     @property
     def is_assumed(self) -> bool:
-        return self.source in _ASSUMED
+        return self.source in _ASSUMED_SOURCES
 
     @property
     def is_injected(self) -> bool:
@@ -74,29 +87,40 @@ def additions_of(pod: Pod) -> tuple[Addition, ...]:
 
 
 def without_additions(pod: Pod, additions: Sequence[Addition]) -> Pod:
-    """Return the pod without these injected containers and changed resources."""
+    """Return the pod without the containers and resources that `additions` have given it."""
     injected = {addition.container for addition in additions if addition.is_injected}
-    written = {each.container: each.written for each in reversed(additions) if each.written}
+    # In reverse, so that the first change of a container wins: it has the template's resources.
+    written = {
+        addition.container: addition.written for addition in reversed(additions) if addition.written
+    }
 
-    def restored(containers: tuple[Container, ...]) -> tuple[Container, ...]:
-        kept = (container for container in containers if container.name not in injected)
-        return tuple(replace(c, resources=written.get(c.name, c.resources)) for c in kept)
+    def restore(containers: tuple[Container, ...]) -> tuple[Container, ...]:
+        return tuple(
+            replace(container, resources=written.get(container.name, container.resources))
+            for container in containers
+            if container.name not in injected
+        )
 
     spec = pod.spec
     return pod.with_spec(
-        containers=restored(spec.containers), init_containers=restored(spec.init_containers)
+        containers=restore(spec.containers), init_containers=restore(spec.init_containers)
     )
 
 
 def changes_additions(before: Pod, after: Pod) -> bool:
-    """Return whether an edit changes what admission adds, which no edit of the template can do."""
+    """Return whether an edited pod (`after`) differs in a part that admission added to `before`.
+
+    The user cannot make such an edit in the workload's template.
+    """
     additions = additions_of(before)
-    names = {addition.container for addition in additions}
-    words = {addition.rule for addition in additions}
+    container_names = {addition.container for addition in additions}
+    added_rules = {addition.rule for addition in additions}
 
     def added_parts(pod: Pod) -> object:
-        containers = [container for container in containers_of(pod.spec) if container.name in names]
-        return containers, [rule for rule in placement_rules(pod) if rule.words in words]
+        containers = [
+            container for container in containers_of(pod.spec) if container.name in container_names
+        ]
+        return containers, [rule for rule in placement_rules(pod) if rule.words in added_rules]
 
     return bool(additions) and added_parts(before) != added_parts(after)
 
@@ -107,7 +131,10 @@ def is_injected(pod: Pod, container: str) -> bool:
 
 
 def added_rule_clause(addition: Addition) -> str:
-    """Return a clause on a placement rule that a new pod gets. An assumption is stated apart."""
+    """Return a clause such as "admission adds a nodeSelector for disk".
+
+    If the addition is only assumed, the clause names no source: `assumptions_on` does that.
+    """
     source = {
         AdditionSource.POD: ", as in the pods that exist now",
         AdditionSource.NAMESPACE: f", because of the namespace's annotation {addition.name}",
@@ -116,27 +143,33 @@ def added_rule_clause(addition: Addition) -> str:
 
 
 def assumptions_on(pods: Iterable[Pod], *, assumed: bool) -> Iterator[str]:
-    """Yield clauses on the additions of new pods: those that are `assumed`, or else the others."""
+    """Yield a clause for each source of the additions of simulated pods, without repeats.
+
+    With `assumed`, describe only the uncertain additions; without it, only the certain ones.
+    """
     clauses: dict[str, None] = {}
     for pod in pods:
         by_source: dict[tuple[AdditionSource, str], list[Addition]] = {}
         for addition in additions_of(pod):
             if addition.is_assumed == assumed:
                 by_source.setdefault((addition.source, addition.name), []).append(addition)
-        clauses |= dict.fromkeys(_clause(additions, pod) for additions in by_source.values())
+        clauses |= dict.fromkeys(
+            _describe_source(additions, pod) for additions in by_source.values()
+        )
     yield from clauses
 
 
-def _clause(additions: Sequence[Addition], pod: Pod) -> str:
+def _describe_source(additions: Sequence[Addition], pod: Pod) -> str:
+    """Return a clause on what a new pod gets from `additions`, which all have the same source."""
     source = additions[0].source
     name = additions[0].name
     if source is AdditionSource.UNKNOWN:
         return name
     containers = {container.name: container for container in containers_of(pod.spec)}
-    steps = {container.name for container in pod.spec.init_containers if not container.restartable}
-    # An injected init container rarely decides anything beside a sidecar.
-    shown = [each for each in additions if each.container not in steps] or additions
-    what = join_few_names([_in_words(addition, containers) for addition in shown])
+    one_off_names = {init.name for init in pod.spec.init_containers if not init.restartable}
+    # An init container that runs only once, such as istio-init, rarely matters beside a sidecar.
+    shown = [each for each in additions if each.container not in one_off_names] or additions
+    what = join_few_names([_describe_addition(addition, containers) for addition in shown])
     evidence = {
         AdditionSource.POD: f"as pod {name} has",
         AdditionSource.DRY_RUN: "as a dry run shows",
@@ -150,7 +183,8 @@ def _clause(additions: Sequence[Addition], pod: Pod) -> str:
     return f"new pods get {what}, {evidence}"
 
 
-def _in_words(addition: Addition, containers: dict[str, Container]) -> str:
+def _describe_addition(addition: Addition, containers: dict[str, Container]) -> str:
+    """Return a phrase such as "istio-proxy with 100m cpu" or "a nodeSelector for disk"."""
     if addition.rule:
         return f"a {addition.rule}"
     container = containers.get(addition.container, Container())

@@ -1,7 +1,11 @@
-"""What the webhooks that select a new pod do to the pods of other namespaces.
+"""Guesses what webhooks will do to a new pod, from what they did to pods in other namespaces.
 
-It is the only evidence for the first workload of a namespace. A policy engine may treat each
-namespace in its own way, so only what all of them show is carried over.
+That is the only evidence for the first workload of a namespace. An `Example` is an existing pod
+with its `Mutation`: what admission has changed compared with the pod's template. A policy engine
+may treat each namespace in its own way, so only what all examples agree on is carried over;
+otherwise the result is a doubt for the user.
+
+A webhook is "opt-in" if it only sees the namespaces or pods that have a certain label.
 """
 
 from collections.abc import Iterable, Sequence
@@ -16,7 +20,7 @@ from kschedx.model.cluster.mutations.example import Example
 from kschedx.model.cluster.mutations.mutation import ChangedAmount, Mutation
 from kschedx.model.ecosystem.injectors import INJECTOR_OF, INJECTORS, REQUESTS
 
-_INJECTS: Final = ("inject", "sidecar")
+_INJECTOR_NAME_PARTS: Final = ("inject", "sidecar")
 """Parts of the names of webhooks that add containers."""
 
 
@@ -24,68 +28,94 @@ class WebhookEffect(Record):
     """What a set of webhooks does to a new pod, as far as other namespaces show it."""
 
     example: Example | None = None
+    """The example whose mutation the new pod gets; None if the pod is left unchanged."""
     doubt: str = ""
-    """A clause on why that is not certain; empty if it is, or if nothing suggests a change."""
+    """A clause on why the effect is not certain; empty if it is, or nothing suggests a change."""
 
     @classmethod
     def seen_in(cls, alike: Sequence[Example], webhooks: Sequence[Webhook], *, sure: bool) -> Self:
-        """Compare one example from each namespace that the same webhooks select.
+        """Return the effect of `webhooks` on a new pod, judged by pods that they have seen.
 
-        They select the new pod too, which is not `sure` if its namespace was not read.
+        `alike` has one example from each other namespace that the same webhooks select. `sure` is
+        False if the new pod's namespace was not read, so that the webhooks may not select it.
         """
-        examples = [replace(each, mutation=_unlisted(each.mutation)) for each in alike]
-        changed = [each for each in examples if each.mutation]
-        on_request = [webhook for webhook in webhooks if webhook.is_opt_in]
-        if not changed or not (on_request or 2 * len(changed) > len(examples)):
+        examples = [
+            replace(example, mutation=_without_known_injectors(example.mutation))
+            for example in alike
+        ]
+        changed = [example for example in examples if example.mutation]
+        opt_in = [webhook for webhook in webhooks if webhook.is_opt_in]
+        most_are_changed = 2 * len(changed) > len(examples)
+        if not changed or not (opt_in or most_are_changed):
             return cls()
+
         first = changed[0]
-        # Of a webhook that sees all pods, one namespace does not show that it changes them all.
-        if len(changed) == len(examples) and (sure if on_request else changed[1:]):
-            if all(outline(each.mutation) == outline(first.mutation) for each in changed):
-                lowers = any(map(_is_lowered, first.mutation.amounts))
-                return cls(first, _may_change(on_request or webhooks, first) if lowers else "")
-            if _names(first.mutation) and all(
-                _names(each.mutation) == _names(first.mutation) for each in changed
-            ):
+        suspects = opt_in or webhooks
+        # For a webhook that sees all pods, one namespace does not show that it changes them all.
+        has_enough_evidence = sure if opt_in else len(changed) > 1
+        if len(changed) == len(examples) and has_enough_evidence:
+            if all(outline(example.mutation) == outline(first.mutation) for example in changed):
+                lowers_request = any(map(_lowers_request, first.mutation.amounts))
+                return cls(first, _describe_doubt(suspects, first) if lowers_request else "")
+            # The mutations differ. Carry over just the injected containers, if those agree.
+            names = _injected_names(first.mutation)
+            if names and all(_injected_names(example.mutation) == names for example in changed):
                 return cls(replace(first, mutation=Mutation(first.mutation.injected)))
-        return cls(doubt=_may_change(on_request or webhooks, first))
+        return cls(doubt=_describe_doubt(suspects, first))
 
     @classmethod
     def unseen(cls, related: Sequence[Example], webhooks: Sequence[Webhook]) -> Self:
-        """Judge webhooks that select no other pod together. Some of them select those `related`."""
-        on_request = [each for each in webhooks if each.is_opt_in and not _is_listed(each)]
-        if on_request and (seen := next((e for e in related if _unlisted(e.mutation)), None)):
-            return cls(doubt=_may_change(on_request, seen))
-        injectors = [each for each in on_request if any(part in each.name for part in _INJECTS)]
+        """Return the effect of a combination of `webhooks` that no existing pod has gone through.
+
+        The effect is at most a doubt. `related` has the examples from other namespaces that at
+        least one of the opt-in webhooks has seen.
+        """
+        opt_in = [
+            webhook for webhook in webhooks if webhook.is_opt_in and not _is_known_injector(webhook)
+        ]
+        if opt_in:
+            for example in related:
+                if _without_known_injectors(example.mutation):
+                    return cls(doubt=_describe_doubt(opt_in, example))
+        injectors = [webhook for webhook in opt_in if _is_named_like_injector(webhook)]
         if related or not injectors:
             return cls()
-        return cls(doubt=f"no pod shows what {_named(injectors)} would add to its pods")
+        return cls(doubt=f"no pod shows what {_name_webhooks(injectors)} would add to its pods")
 
     @classmethod
     def of_unread(cls, others: Iterable[Example]) -> Self:
-        """Judge a cluster whose webhooks were not read, by examples from other namespaces."""
-        for each in others:
-            if names := _names(_unlisted(each.mutation)):
-                seen = f"one adds {names[0]} to the pods of {each.workload}"
-                return cls(doubt=f"the mutating webhooks were not read, and {seen}")
+        """Return the effect in a cluster whose webhook configurations were not read.
+
+        It is a doubt if any of the `others`, from other namespaces, has an unknown sidecar.
+        """
+        for example in others:
+            if names := _injected_names(_without_known_injectors(example.mutation)):
+                return cls(
+                    doubt="the mutating webhooks were not read, and "
+                    f"one adds {names[0]} to the pods of {example.workload}"
+                )
         return cls()
 
 
 def with_lowest_requests(example: Example, pod: Pod) -> Example:
-    """Let a request that admission has lowered in the example fall as far in the pod.
+    """Return the example, changed so that requests which admission lowered also fall in `pod`.
 
-    The pod then fails only if it does so at best. A pass is not certain: see `WebhookEffect.doubt`.
+    If a webhook lowered 2 cpu to 1 in the example, a request of 3 cpu in `pod` becomes 1 as well.
+    That is the best case, so a pod that still does not fit really fails. If it fits, that is not
+    certain, and `WebhookEffect.doubt` says so.
     """
-    stated = {container.name: container.resources.requests for container in pod.spec.containers}
+    requests = {container.name: container.resources.requests for container in pod.spec.containers}
     amounts = []
     for change in example.mutation.amounts:
-        own = stated.get(change.container, {}).get(change.resource)
-        at_best = change._replace(written=own)
-        amounts.append(at_best if _is_lowered(change) and _is_lowered(at_best) else change)
+        pod_request = requests.get(change.container, {}).get(change.resource)
+        best_case = change._replace(written=pod_request)
+        amounts.append(
+            best_case if _lowers_request(change) and _lowers_request(best_case) else change
+        )
     return replace(example, mutation=replace(example.mutation, amounts=tuple(amounts)))
 
 
-def _is_lowered(change: ChangedAmount) -> bool:
+def _lowers_request(change: ChangedAmount) -> bool:
     written = change.written
     actual = change.actual
     return change.side == REQUESTS and to_nano(actual or 0) < to_nano(written or 0)
@@ -93,27 +123,34 @@ def _is_lowered(change: ChangedAmount) -> bool:
 
 def outline(mutation: Mutation) -> object:
     """Return a key that is equal for mutations which differ only in their amounts."""
-    changed = [each.actual for each in (*mutation.fields, *mutation.selectors)]
-    return _names(mutation), changed, mutation.added
+    new_values = [change.actual for change in (*mutation.fields, *mutation.selectors)]
+    return _injected_names(mutation), new_values, mutation.added
 
 
-def _names(mutation: Mutation) -> list[str]:
+def _injected_names(mutation: Mutation) -> list[str]:
     return [each.container.name for each in mutation.injected]
 
 
-def _unlisted(mutation: Mutation) -> Mutation:
-    """Remove what the table of injectors decides, and what was made for the other namespace."""
+def _without_known_injectors(mutation: Mutation) -> Mutation:
+    """Return a mutation without its labels, and without the containers of well-known injectors.
+
+    The labels were made for the other namespace. The table `INJECTORS` decides on those containers.
+    """
     injected = tuple(each for each in mutation.injected if each.container.name not in INJECTOR_OF)
     return replace(mutation, injected=injected, labels={})
 
 
-def _is_listed(webhook: Webhook) -> bool:
+def _is_known_injector(webhook: Webhook) -> bool:
     return any(webhook.name.endswith(injector.domain) for injector in INJECTORS)
 
 
-def _named(webhooks: Sequence[Webhook]) -> str:
+def _is_named_like_injector(webhook: Webhook) -> bool:
+    return any(part in webhook.name for part in _INJECTOR_NAME_PARTS)
+
+
+def _name_webhooks(webhooks: Sequence[Webhook]) -> str:
     return noun_and_names("webhook", sorted({webhook.name for webhook in webhooks}))
 
 
-def _may_change(webhooks: Sequence[Webhook], seen: Example) -> str:
-    return f"{_named(webhooks)} may change its pods, like those of {seen.workload}"
+def _describe_doubt(webhooks: Sequence[Webhook], example: Example) -> str:
+    return f"{_name_webhooks(webhooks)} may change its pods, like those of {example.workload}"

@@ -1,4 +1,12 @@
-"""Examples: the existing pods from which a new pod's additions are learnt."""
+"""Chooses the existing pods from which to learn what webhooks will add to a new pod.
+
+Such a pod, with what admission changed in it, is an `Example`. The best example is the newest pod
+of the same workload. Next comes a "neighbour": the most similar other workload in the namespace.
+Last come the pods in other namespaces that the same webhooks have seen.
+
+A "mutator" is a mutating webhook or a MutatingAdmissionPolicy. A "switch" is a label or annotation
+that turns a sidecar injector on or off, such as `example.com/inject: "true"`.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
@@ -32,33 +40,36 @@ from kschedx.model.snapshot.snapshot import Snapshot
 Marks = frozenset[tuple[str, str]]
 """Labels and annotations, as pairs of a key and a value."""
 Mutators = frozenset[tuple[str, str]]
-"""Webhooks and policies, as pairs of a name and a time of creation."""
+"""Mutating webhooks and policies, as pairs of a name and a creation time."""
 _NOTHING_READ: Final = Snapshot()
 _MAX_NAMESPACES: Final = 8
 """Maximum number of other namespaces whose pods are compared, to learn what a webhook does."""
 
 
 class Examples:
-    """The pods of the cluster as it was read. An example is worked out when it is first needed."""
+    """Finds examples among the pods of one snapshot. Each is worked out when it is first needed."""
 
     def __init__(self, snapshot: Snapshot) -> None:
         self.snapshot = snapshot
-        self.of_workload = cache(self._of_workload)
+        self.of_workload = cache(self._find_own_example)
         self._workloads_in = cache(self._find_workloads)
         self._neighbour = cache(self._find_neighbour)
-        self._alike = cache(self._find_alike)
+        self._with_same_switches = cache(self._find_with_same_switches)
         self._effects: dict[object, WebhookEffect] = {}
-        self._models: dict[str, Example | None] = {}
+        self._default_examples: dict[str, Example | None] = {}  # by the injector's product
 
     def _find_workloads(self, namespace: str) -> Mapping[Owner, Sequence[Pod]]:
         """Return the pods of each workload in a namespace, the newest first."""
-        found = defaultdict[Owner, list[Pod]](list)
-        for pod in sorted(pods_in_namespace(self.snapshot, namespace), key=_age, reverse=True):
+        pods_by_workload = defaultdict[Owner, list[Pod]](list)
+        for pod in sorted(
+            pods_in_namespace(self.snapshot, namespace), key=_creation_order, reverse=True
+        ):
             if (workload := example_workload_of(pod, self.snapshot)) is not None:
-                found[workload].append(pod)
-        return dict(found)
+                pods_by_workload[workload].append(pod)
+        return dict(pods_by_workload)
 
-    def _of_workload(self, workload: Owner) -> Example | None:
+    def _find_own_example(self, workload: Owner) -> Example | None:
+        """Return the example among the workload's own pods; None if it has no usable pod."""
         pods = self._workloads_in(workload.namespace).get(workload)
         return Example.of(workload, pods, self.snapshot) if pods else None
 
@@ -67,64 +78,88 @@ class Examples:
 
     def creator_for(self, workload: Owner) -> Workload | None:
         """Return what creates the workload's new pods: itself, or its newest ReplicaSet."""
-        return self._newest_sets.get(workload) or stored_workload(workload, self.snapshot)
+        return self._newest_replica_sets.get(workload) or stored_workload(workload, self.snapshot)
 
     @cached_property
-    def _newest_sets(self) -> Mapping[Owner | None, ReplicaSet]:
-        wanted = (item for item in self.snapshot.all(ReplicaSet).values() if item.replicas)
-        by_age = sorted(wanted, key=lambda item: item.metadata.creation_timestamp or "")
-        return {owner_of(item.metadata): item for item in by_age}
+    def _newest_replica_sets(self) -> Mapping[Owner | None, ReplicaSet]:
+        """The newest ReplicaSet of each owner, among those that are not scaled to zero."""
+        active = (item for item in self.snapshot.all(ReplicaSet).values() if item.replicas)
+        oldest_first = sorted(active, key=lambda item: item.metadata.creation_timestamp or "")
+        return {owner_of(item.metadata): item for item in oldest_first}
 
     def for_pod(self, pod: Pod, workload: Owner | None, now: Snapshot) -> list[Example]:
-        """Return the examples for a workload's new pod. Usually that is its own newest pod.
+        """Return the examples for a workload's new pod, the best first.
 
-        `now` is the cluster in which the pod is created, which may have a new namespace.
+        Usually that is just the workload's own newest pod. `now` is the simulated cluster in which
+        `pod` is created, which may have a namespace that the real cluster lacks.
         """
-        found = self._in_namespace(pod, workload)
-        other = self._effect(pod, found, now).example
-        return [*found, with_lowest_requests(_adapted_to(other, pod), pod)] if other else found
+        local_examples = self._local_examples(pod, workload)
+        from_elsewhere = self._effect_of_unseen(pod, local_examples, now).example
+        if from_elsewhere is None:
+            return local_examples
+        return [*local_examples, with_lowest_requests(_adapted_to(from_elsewhere, pod), pod)]
 
     def doubt_about(self, pod: Pod, workload: Owner | None, now: Snapshot) -> str:
-        """Return a clause if a webhook may change a new pod in a way that no example shows."""
-        if REAL_POD in pod.metadata.annotations:
-            return ""
-        found = self._in_namespace(pod, workload)
-        has_no_pods = not (found or (workload and self.has_pods(workload)))
-        if has_no_pods and not self.snapshot.read(MutatingWebhookConfiguration):
-            return WebhookEffect.of_unread(self._elsewhere(pod, "")).doubt
-        return self._effect(pod, found, now).doubt
+        """Return a clause if a webhook may change a new pod in a way that no example shows.
 
-    def _effect(self, pod: Pod, found: Sequence[Example], now: Snapshot) -> WebhookEffect:
-        """Return what those mutators do to a pod that have not seen any of the pods `found`."""
-        if not (selecting := list(_selecting(pod.namespace, pod.labels, now))):
+        Return "" if there is no such doubt. The parameters are those of `for_pod`.
+        """
+        if REAL_POD in pod.metadata.annotations:  # a server-side dry run has shown the real pod
+            return ""
+        local_examples = self._local_examples(pod, workload)
+        has_no_pods = not (local_examples or (workload and self.has_pods(workload)))
+        if has_no_pods and not self.snapshot.read(MutatingWebhookConfiguration):
+            return WebhookEffect.of_unread(self._examples_elsewhere(pod, since="")).doubt
+        return self._effect_of_unseen(pod, local_examples, now).doubt
+
+    def _effect_of_unseen(
+        self, pod: Pod, local_examples: Sequence[Example], now: Snapshot
+    ) -> WebhookEffect:
+        """Return the effect on `pod` of the mutators that have seen none of `local_examples`."""
+        selecting = list(_selecting_webhooks(pod.namespace, pod.labels, now))
+        if not selecting:
             return WebhookEffect()
-        seen = {mutator for example in found for mutator in self._mutators_of(example)}
-        unseen = [each for each, created in selecting if (each.name, created) not in seen]
-        if found and not any(webhook.is_opt_in for webhook in unseen):
+        seen = {mutator for example in local_examples for mutator in self._mutators_of(example)}
+        unseen = [webhook for webhook, created in selecting if (webhook.name, created) not in seen]
+        # Examples from the pod's own namespace are good enough, unless the pod or its namespace
+        # has a label that asks for one more webhook.
+        if local_examples and not any(webhook.is_opt_in for webhook in unseen):
             return WebhookEffect()
         mutators = frozenset((webhook.name, created) for webhook, created in selecting)
-        key = pod.namespace, _marks(pod.metadata), mutators, bool(found)
+        key = pod.namespace, _marks(pod.metadata), mutators, bool(local_examples)
         if key not in self._effects:
-            is_sure = namespace_named(pod.namespace, now) is not None
-            self._effects[key] = self._find_effect(pod, mutators, unseen, is_sure=is_sure)
+            is_namespace_known = namespace_named(pod.namespace, now) is not None
+            self._effects[key] = self._find_effect(
+                pod, mutators, unseen, is_namespace_known=is_namespace_known
+            )
         return self._effects[key]
 
     def _find_effect(
-        self, pod: Pod, mutators: Mutators, unseen: Sequence[Webhook], *, is_sure: bool
+        self, pod: Pod, mutators: Mutators, unseen: Sequence[Webhook], *, is_namespace_known: bool
     ) -> WebhookEffect:
-        on_request = {webhook.name for webhook in unseen if webhook.is_opt_in}
-        since = max((created for name, created in mutators if name in on_request), default="")
-        alike = (e for e in self._elsewhere(pod, since) if self._mutators_of(e) == mutators)
-        if compared := list(islice(alike, _MAX_NAMESPACES)):
-            return WebhookEffect.seen_in(compared, unseen, sure=is_sure)
-        related = [
+        """Work out from other namespaces what the `unseen` webhooks do to `pod`.
+
+        `mutators` has all webhooks and policies that select the pod, including the unseen ones.
+        """
+        opt_in_names = {webhook.name for webhook in unseen if webhook.is_opt_in}
+        # A pod that is older than a webhook cannot show what the webhook does.
+        since = max((created for name, created in mutators if name in opt_in_names), default="")
+        with_same_mutators = (
             example
-            for example in (self._elsewhere(pod, since) if on_request else ())
-            if any(name in on_request for name, _ in self._mutators_of(example))
-        ]
+            for example in self._examples_elsewhere(pod, since)
+            if self._mutators_of(example) == mutators
+        )
+        if compared := list(islice(with_same_mutators, _MAX_NAMESPACES)):
+            return WebhookEffect.seen_in(compared, unseen, sure=is_namespace_known)
+
+        related: list[Example] = []
+        if opt_in_names:
+            for example in self._examples_elsewhere(pod, since):
+                if any(name in opt_in_names for name, _ in self._mutators_of(example)):
+                    related.append(example)
         return WebhookEffect.unseen(related, unseen)
 
-    def _elsewhere(self, pod: Pod, since: str) -> Iterator[Example]:
+    def _examples_elsewhere(self, pod: Pod, since: str) -> Iterator[Example]:
         """Yield the best neighbour that the pod would have in each other namespace."""
         marks = _marks(pod.metadata)
         others = (name for name in self._namespaces if name != pod.namespace)
@@ -135,97 +170,130 @@ class Examples:
         return sorted({pod.namespace for pod in self.snapshot.all(Pod).values()})
 
     def _mutators_of(self, example: Example) -> Mutators:
-        """Return the mutators that have seen an example's pod, which a newer one has not."""
+        """Return the mutators that have seen an example's pod: they select it, and are older."""
         pod = example.pod
         labels = example.template.metadata.labels
         return frozenset(
             (webhook.name, created)
-            for webhook, created in _selecting(pod.namespace, labels, self.snapshot)
+            for webhook, created in _selecting_webhooks(pod.namespace, labels, self.snapshot)
             if created <= (pod.metadata.creation_timestamp or created)
         )
 
-    def _in_namespace(self, pod: Pod, workload: Owner | None) -> list[Example]:
+    def _local_examples(self, pod: Pod, workload: Owner | None) -> list[Example]:
+        """Return the examples in the pod's namespace: its workload's, a neighbour's, or both."""
         if workload is None or not self.has_pods(workload):
             return self._neighbours(pod)
-        if (example := self.of_workload(workload)) is None:
+        example = self.of_workload(workload)
+        if example is None:
             return []
         if self.changed_switches(example, pod):
+            # The workload's own pods were made with other switches, so prefer a neighbour.
             return self._neighbours(pod) or [example]
-        # A webhook that is newer than all its pods may show in those of another workload.
-        since = max((created for _, created in mutators_of(pod, self.snapshot)), default="")
-        is_older = "" < (example.pod.metadata.creation_timestamp or "") < since
-        return [example, *(self._neighbours(pod, since) if is_older else ())]
+        # A webhook that is newer than all the workload's pods may show in a neighbour's pods.
+        newest_mutator_at = max(
+            (created for _, created in mutators_of(pod, self.snapshot)), default=""
+        )
+        if "" < (example.pod.metadata.creation_timestamp or "") < newest_mutator_at:
+            return [example, *self._neighbours(pod, newest_mutator_at)]
+        return [example]
 
     def _neighbours(self, pod: Pod, since: str = "") -> list[Example]:
-        """Return the best neighbour that is not older than `since`, if there is one."""
+        """Return a list of the pod's best neighbour that is not older than `since`; else []."""
         example = self._neighbour(pod.namespace, _marks(pod.metadata), since)
         return [_adapted_to(example, pod)] if example else []
 
     def changed_switches(self, example: Example, pod: Pod) -> list[str]:
-        """Return the switches of unlisted injectors in which a pod differs from an example."""
+        """Return the keys of the switches in which `pod` differs from the example's template.
+
+        The switches of the well-known injectors do not count: `injection.py` handles those.
+        """
         before = example.template.metadata
         after = pod.metadata
-        if self.snapshot.lacks_switches:
+        if self.snapshot.lacks_switches:  # an older snapshot has not kept these annotations
             before = replace(before, annotations={})
             after = replace(after, annotations={})
-        return sorted({key for key, _ in _switches(_marks(before)) ^ _switches(_marks(after))})
+        different = _switches(_marks(before)) ^ _switches(_marks(after))
+        return sorted({key for key, _ in different})
 
     def _find_neighbour(self, namespace: str, marks: Marks, since: str) -> Example | None:
-        """Return the example of the workload with the same switches that is most alike.
+        """Return the example in a namespace that is most like a pod with these `marks`.
 
-        A mutation that only one of several neighbours has was probably meant for that one.
+        It must have the same switches, and must not be older than `since`. Of those, it shares the
+        most labels and annotations with the pod. Return None if no example qualifies.
         """
-        alike = self._alike(namespace, _switches(marks), since)
-        shared = [len(marks & theirs) for _, theirs in alike]
-        most = max(shared, default=0)
-        best = [each for (each, _), count in zip(alike, shared, strict=True) if count == most]
-        kinds = [outline(example.mutation) for example in best]
-        chosen = next(
-            (kind for kind in kinds if kinds.count(kind) > 1), kinds[0] if kinds else None
-        )
-        same = (each for each, kind in zip(best, kinds, strict=True) if kind == chosen)
-        return max(same, key=_how_much_it_shows, default=None)
+        candidates = self._with_same_switches(namespace, _switches(marks), since)
+        if not candidates:
+            return None
+        most_shared = max(len(marks & their_marks) for _, their_marks in candidates)
+        closest = [
+            example
+            for example, their_marks in candidates
+            if len(marks & their_marks) == most_shared
+        ]
+        # A mutation that only one of several neighbours has was probably meant for that one.
+        outlines = [outline(example.mutation) for example in closest]
+        usual = next((each for each in outlines if outlines.count(each) > 1), outlines[0])
+        typical = (example for example, key in zip(closest, outlines, strict=True) if key == usual)
+        return max(typical, key=_evidence_rank, default=None)
 
-    def _find_alike(
+    def _find_with_same_switches(
         self, namespace: str, switches: Marks, since: str
     ) -> list[tuple[Example, Marks]]:
-        """Return the examples with these switches that are not older than `since`, with marks."""
-        examples = filter(None, map(self.of_workload, self._workloads_in(namespace)))
-        return [
-            (replace(example, mutation=_for_others(example.mutation)), marks)
-            for example in examples
-            if _switches(marks := _marks(example.template.metadata)) == switches
-            if (example.pod.metadata.creation_timestamp or "") >= since
-        ]
+        """Return a namespace's examples with these switches that are not older than `since`.
+
+        Each comes with the labels and annotations of its template.
+        """
+        candidates = []
+        for workload in self._workloads_in(namespace):
+            example = self.of_workload(workload)
+            if example is None:
+                continue
+            marks = _marks(example.template.metadata)
+            created = example.pod.metadata.creation_timestamp or ""
+            if _switches(marks) == switches and created >= since:
+                candidates.append(
+                    (replace(example, mutation=_transferable_part(example.mutation)), marks)
+                )
+        return candidates
 
     def model_of(self, injector: Injector) -> Example | None:
-        """Return the newest example with this injector's containers at their default size."""
-        if injector.product not in self._models:
-            self._models[injector.product] = self._find_model(injector)
-        return self._models[injector.product]
+        """Return the newest example with this injector's containers at their default size.
 
-    def _find_model(self, injector: Injector) -> Example | None:
-        for pod in sorted(self._with_sidecars.get(injector.product, ()), key=_age, reverse=True):
+        It shows the defaults of this installation of the injector. Return None if no pod does.
+        """
+        if injector.product not in self._default_examples:
+            self._default_examples[injector.product] = self._find_default_example(injector)
+        return self._default_examples[injector.product]
+
+    def _find_default_example(self, injector: Injector) -> Example | None:
+        for pod in sorted(
+            self._pods_by_injector.get(injector.product, ()), key=_creation_order, reverse=True
+        ):
             workload = example_workload_of(pod, self.snapshot)
             example = self.of_workload(workload) if workload is not None else None
-            if example and example.injected_by(injector) and not self._overrides(injector, example):
+            if (
+                example
+                and example.injected_by(injector)
+                and not self._has_custom_settings(injector, example)
+            ):
                 return example
         return None
 
-    def _overrides(self, injector: Injector, example: Example) -> bool:
+    def _has_custom_settings(self, injector: Injector, example: Example) -> bool:
+        """Return whether an annotation of the example or its namespace configures the injector."""
         namespace = self.snapshot.get(Namespace, example.pod.namespace) or Namespace()
         keys = {*example.template.metadata.annotations, *namespace.metadata.annotations}
         return not keys.isdisjoint(injector.settings)
 
     @cached_property
-    def _with_sidecars(self) -> Mapping[str, Sequence[Pod]]:
-        """The pods that have a well-known container, by its injector's product."""
-        found = defaultdict[str, list[Pod]](list)
+    def _pods_by_injector(self) -> Mapping[str, Sequence[Pod]]:
+        """The pods that have a container of a well-known injector, by the injector's product."""
+        pods_by_product = defaultdict[str, list[Pod]](list)
         for pod in self.snapshot.all(Pod).values():
             names = (container.name for container in containers_of(pod.spec))
             for product in {INJECTOR_OF[name].product for name in names if name in INJECTOR_OF}:
-                found[product].append(pod)
-        return found
+                pods_by_product[product].append(pod)
+        return pods_by_product
 
     @cached_property
     def has_autoscaled_pods(self) -> bool:
@@ -234,86 +302,106 @@ class Examples:
         return any(VPA_UPDATES in pod.metadata.annotations for pod in pods)
 
     def may_run(self, injector: Injector) -> bool:
-        """Return False if neither a pod nor a webhook of the cluster shows the injector."""
+        """Return whether the injector may be installed: False if no webhook or pod shows it."""
         configurations = self.snapshot.all(MutatingWebhookConfiguration).values()
         names = (webhook.name for item in configurations for webhook in item.webhooks)
         return (
             not self.snapshot.read(MutatingWebhookConfiguration)
             or any(name.endswith(injector.domain) for name in names)
-            or injector.product in self._with_sidecars
+            or injector.product in self._pods_by_injector
         )
 
 
-_examples: Final = cached_for_last(Examples)
+_cached_examples: Final = cached_for_last(Examples)
 
 
 def examples_in(snapshot: Snapshot) -> Examples:
     """Return the examples of the cluster as it was read, whatever has been simulated since."""
-    return _examples(snapshot.as_read or _NOTHING_READ)
+    return _cached_examples(snapshot.as_read or _NOTHING_READ)
 
 
 def mutators_of(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, str]]:
     """Yield the name and creation time of each webhook and policy that may change a new pod."""
-    selecting = _selecting(pod.namespace, pod.labels, snapshot)
+    selecting = _selecting_webhooks(pod.namespace, pod.labels, snapshot)
     return ((webhook.name, created) for webhook, created in selecting)
 
 
-def _selecting(
-    name: str, labels: Mapping[str, str], snapshot: Snapshot
+def _selecting_webhooks(
+    namespace_name: str, labels: Mapping[str, str], snapshot: Snapshot
 ) -> Iterator[tuple[Webhook, str]]:
-    mutators: list[MutatingWebhookConfiguration | MutatingAdmissionPolicy] = [
+    """Yield (webhook or policy, its creation time) for all that select a new pod with `labels`."""
+    configurations: list[MutatingWebhookConfiguration | MutatingAdmissionPolicy] = [
         *snapshot.all(MutatingWebhookConfiguration).values(),
         *snapshot.all(MutatingAdmissionPolicy).values(),
     ]
-    namespace = namespace_named(name, snapshot) if mutators else None
-    for item in mutators:
-        for webhook in item.webhooks:
+    namespace = namespace_named(namespace_name, snapshot) if configurations else None
+    for configuration in configurations:
+        for webhook in configuration.webhooks:
             if webhook.sees_new_pods and webhook.selects(namespace, labels):
-                yield webhook, item.metadata.creation_timestamp or ""
+                yield webhook, configuration.metadata.creation_timestamp or ""
 
 
-def _age(pod: Pod) -> tuple[str, int, str]:
-    """Return a key by which pods sort from old to new. Many are created in the same second."""
+def _creation_order(pod: Pod) -> tuple[str, int, str]:
+    """Return a key by which pods sort from old to new.
+
+    Many pods are created in the same second. Of those, the one with the most containers is last.
+    """
     return pod.metadata.creation_timestamp or "", len(containers_of(pod.spec)), pod.name
 
 
 def _marks(metadata: ObjectMeta) -> Marks:
-    """Return the labels and annotations that may select a pod. A revision's hash does not."""
+    """Return the labels and annotations, except those that name one revision or one pod."""
     pairs = (*metadata.labels.items(), *metadata.annotations.items())
     return frozenset(
-        pair for pair in pairs if not pair[0].endswith(("-hash", "pod-name", "-index"))
+        (key, value) for key, value in pairs if not key.endswith(("-hash", "pod-name", "-index"))
     )
 
 
 def _switches(marks: Marks) -> Marks:
+    """Return the marks that look like the switch of an injector that kschedx does not know."""
     return frozenset(pair for pair in marks if is_unlisted_switch(*pair))
 
 
-def _for_others(mutation: Mutation) -> Mutation:
-    """Return the part of a mutation that does not depend on the workload's name or history."""
+def _transferable_part(mutation: Mutation) -> Mutation:
+    """Return the part of a mutation that may apply to another workload too.
+
+    Added claims and the amounts from a VerticalPodAutoscaler belong to one workload only.
+    """
     amounts = tuple(change for change in mutation.amounts if not change.autoscaler)
     return replace(mutation.without_lists(["claims"]), amounts=amounts)
 
 
 def _adapted_to(example: Example, pod: Pod) -> Example:
-    """Return a neighbour's example with the pod's container names, and no rule about itself."""
-    pairs = zip(example.template.spec.containers, pod.spec.containers, strict=False)
-    names = {theirs.name: ours.name for theirs, ours in pairs}
-    amounts = (c._replace(container=names.get(c.container, "")) for c in example.mutation.amounts)
+    """Return another workload's example, adapted so that its mutation applies to `pod`.
 
-    def is_general(rule: Any) -> bool:
+    Containers are matched by position. Added affinity and spread rules are dropped if they select
+    the example's pod but not `pod`, since they were made for the other workload.
+    """
+    pairs = zip(example.template.spec.containers, pod.spec.containers, strict=False)
+    new_names = {theirs.name: ours.name for theirs, ours in pairs}
+    amounts = tuple(
+        change._replace(container=new_names.get(change.container, ""))
+        for change in example.mutation.amounts
+    )
+
+    def suits_pod(rule: Any) -> bool:
+        # A preferred term wraps its selector in `pod_affinity_term`.
         selector = getattr(rule, "pod_affinity_term", rule).label_selector
         return may_match(selector, pod.labels) or not may_match(selector, example.pod.labels)
 
     added = {
-        name: tuple(filter(is_general, rules)) if name in POD_RULES else rules
+        name: tuple(filter(suits_pod, rules)) if name in POD_RULES else rules
         for name, rules in example.mutation.added.items()
     }
-    mutation = replace(example.mutation, amounts=tuple(amounts), added=added)
+    mutation = replace(example.mutation, amounts=amounts, added=added)
     return replace(example, mutation=mutation)
 
 
-def _how_much_it_shows(example: Example) -> tuple[int, bool]:
-    """Return how many values were overwritten, and whether it shows where init containers go."""
+def _evidence_rank(example: Example) -> tuple[int, bool]:
+    """Return a key that is greater for an example that reveals more about the webhooks.
+
+    An overwritten value shows that a webhook does not only fill gaps. A template with init
+    containers shows whether injected ones go before or after them.
+    """
     changes = (*example.mutation.fields, *example.mutation.selectors)
     return sum(each.is_forced for each in changes), bool(example.template.spec.init_containers)

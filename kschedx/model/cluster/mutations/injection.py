@@ -1,4 +1,10 @@
-"""The containers of the common injectors, where a new pod's switches differ from its example's."""
+"""Predicts the sidecars of well-known injectors, such as Istio, where no pod shows them.
+
+Usually a new pod gets the same sidecars as its `Example`, an existing pod of the same or a similar
+workload. That fails if there is no example, or if the new pod has other settings: a "switch", which
+is a label or annotation that turns the injector on or off, or an annotation that resizes the
+sidecar. Then the containers are worked out here, from the table `INJECTORS`.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
@@ -33,11 +39,12 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 
 class SourcedMutation(NamedTuple):
-    """A mutation with the evidence for it."""
+    """Changes that admission makes to a pod, with the evidence for them."""
 
     mutation: Mutation
     source: AdditionSource
     name: str
+    """The name of the source, such as that of a pod or an injector."""
 
 
 class _Settings(Record):
@@ -46,72 +53,93 @@ class _Settings(Record):
     is_on: bool | None = None
     """None if no switch is set. An installation may then inject all the same."""
     overrides: tuple[tuple[str, str, str], ...] = ()
-    """The amounts in annotations, each after its side and resource. An empty one is removed."""
+    """The amounts that annotations set, as ("requests" or "limits", resource, amount).
+
+    An empty amount removes the default.
+    """
     left_out: tuple[str, ...] = ()
+    """The names of the injector's containers that an annotation turns off."""
 
 
-def _settings(
-    injector: Injector, pod: Pod | PodTemplate, snapshot: Snapshot, name: str
+def _read_settings(
+    injector: Injector, pod: Pod | PodTemplate, snapshot: Snapshot, namespace_name: str
 ) -> _Settings:
-    """Return the settings of a pod or template in the namespace with this name."""
-    item = snapshot.get(Namespace, name)
+    """Return what a pod or template, and the namespace that it is in, ask of an injector."""
+    stored_namespace = snapshot.get(Namespace, namespace_name)
+    namespace = stored_namespace.metadata if stored_namespace else ObjectMeta()
     metadata = pod.metadata
-    namespace = item.metadata if item else ObjectMeta()
     marks = {
         SwitchPlace.POD_LABEL: metadata.labels,
         SwitchPlace.POD_ANNOTATION: metadata.annotations,
         SwitchPlace.NAMESPACE_LABEL: namespace.labels,
         SwitchPlace.NAMESPACE_ANNOTATION: namespace.annotations,
     }
-    deciding = (each.turns_on for each in injector.switches if each.is_set_in(marks[each.place]))
-    is_skipped = injector.skips_host_network and pod.spec.host_network
-    stated = metadata.annotations
+    # The first switch that is set decides.
+    set_switches = (switch for switch in injector.switches if switch.is_set_in(marks[switch.place]))
+    is_on = next((switch.turns_on for switch in set_switches), None)
+    if injector.skips_host_network and pod.spec.host_network:
+        is_on = False
+
+    annotations = metadata.annotations
     if injector.namespace_overrides:
-        stated = namespace.annotations | stated
-    return _Settings(
-        False if is_skipped else next(deciding, None),
-        tuple((*place, stated[key]) for place, key in injector.overrides.items() if key in stated),
-        tuple(
-            each.name for each in injector.sidecars if each.unless and each.unless.is_set_in(stated)
-        ),
+        annotations = namespace.annotations | annotations
+    overrides = tuple(
+        (side, resource, annotations[key])
+        for (side, resource), key in injector.overrides.items()
+        if key in annotations
     )
+    left_out = tuple(
+        sidecar.name
+        for sidecar in injector.sidecars
+        if sidecar.unless and sidecar.unless.is_set_in(annotations)
+    )
+    return _Settings(is_on, overrides, left_out)
 
 
 def changed_injections(
     pod: Pod,
     workload: Owner | None,
-    found: Sequence[Example],
+    pod_examples: Sequence[Example],
     examples: Examples,
     snapshot: Snapshot,
 ) -> Iterator[tuple[Injector, SourcedMutation | None]]:
-    """Yield each injector that treats the pod otherwise than its examples, and what it adds."""
+    """Yield each injector that treats a new pod differently from its examples, with what it adds.
+
+    None in place of the mutation means that the injector is now off. `pod_examples` were chosen
+    for this pod; `examples` gives access to those of the whole cluster.
+    """
     for injector in INJECTORS:
-        now = _settings(injector, pod, snapshot, pod.namespace)
-        example = max(found, key=lambda each: bool(each.injected_by(injector)), default=None)
-        seen = example.injected_by(injector) if example else ()
-        if not (now.is_on or seen) or _is_written(injector, pod.spec):
+        now = _read_settings(injector, pod, snapshot, pod.namespace)
+        # Prefer an example that has this injector's containers.
+        example = max(pod_examples, key=lambda each: bool(each.injected_by(injector)), default=None)
+        seen_containers = example.injected_by(injector) if example else ()
+        if not (now.is_on or seen_containers) or _is_in_template(injector, pod.spec):
             continue
         before = now if workload and examples.has_pods(workload) else _Settings()
-        before = _settings_of(example, injector, workload, examples.snapshot) if example else before
-        if not seen:
-            # The example is older than the switch, unless the switch has no effect here.
-            is_unseen = examples.snapshot.lacks_switches or not examples.may_run(injector)
-            if not (before.is_on and is_unseen):
-                yield injector, _injection(injector, now, examples.model_of(injector))
+        if example:
+            before = _settings_of_example(example, injector, workload, examples.snapshot)
+
+        if not seen_containers:
+            # The injector is on, but no example has its containers. Assume that the examples are
+            # older than the switch, unless it was on before and may have no effect here.
+            may_be_ineffective = examples.snapshot.lacks_switches or not examples.may_run(injector)
+            if not (before.is_on and may_be_ineffective):
+                yield injector, _predict_injection(injector, now, examples.model_of(injector))
         elif not now.is_on and now.is_on != before.is_on:
             yield injector, None
         elif (now.overrides, now.left_out) != (before.overrides, before.left_out):
-            has_defaults = not (before.overrides or before.left_out)
-            model = example if has_defaults else examples.model_of(injector)
-            changed = _injection(injector, now, model, layout=seen)
-            if changed.mutation.injected != seen:
+            example_has_defaults = not (before.overrides or before.left_out)
+            default_example = example if example_has_defaults else examples.model_of(injector)
+            changed = _predict_injection(injector, now, default_example, current=seen_containers)
+            if changed.mutation.injected != seen_containers:
                 yield injector, changed
 
 
 def container_with_net_admin(pod: Pod, snapshot: Snapshot) -> str:
-    """Return an injected container of a new pod that needs NET_ADMIN; empty if it has none.
+    """Return the name of a container injected into a new pod that needs NET_ADMIN; else "".
 
-    The table alone is no evidence, because the installation may use a CNI plugin instead.
+    Some existing pod must show the injector's containers. The table of injectors alone is no
+    evidence, because the installation may use a CNI plugin instead of such a container.
     """
     for addition in additions_of(pod):
         name = addition.container
@@ -122,75 +150,93 @@ def container_with_net_admin(pod: Pod, snapshot: Snapshot) -> str:
     return ""
 
 
-def _settings_of(
+def _settings_of_example(
     example: Example, injector: Injector, workload: Owner | None, snapshot: Snapshot
 ) -> _Settings:
-    settings = _settings(injector, example.template, snapshot, example.pod.namespace)
+    """Return what an example's template and namespace ask of an injector.
+
+    `workload` is that of the new pod, and may differ from the example's.
+    """
+    settings = _read_settings(injector, example.template, snapshot, example.pod.namespace)
     if snapshot.lacks_switches and example.workload != workload and example.injected_by(injector):
-        return replace(settings, is_on=True)  # the neighbour has probably asked for it
+        # An older snapshot lacks the annotations, but the other workload has probably set one.
+        return replace(settings, is_on=True)
     return settings
 
 
-def _is_written(injector: Injector, spec: PodSpec) -> bool:
-    """Return whether the template has the injector's containers itself, as a gateway does."""
+def _is_in_template(injector: Injector, spec: PodSpec) -> bool:
+    """Return whether a template has the injector's containers itself, as an Istio gateway does."""
     names = (container.name for container in containers_of(spec))
     return any(name in injector.container_names and not is_completed(name, spec) for name in names)
 
 
-def _injection(
+def _predict_injection(
     injector: Injector,
     settings: _Settings,
-    model: Example | None,
-    layout: tuple[Injected, ...] = (),
+    default_example: Example | None,
+    current: tuple[Injected, ...] = (),
 ) -> SourcedMutation:
-    """Return an injector's containers. A `model` shows the defaults of this installation.
+    """Return the containers that an injector adds to a pod with these settings.
 
-    `layout` has the containers that the workload's pods have now, which keep their places.
+    `default_example` shows the defaults of this installation; without it, those of the table count.
+    `current` has the containers that the workload's pods have now, which keep their positions.
     """
-    defaults = model.injected_by(injector) if model else tuple(_from_table(injector))
-    places = {each.container.name: each for each in layout}
+    if default_example:
+        defaults = default_example.injected_by(injector)
+    else:
+        defaults = tuple(_default_containers(injector))
+    current_by_name = {sidecar.container.name: sidecar for sidecar in current}
     injected = []
-    for each in (each for each in defaults if each.container.name not in settings.left_out):
-        place = places.get(each.container.name, each)
-        resources = _overridden(each.container, injector, settings).resources
-        injected.append(place._replace(container=replace(place.container, resources=resources)))
+    for default in defaults:
+        if default.container.name in settings.left_out:
+            continue
+        sidecar = current_by_name.get(default.container.name, default)
+        resources = _with_overrides(default.container, injector, settings).resources
+        injected.append(sidecar._replace(container=replace(sidecar.container, resources=resources)))
     return SourcedMutation(Mutation(tuple(injected)), AdditionSource.INJECTOR, injector.product)
 
 
-def _from_table(injector: Injector) -> Iterator[Injected]:
+def _default_containers(injector: Injector) -> Iterator[Injected]:
+    """Yield the injector's containers with the default amounts that the table has for them."""
     for sidecar in injector.sidecars:
-        is_native = sidecar.is_init and sidecar.keeps_running
-        container = Container(sidecar.name, restart_policy="Always" if is_native else "")
+        is_native_sidecar = sidecar.is_init and sidecar.keeps_running
+        container = Container(sidecar.name, restart_policy="Always" if is_native_sidecar else "")
         container = _with_amounts(container, injector.defaults)
         yield Injected(container, sidecar.is_init, is_first=sidecar.is_init)
 
 
-def _overridden(container: Container, injector: Injector, settings: _Settings) -> Container:
+def _with_overrides(container: Container, injector: Injector, settings: _Settings) -> Container:
+    """Return an injected container with the requests and limits that annotations set."""
     if settings.overrides and injector.override_drops_defaults:
         container = replace(container, resources=ResourceRequirements())
     amounts = {(side, name): text for side, name, text in settings.overrides}
     if injector.overrides_in_pairs:
-        amounts = dict(_in_pairs(amounts))
+        amounts = dict(_pair_requests_and_limits(amounts))
     return default_requests_to_limits(_with_amounts(container, amounts))
 
 
-def _in_pairs(amounts: Mapping[tuple[str, str], str]) -> Iterator[tuple[tuple[str, str], str]]:
-    """Yield the request and the limit of each stated resource, with 0 as an empty text."""
+def _pair_requests_and_limits(
+    amounts: Mapping[tuple[str, str], str],
+) -> Iterator[tuple[tuple[str, str], str]]:
+    """Yield overrides in which a request alone also sets the limit, and the other way round.
+
+    The injector of Cloud Storage FUSE works like this. An amount of 0 becomes "", which removes it.
+    """
     stated = {
-        place: text if is_quantity(text) and to_nano(text) else ""
-        for place, text in amounts.items()
+        key: text if is_quantity(text) and to_nano(text) else "" for key, text in amounts.items()
     }
-    for name in dict.fromkeys(name for _, name in stated):
-        request = stated.get((REQUESTS, name))
-        limit = stated.get((LIMITS, name))
+    for resource in dict.fromkeys(resource for _, resource in stated):
+        request = stated.get((REQUESTS, resource))
+        limit = stated.get((LIMITS, resource))
         if request is None and not limit:  # without a limit, the default request stays
-            yield (LIMITS, name), ""
+            yield (LIMITS, resource), ""
         else:
-            yield (REQUESTS, name), (limit if request is None else request) or ""
-            yield (LIMITS, name), (request if limit is None else limit) or ""
+            yield (REQUESTS, resource), (limit if request is None else request) or ""
+            yield (LIMITS, resource), (request if limit is None else limit) or ""
 
 
 def _with_amounts(container: Container, amounts: Mapping[tuple[str, str], str]) -> Container:
+    """Return the container with these requests and limits. An invalid amount removes the entry."""
     for (side, resource), text in amounts.items():
         is_valid = is_quantity(text) and not text.startswith("-")
         container = with_amount(container, side, resource, text if is_valid else None)

@@ -1,4 +1,9 @@
-"""Mutation: what admission has changed in one pod, in a form that applies to another template."""
+"""Computes the difference between a pod and its template, and applies it to another pod.
+
+The difference, a `Mutation`, is what admission has changed: injected containers, other requests,
+added tolerations and so on. Applied to a workload's new template, it predicts the next pod.
+Throughout, "written" is a value as the template has it, and "actual" is the value in the real pod.
+"""
 
 from collections.abc import Collection, Iterable, Mapping
 from functools import partial
@@ -22,16 +27,18 @@ from kschedx.model.ecosystem.injectors import INJECTOR_OF, LIMITS, REQUESTS
 from kschedx.model.ecosystem.schedulers import DEFAULT_NAME
 
 NODE_TERMS: Final = "required_nodes"
+"""The attribute of `PodSpec` that has the terms of the required node affinity."""
 SINGLE_FIELDS: Final = (*(f.attribute for f in fields_with(Trait.WEBHOOKS_REPLACE)), NODE_TERMS)
+"""The attributes of `PodSpec` that a webhook sets as a whole, such as `scheduler_name`."""
 POD_RULES: Final = ("spread", "affinity", "preferred_affinity", "anti", "preferred_anti")
-"""The lists of rules that select other pods."""
+"""The names, in `lists_of`, of the lists whose rules select other pods."""
 
 Lists = Mapping[str, tuple[Any, ...]]
 """The entries of a pod's lists, such as its tolerations, by the names that `lists_of` uses."""
 
 
 class Injected(NamedTuple):
-    """A container that the template does not have."""
+    """A container that admission has added, and that the template does not have."""
 
     container: Container
     is_init: bool = False
@@ -47,17 +54,26 @@ class ChangedAmount(NamedTuple):
     """The field: "requests" or "limits"."""
     resource: str
     written: Quantity | None
+    """The amount in the template; None if it has none."""
     actual: Quantity | None
+    """The amount in the pod; None if admission has removed it."""
     autoscaler: str = ""
-    """The VerticalPodAutoscaler that has set it, whatever the template says; usually empty."""
+    """The name of the VerticalPodAutoscaler that has set the amount; usually empty."""
 
     def is_known_for(self, container: Container) -> bool:
-        """Return whether the container is known to get `actual` too, as it states the same."""
+        """Return whether a container of another template will certainly get `actual` too.
+
+        It will if it states the same amount, or if an autoscaler sets the amount in any case.
+        """
         stated = getattr(container.resources, self.side).get(self.resource)
         return bool(self.autoscaler) or is_same_amount(stated, self.written)
 
     def applies_to(self, container: Container) -> bool:
-        """Like `is_known_for`. But what has raised one amount will raise another low one too."""
+        """Return whether a container of another template is expected to get `actual` too.
+
+        Beyond `is_known_for`, a webhook that has raised an amount is taken to enforce a minimum, so
+        it will raise any other amount below `actual` too.
+        """
         stated = getattr(container.resources, self.side).get(self.resource)
         if self.is_known_for(container):
             return True
@@ -85,67 +101,84 @@ class Mutation(Record):
     injected: tuple[Injected, ...] = ()
     amounts: tuple[ChangedAmount, ...] = ()
     fields: tuple[ChangedField, ...] = ()
+    """The changes of `SINGLE_FIELDS`."""
     selectors: tuple[ChangedField, ...] = ()
+    """The keys of the nodeSelector that were added or changed."""
     added: Lists = field(default_factory=dict)
+    """The entries that were added to lists, such as tolerations and affinity terms."""
     removed: Lists = field(default_factory=dict)
+    """The entries that were removed from lists. Only tolerations are tracked."""
     labels: StringMap = field(default_factory=dict)
+    """The labels that were added."""
 
     def __bool__(self) -> bool:
-        return self != _NONE
+        return self != _NO_MUTATION
 
     @classmethod
     def between(cls, written: PodSpec, actual: PodSpec) -> Self:
-        """Return all differences, without those of labels. Both specs must have their defaults."""
-        names = {container.name for container in containers_of(written)}
+        """Return how a pod's spec (`actual`) differs from that of its template (`written`).
+
+        Both specs must have the API server's defaults. The result has no `labels`.
+        """
+        written_names = {container.name for container in containers_of(written)}
         injected = (
-            *_injected(actual.init_containers, names, is_init=True),
-            *_injected(actual.containers, names, is_init=False),
+            *_find_injected(actual.init_containers, written_names, is_init=True),
+            *_find_injected(actual.containers, written_names, is_init=False),
         )
-        fields = (ChangedField(n, getattr(written, n), getattr(actual, n)) for n in SINGLE_FIELDS)
+        fields = (
+            ChangedField(name, getattr(written, name), getattr(actual, name))
+            for name in SINGLE_FIELDS
+        )
         selectors = (
             ChangedField(key, written.node_selector.get(key), value)
             for key, value in actual.node_selector.items()
         )
-        before = lists_of(written)
-        after = lists_of(actual)
+        written_lists = lists_of(written)
+        actual_lists = lists_of(actual)
         return cls(
-            injected,
-            tuple(_changed_amounts(written, actual)),
-            tuple(each for each in fields if each.actual and each.actual != each.written),
-            tuple(each for each in selectors if each.actual != each.written),
-            _subtract(after, before),
-            _subtract({"tolerations": before["tolerations"]}, after),
+            injected=injected,
+            amounts=tuple(_changed_amounts(written, actual)),
+            fields=tuple(each for each in fields if each.actual and each.actual != each.written),
+            selectors=tuple(each for each in selectors if each.actual != each.written),
+            added=_subtract(actual_lists, written_lists),
+            removed=_subtract({"tolerations": written_lists["tolerations"]}, actual_lists),
         )
 
     def without_lists(self, names: Collection[str]) -> Self:
+        """Return the mutation without what it adds to the named lists, such as "tolerations"."""
         return replace(self, added={k: v for k, v in self.added.items() if k not in names})
 
     def apply(self, pod: Pod) -> Pod:
         """Return the pod with these changes. A pod that has them already stays as it is.
 
-        A value of its template stays, unless admission was seen to overwrite that value or key.
+        A value that the pod states is kept, unless admission was seen to overwrite such a value.
         """
-        pod = pod.with_containers(self._with_amounts) if self.amounts else pod
-        for container, *_ in self.injected:
-            if is_completed(container.name, pod.spec):
-                pod = pod.with_containers(partial(_completed, container))
+        if self.amounts:
+            pod = pod.with_containers(self._with_amounts)
+        for sidecar in self.injected:
+            if is_completed(sidecar.container.name, pod.spec):
+                pod = pod.with_containers(partial(_fill_in_stub, sidecar.container))
+
         spec = pod.spec
         names = {container.name for container in containers_of(spec)}
-        new = [each for each in self.injected if each.container.name not in names]
+        missing = [sidecar for sidecar in self.injected if sidecar.container.name not in names]
+        new_containers = [sidecar for sidecar in missing if not sidecar.is_init]
+        new_init_containers = [sidecar for sidecar in missing if sidecar.is_init]
         selectors = {
-            each.name: each.actual
-            for each in self.selectors
-            if each.is_forced or each.name not in spec.node_selector
+            change.name: change.actual
+            for change in self.selectors
+            if change.is_forced or change.name not in spec.node_selector
         }
         spec = replace(
             spec,
-            containers=_around(spec.containers, [each for each in new if not each.is_init]),
-            init_containers=_around(spec.init_containers, [each for each in new if each.is_init]),
+            containers=_with_injected(spec.containers, new_containers),
+            init_containers=_with_injected(spec.init_containers, new_init_containers),
             node_selector=spec.node_selector | selectors,
         )
-        for each in self.fields:
-            if getattr(spec, each.name) == each.written or each.is_forced:
-                spec = _with_field(spec, each.name, each.actual)
+
+        for change in self.fields:
+            if getattr(spec, change.name) == change.written or change.is_forced:
+                spec = _with_field(spec, change.name, change.actual)
         if self.added or self.removed:
             lists = lists_of(spec)
             kept = _subtract(lists, self.removed)
@@ -154,15 +187,17 @@ class Mutation(Record):
         return replace(pod, metadata=metadata, spec=spec)
 
     def _with_amounts(self, container: Container) -> Container:
-        changes = [
-            c for c in self.amounts if c.container == container.name and c.applies_to(container)
+        applicable = [
+            change
+            for change in self.amounts
+            if change.container == container.name and change.applies_to(container)
         ]
-        for change in changes:
+        for change in applicable:
             container = with_amount(container, change.side, change.resource, change.actual)
         return container
 
 
-_NONE: Final = Mutation()
+_NO_MUTATION: Final = Mutation()
 
 
 def containers_of(spec: PodSpec) -> tuple[Container, ...]:
@@ -171,16 +206,22 @@ def containers_of(spec: PodSpec) -> tuple[Container, ...]:
 
 
 def is_completed(name: str, spec: PodSpec) -> bool:
-    """Return whether an injector completes this container. A gateway has no other, and is whole."""
+    """Return whether the spec's container `name` is only a stub, which its injector fills in.
+
+    A template may list istio-proxy beside its own containers, to customize the sidecar. In a
+    gateway, istio-proxy is the only container, and is no stub. Nor is it one in a spec that already
+    has the injector's other containers.
+    """
     injector = INJECTOR_OF.get(name)
     names = {container.name for container in containers_of(spec)}
     if injector is None or injector.completes != name or name not in names:
         return False
-    has_own = any(container.name != name for container in spec.containers)
-    return has_own and names.intersection(injector.container_names) == {name}
+    has_app_container = any(container.name != name for container in spec.containers)
+    return has_app_container and names.intersection(injector.container_names) == {name}
 
 
-def _completed(injected: Container, written: Container) -> Container:
+def _fill_in_stub(injected: Container, written: Container) -> Container:
+    """Return `written`, with the amounts that it lacks taken from `injected` if the names match."""
     if written.name != injected.name:
         return written
     defaults = injected.resources
@@ -199,28 +240,34 @@ def with_amount(
     return replace(container, resources=replace(container.resources, **{side: stated}))
 
 
-def is_same_amount(one: Quantity | None, other: Quantity | None) -> bool:
+def is_same_amount(first: Quantity | None, second: Quantity | None) -> bool:
     """Return whether two quantities have the same value, or are both missing."""
-    return one == other or (
-        one is not None and other is not None and to_nano(one) == to_nano(other)
-    )
+    if first == second:
+        return True
+    return first is not None and second is not None and to_nano(first) == to_nano(second)
 
 
-def _injected(
-    containers: tuple[Container, ...], written: Collection[str], *, is_init: bool
+def _find_injected(
+    containers: tuple[Container, ...], written_names: Collection[str], *, is_init: bool
 ) -> Iterable[Injected]:
-    stated = [position for position, each in enumerate(containers) if each.name in written]
-    # Without any to compare with: a native sidecar usually goes first, and others go last.
-    native = [position + 1 for position, each in enumerate(containers) if each.restartable]
-    first = stated[0] if stated else max(native, default=0)
-    for position, container in enumerate(containers):
-        if container.name not in written:
-            yield Injected(container, is_init, is_first=position < first)
+    """Yield those of a pod's `containers` that its template does not name."""
+    written_at = [index for index, each in enumerate(containers) if each.name in written_names]
+    after_sidecars = [index + 1 for index, each in enumerate(containers) if each.restartable]
+    # Where the template's containers begin. If it has none in this list, guess where they would
+    # be: a native sidecar usually goes before them, and other injected containers after them.
+    template_start = written_at[0] if written_at else max(after_sidecars, default=0)
+    for index, container in enumerate(containers):
+        if container.name not in written_names:
+            yield Injected(container, is_init, is_first=index < template_start)
 
 
-def _around(stated: tuple[Container, ...], new: list[Injected]) -> tuple[Container, ...]:
-    first = (each.container for each in new if each.is_first)
-    return *first, *stated, *(each.container for each in new if not each.is_first)
+def _with_injected(
+    containers: tuple[Container, ...], injected: list[Injected]
+) -> tuple[Container, ...]:
+    """Return `containers` with the injected ones placed before or after them."""
+    before = (sidecar.container for sidecar in injected if sidecar.is_first)
+    after = (sidecar.container for sidecar in injected if not sidecar.is_first)
+    return *before, *containers, *after
 
 
 def _changed_amounts(written: PodSpec, actual: PodSpec) -> Iterable[ChangedAmount]:
@@ -237,81 +284,113 @@ def _changed_amounts(written: PodSpec, actual: PodSpec) -> Iterable[ChangedAmoun
 
 
 def _with_field(spec: PodSpec, name: str, value: Any) -> PodSpec:
+    """Return the spec with one of `SINGLE_FIELDS` set."""
     if name == "priority_class_name":
+        # The admission plugin Priority fills in the other two fields from the new class.
         return replace(spec, priority_class_name=value, priority=None, preemption_policy=None)
     if name != NODE_TERMS:
         return replace(spec, **{name: value})
-    nodes = replace(spec.node_affinity or NodeAffinity(), required=value)
-    return replace(spec, affinity=replace(spec.affinity or Affinity(), node_affinity=nodes))
+    node_affinity = replace(spec.node_affinity or NodeAffinity(), required=value)
+    return replace(spec, affinity=replace(spec.affinity or Affinity(), node_affinity=node_affinity))
 
 
 def lists_of(spec: PodSpec) -> Lists:
-    """Return the lists to which admission may add. Node requirements are those of all terms."""
+    """Return the lists of a spec to which admission may add entries, each under a short name."""
     affinity = spec.affinity or Affinity()
-    near = affinity.pod_affinity or PodAffinity()
-    apart = affinity.pod_anti_affinity or PodAffinity()
-    terms = spec.required_nodes.node_selector_terms if spec.required_nodes else ()
-    first = terms[0].match_expressions if terms else ()
+    pod_affinity = affinity.pod_affinity or PodAffinity()
+    anti_affinity = affinity.pod_anti_affinity or PodAffinity()
     return {
         "tolerations": spec.tolerations,
         "claims": tuple(volume for volume in spec.volumes if volume.persistent_volume_claim),
-        "nodes": tuple(each for each in first if all(each in t.match_expressions for t in terms)),
+        "nodes": _common_node_requirements(spec),
         "preferred_nodes": (affinity.node_affinity or NodeAffinity()).preferred,
         "spread": spec.topology_spread_constraints,
-        "affinity": near.required,
-        "preferred_affinity": near.preferred,
-        "anti": apart.required,
-        "preferred_anti": apart.preferred,
+        "affinity": pod_affinity.required,
+        "preferred_affinity": pod_affinity.preferred,
+        "anti": anti_affinity.required,
+        "preferred_anti": anti_affinity.preferred,
     }
+
+
+def _common_node_requirements(spec: PodSpec) -> tuple[Any, ...]:
+    """Return the expressions that every term of the required node affinity has.
+
+    Terms are alternatives, so a webhook that enforces a requirement must add it to all of them.
+    """
+    terms = spec.required_nodes.node_selector_terms if spec.required_nodes else ()
+    if not terms:
+        return ()
+    common = []
+    for expression in terms[0].match_expressions:
+        if all(expression in term.match_expressions for term in terms):
+            common.append(expression)
+    return tuple(common)
 
 
 def _subtract(lists: Lists, others: Lists) -> Lists:
-    """Return the entries that `others` lacks. Empty lists are left out."""
-    rest = {
-        k: tuple(e for e in entries if e not in others.get(k, ())) for k, entries in lists.items()
-    }
-    return {name: entries for name, entries in rest.items() if entries}
+    """Return the entries of `lists` that `others` lacks. Empty lists are left out."""
+    difference = {}
+    for name, entries in lists.items():
+        if rest := tuple(entry for entry in entries if entry not in others.get(name, ())):
+            difference[name] = rest
+    return difference
 
 
 def _with_lists(spec: PodSpec, kept: Lists, new: Lists) -> PodSpec:
-    def joined(name: str) -> tuple[Any, ...]:
+    """Return the spec with each list set to its `kept` entries, followed by its `new` ones.
+
+    This is the reverse of `lists_of`. Claims and node requirements are only ever added.
+    """
+
+    def entries(name: str) -> tuple[Any, ...]:
         return *kept.get(name, ()), *new.get(name, ())
 
-    def side(name: str) -> PodAffinity | None:
-        terms = PodAffinity(joined(name), joined(f"preferred_{name}"))
+    def pod_affinity(name: str) -> PodAffinity | None:
+        terms = PodAffinity(entries(name), entries(f"preferred_{name}"))
         return terms if terms != PodAffinity() else None
 
     required = spec.required_nodes
-    if more := new.get("nodes"):
+    if new_requirements := new.get("nodes"):
         terms = (required and required.node_selector_terms) or (NodeSelectorTerm(),)
         required = NodeSelector(
-            tuple(replace(t, match_expressions=(*t.match_expressions, *more)) for t in terms)
+            tuple(
+                replace(term, match_expressions=(*term.match_expressions, *new_requirements))
+                for term in terms
+            )
         )
-    nodes = NodeAffinity(required, joined("preferred_nodes"))
-    affinity = Affinity(nodes if nodes != NodeAffinity() else None, side("affinity"), side("anti"))
+    node_affinity = NodeAffinity(required, entries("preferred_nodes"))
+    affinity = Affinity(
+        node_affinity if node_affinity != NodeAffinity() else None,
+        pod_affinity("affinity"),
+        pod_affinity("anti"),
+    )
     return replace(
         spec,
-        tolerations=joined("tolerations"),
+        tolerations=entries("tolerations"),
         volumes=(*spec.volumes, *new.get("claims", ())),
-        topology_spread_constraints=joined("spread"),
+        topology_spread_constraints=entries("spread"),
         affinity=affinity if affinity != Affinity() else spec.affinity,
     )
 
 
 def without_label_keys(spec: PodSpec) -> PodSpec:
-    """Return the spec without the requirements that the API server makes of `matchLabelKeys`."""
+    """Return the spec without the selector expressions that stem from `matchLabelKeys`.
+
+    When a pod is created, the API server merges `matchLabelKeys` and `mismatchLabelKeys` into the
+    label selectors. Without undoing that, the rules would look as if a webhook had added them.
+    """
     if spec.affinity is None and not spec.topology_spread_constraints:
         return spec
     lists = dict(lists_of(spec))
     for name in ("affinity", "anti"):
         lists[name] = tuple(map(_term_as_written, lists[name]))
         lists[f"preferred_{name}"] = tuple(
-            replace(each, pod_affinity_term=_term_as_written(each.pod_affinity_term))
-            for each in lists[f"preferred_{name}"]
+            replace(weighted, pod_affinity_term=_term_as_written(weighted.pod_affinity_term))
+            for weighted in lists[f"preferred_{name}"]
         )
     lists["spread"] = tuple(
-        replace(each, label_selector=_without_keys(each.label_selector, each.match_label_keys))
-        for each in lists["spread"]
+        replace(rule, label_selector=_without_keys(rule.label_selector, rule.match_label_keys))
+        for rule in lists["spread"]
     )
     return _with_lists(spec, lists, {})
 

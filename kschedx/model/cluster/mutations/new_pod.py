@@ -1,12 +1,15 @@
-"""The one way to make a new pod: the defaults, the mutations and the admission of the API server.
+"""Makes a simulated pod as the API server would store it: with defaults, sidecars and the like.
 
-The result carries its additions, which `additions_of` returns. Their sources, of which the first
-that applies counts: a VerticalPodAutoscaler, a dry run, the workload's newest pod, a neighbour
-with the same switches, other namespaces that the same webhooks select, and the table of injectors.
+Every new pod of a simulation is made here. kschedx cannot run the cluster's mutating webhooks, so
+it predicts their changes. Where the sources of evidence disagree, the earlier one wins: a
+VerticalPodAutoscaler, a server-side dry run, the workload's newest pod, a similar workload in the
+namespace, other namespaces that the same webhooks select, and the table of well-known injectors.
+
+An existing pod that serves as evidence is an `Example`. Each predicted change is recorded on the
+new pod as an `Addition`, which `additions_of` returns.
 """
 
 from collections.abc import Iterator, Mapping
-from itertools import islice
 from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
@@ -53,18 +56,22 @@ from kschedx.model.snapshot.snapshot import Snapshot, with_annotation
 
 SideAmounts = Mapping[tuple[str, str], int]
 """Amounts of cpu and memory, by "requests" or "limits" and by resource."""
-_REQUESTED: Final = lazy_compile(r"exceeded quota: [^ ]+ requested: ([^ ]+), used")
+_QUOTA_REFUSAL: Final = lazy_compile(r"exceeded quota: [^ ]+ requested: ([^ ]+), used")
+"""Matches a quota's refusal, and captures its amounts, such as "limits.cpu=2,requests.cpu=1"."""
 
 
 def admit_pod(pod: Pod, admission: Admission, uid: str) -> Pod:
-    """Return the pod as the API server stores it. Its owner reference names its workload."""
+    """Return a new pod as the API server would store it, with what webhooks would add.
+
+    The pod's owner reference must name its workload, whose existing pods are the main evidence.
+    """
     workload = example_workload_of(pod, admission.snapshot)
-    stored, additions = _admitted(pod, workload, admission, examples_in(admission.snapshot))
+    stored, additions = _run_admission(pod, workload, admission, examples_in(admission.snapshot))
     if autoscaler := autoscaler_of(workload, admission.snapshot):
         stored, changes = with_recommendation(stored, autoscaler, admission, additions)
         additions += changes
     elif workload is not None and REAL_POD not in pod.metadata.annotations:
-        stored, changes = _as_reported(stored, workload, admission)
+        stored, changes = _with_refused_amounts(stored, workload, admission)
         additions += changes
     if additions or ADDITIONS in stored.metadata.annotations:
         stored = with_annotation(stored, ADDITIONS, tuple(additions))
@@ -72,7 +79,10 @@ def admit_pod(pod: Pod, admission: Admission, uid: str) -> Pod:
 
 
 def admit_copy(pod: Pod, admission: Admission, uid: str) -> Pod:
-    """Like `admit_pod`, for a pod that webhooks have seen already, or that is only imagined."""
+    """Return a pod as the API server would store it, without any change by webhooks.
+
+    This is for a pod that webhooks have seen already, or that is only imagined.
+    """
     stored, _ = admission.pod(pod_defaults(pod, admission.server))
     return replace(stored, metadata=replace(stored.metadata, uid=uid))
 
@@ -84,8 +94,10 @@ def next_pod_of(item: Object, admission: Admission, template: PodTemplate | None
     workload's several templates.
     """
     if isinstance(item, Pod):
-        return (admit_copy if item.metadata.uid else admit_pod)(item, admission, "new")
-    return admit_pod(_from_template(item, template or template_of(item)), admission, "new")
+        if item.metadata.uid:  # the pod comes from a cluster, so webhooks have seen it
+            return admit_copy(item, admission, "new")
+        return admit_pod(item, admission, "new")
+    return admit_pod(_pod_from_template(item, template or template_of(item)), admission, "new")
 
 
 def replacement_of(pod: Pod, snapshot: Snapshot) -> Pod:
@@ -94,6 +106,7 @@ def replacement_of(pod: Pod, snapshot: Snapshot) -> Pod:
     template = template_made_from(pod, snapshot.as_read or snapshot)
     if template is None or additions_of(pod):
         return copy
+    # Start again from the template's containers, since admission may now add something else.
     spec = replace(
         without_label_keys(copy.spec),
         containers=template.spec.containers,
@@ -104,20 +117,25 @@ def replacement_of(pod: Pod, snapshot: Snapshot) -> Pod:
 
 
 def recreated(pod: Pod, snapshot: Snapshot) -> Pod:
-    """Like `replacement_of`, but the new pod keeps the identity of the old one."""
+    """Return the `replacement_of` a pod with the old pod's uid and metadata, except annotations."""
     new = replacement_of(pod, snapshot)
     return replace(new, metadata=replace(pod.metadata, annotations=new.metadata.annotations))
 
 
 def assumption_on_webhooks(pod: Pod, snapshot: Snapshot) -> Iterator[str]:
-    """Yield a clause on the webhooks and policies that see a new pod, if there are any."""
+    """Yield the assumption that the webhooks and policies which see a new pod change nothing else.
+
+    Yield nothing if none sees the pod, or if a dry run has shown what they do.
+    """
     names = sorted({name for name, _ in mutators_of(pod, snapshot)})
     if names and REAL_POD not in pod.metadata.annotations:
         other = " other" if additions_of(pod) else ""
         yield f"new pods get no{other} change from {join_names(names)}"
 
 
-def _from_template(item: Object, template: PodTemplate) -> Pod:
+def _pod_from_template(item: Object, template: PodTemplate) -> Pod:
+    """Return the pod that the controller of `item` would send to the API server."""
+    # An operator's pods belong to one of its members, such as a StatefulSet.
     members = item.members if isinstance(item, Workload) else ()
     owner = members[0] if members else OwnerReference(item.kind_name, item.name, controller=True)
     metadata = replace(
@@ -126,152 +144,207 @@ def _from_template(item: Object, template: PodTemplate) -> Pod:
     return Pod(metadata=metadata, spec=template.spec)
 
 
-def _admitted(
+def _run_admission(
     pod: Pod, workload: Owner | None, admission: Admission, examples: Examples
 ) -> tuple[Pod, list[Addition]]:
-    """Return the pod after the webhooks and the API server's plugins, and what the former add."""
+    """Return the pod after webhooks and built-in admission plugins, and what the webhooks add."""
     pod = pod_defaults(pod, admission.server)
-    additions = list[Addition]()
-    if (real := real_mutation(pod, admission)) is not None:
-        changed = real.apply(pod)
-        sourced = SourcedMutation(real, AdditionSource.DRY_RUN, "")
-        return admission.pod(changed)[0], list(_additions(pod, changed, sourced))
-    found = examples.for_pod(pod, workload, admission.snapshot)
-    doubts = list(_doubts(pod, workload, found[0], examples)) if found else []
-    for each in tuple(_mutations(pod, workload, found, examples, admission.snapshot)):
-        if each.mutation:
-            changed = each.mutation.apply(pod)
-            additions += _additions(pod, changed, each)
+    if (dry_run_mutation := real_mutation(pod, admission)) is not None:
+        changed = dry_run_mutation.apply(pod)
+        sourced = SourcedMutation(dry_run_mutation, AdditionSource.DRY_RUN, "")
+        stored, _ = admission.pod(changed)
+        return stored, list(_record_additions(pod, changed, sourced))
+
+    additions: list[Addition] = []
+    pod_examples = examples.for_pod(pod, workload, admission.snapshot)
+    doubts = (
+        list(_assumptions_on_differences(pod, workload, pod_examples[0], examples))
+        if pod_examples
+        else []
+    )
+    for sourced in tuple(
+        _expected_mutations(pod, workload, pod_examples, examples, admission.snapshot)
+    ):
+        if sourced.mutation:
+            changed = sourced.mutation.apply(pod)
+            additions += _record_additions(pod, changed, sourced)
             pod = changed
-        if each.source is AdditionSource.VPA:
-            doubts.append(f"VerticalPodAutoscaler {each.name} recommends what the newest pod has")
+        if sourced.source is AdditionSource.VPA:
+            doubts.append(
+                f"VerticalPodAutoscaler {sourced.name} recommends what the newest pod has"
+            )
     additions += (Addition(AdditionSource.UNKNOWN, doubt) for doubt in doubts)
-    return admission.pod(pod)[0], additions
+    stored, _ = admission.pod(pod)
+    return stored, additions
 
 
-def _mutations(
-    pod: Pod, workload: Owner | None, found: list[Example], examples: Examples, snapshot: Snapshot
+def _expected_mutations(
+    pod: Pod,
+    workload: Owner | None,
+    pod_examples: list[Example],
+    examples: Examples,
+    snapshot: Snapshot,
 ) -> Iterator[SourcedMutation]:
-    """Yield the mutations of a new pod. An earlier one wins where they differ."""
-    namespace = snapshot.get(Namespace, pod.namespace)
-    if namespace is not None and (text := namespace.metadata.annotations.get(OPENSHIFT_SELECTOR)):
-        pairs = (label.partition("=") for label in text.replace(" ", "").split(",") if label)
-        selectors = tuple(ChangedField(key, None, value) for key, _, value in pairs)
-        mutation = Mutation(selectors=selectors)
-        yield SourcedMutation(mutation, AdditionSource.NAMESPACE, OPENSHIFT_SELECTOR)
-    changes = list(changed_injections(pod, workload, found, examples, snapshot))
-    replaced = {name for injector, _ in changes for name in injector.container_names}
-    # The present recommendation counts. If no autoscaler was read, the pod shows the last one.
+    """Yield the mutations that a new pod is expected to get. Where they differ, the first wins."""
+    if selector_mutation := _namespace_node_selector(pod, snapshot):
+        yield selector_mutation
+    # Where the pod asks something else of an injector, the examples' sidecars do not count.
+    injections = list(changed_injections(pod, workload, pod_examples, examples, snapshot))
+    outdated = {name for injector, _ in injections for name in injector.container_names}
+    # An autoscaler's present recommendation is applied later. Only if no autoscaler was read does
+    # the new pod get the last recommendation, which the workload's newest pod shows.
     autoscaler = autoscaler_of(workload, snapshot)
-    is_known = examples.snapshot.all(VerticalPodAutoscaler) or (autoscaler and autoscaler.is_off)
-    for example in found:
+    knows_autoscalers = examples.snapshot.all(VerticalPodAutoscaler) or (
+        autoscaler and autoscaler.is_off
+    )
+    for example in pod_examples:
         mutation = example.mutation
-        injected = tuple(each for each in mutation.injected if each.container.name not in replaced)
-        amounts = tuple(each for each in mutation.amounts if not each.autoscaler)
+        injected = tuple(each for each in mutation.injected if each.container.name not in outdated)
+        amounts = tuple(change for change in mutation.amounts if not change.autoscaler)
         mutation = replace(mutation, injected=injected, amounts=amounts)
         if example.workload != workload:
-            name = f"{example.workload.kind} {example.workload.name}"
-            name = name if example.pod.namespace == pod.namespace else str(example.workload)
+            if example.pod.namespace == pod.namespace:
+                name = f"{example.workload.kind} {example.workload.name}"
+            else:
+                name = str(example.workload)
             yield SourcedMutation(mutation, AdditionSource.NEIGHBOUR, name)
             continue
         yield SourcedMutation(mutation, AdditionSource.POD, example.pod.name)
-        recommended = tuple(each for each in example.mutation.amounts if each.autoscaler)
-        if recommended and not is_known:
+        recommended = tuple(change for change in example.mutation.amounts if change.autoscaler)
+        if recommended and not knows_autoscalers:
             mutation = Mutation(amounts=recommended)
             yield SourcedMutation(mutation, AdditionSource.VPA, recommended[0].autoscaler)
-    yield from filter(None, (injection for _, injection in changes))
+    yield from (injection for _, injection in injections if injection is not None)
 
 
-def _additions(before: Pod, after: Pod, sourced: SourcedMutation) -> Iterator[Addition]:
-    _, source, name = sourced
+def _namespace_node_selector(pod: Pod, snapshot: Snapshot) -> SourcedMutation | None:
+    """Return the nodeSelector that OpenShift adds from the namespace's annotation; else None."""
+    namespace = snapshot.get(Namespace, pod.namespace)
+    if namespace is None:
+        return None
+    text = namespace.metadata.annotations.get(OPENSHIFT_SELECTOR)
+    if not text:
+        return None
+    pairs = (label.partition("=") for label in text.replace(" ", "").split(",") if label)
+    selectors = tuple(ChangedField(key, None, value) for key, _, value in pairs)
+    mutation = Mutation(selectors=selectors)
+    return SourcedMutation(mutation, AdditionSource.NAMESPACE, OPENSHIFT_SELECTOR)
+
+
+def _record_additions(before: Pod, after: Pod, sourced: SourcedMutation) -> Iterator[Addition]:
+    """Yield a record of each container and placement rule that a mutation has changed or added."""
+    mutation, source, name = sourced
     written = {container.name: container.resources for container in containers_of(before.spec)}
     for container in containers_of(after.spec):
         if written.get(container.name) != container.resources:
             yield Addition(source, name, container.name, written.get(container.name))
-    mutation = sourced.mutation
     if mutation.fields or mutation.selectors or mutation.added:
-        rules = set(placement_rules(before))
-        added = (rule for rule in placement_rules(after) if rule not in rules)
-        new = dict.fromkeys(rule.words for rule in added if not _tolerates_condition(rule))
-        yield from (Addition(source, name, rule=words) for words in new)
+        old_rules = set(placement_rules(before))
+        new_rules = (rule for rule in placement_rules(after) if rule not in old_rules)
+        phrases = dict.fromkeys(rule.words for rule in new_rules if not _tolerates_condition(rule))
+        yield from (Addition(source, name, rule=phrase) for phrase in phrases)
 
 
 def _tolerates_condition(rule: PlacementRule) -> bool:
-    """Return whether a rule is a toleration such as the one that OpenShift gives to most pods."""
+    """Return whether a rule tolerates a built-in taint. OpenShift adds one to most pods."""
     return rule.kind is RuleKind.TOLERATION and rule.key.startswith(TAINT_PREFIX)
 
 
-def _doubts(
+def _assumptions_on_differences(
     pod: Pod, workload: Owner | None, example: Example, examples: Examples
 ) -> Iterator[str]:
-    """Yield what is assumed if the template changes something to which admission reacts."""
+    """Yield the assumptions made where a new pod differs from its example in what admission reads.
+
+    For example, a webhook has changed the example's cpu request, and the new pod states another.
+    """
     if example.workload == workload and (keys := examples.changed_switches(example, pod)):
         yield f"the change of {join_few_names(keys)} does not change what is injected"
     although = f"although admission has changed that of pod {example.pod.name}"
     containers = {container.name: container for container in containers_of(pod.spec)}
-    amounts = (change for change in example.mutation.amounts if change.container in containers)
-    for change in islice((c for c in amounts if not c.is_known_for(containers[c.container])), 1):
+    for change in example.mutation.amounts:
+        container = containers.get(change.container)
+        if container is None or change.is_known_for(container):
+            continue
         what = f"{change.resource} {change.side.removesuffix('s')} of container {change.container}"
-        if change.applies_to(containers[change.container]):
+        if change.applies_to(container):
             yield f"admission raises the {what} to {change.actual}, as in pod {example.pod.name}"
         else:
             yield f"new pods keep the {what}, {although}"
-    for each in example.mutation.selectors:
-        if not each.is_forced and pod.spec.node_selector.get(each.name, each.actual) != each.actual:
-            yield f"new pods keep their nodeSelector for {each.name}, {although}"
+        break  # only the first such amount is mentioned
+    for selector in example.mutation.selectors:
+        stated_value = pod.spec.node_selector.get(selector.name, selector.actual)
+        if not selector.is_forced and stated_value != selector.actual:
+            yield f"new pods keep their nodeSelector for {selector.name}, {although}"
 
 
-def _as_reported(pod: Pod, workload: Owner, admission: Admission) -> tuple[Pod, list[Addition]]:
-    """Return the pod with what a quota's refusal shows beyond the additions that are known."""
+def _with_refused_amounts(
+    pod: Pod, workload: Owner, admission: Admission
+) -> tuple[Pod, list[Addition]]:
+    """Return the pod, enlarged if a quota's refusal shows that the workload's real pods need more.
+
+    The refusal states a pod's amounts after all webhooks, so it reveals additions that no existing
+    pod shows. The excess goes to the first container, and the returned list records that.
+    """
     examples = examples_in(admission.snapshot)
-    item = examples.creator_for(workload)
+    creator = examples.creator_for(workload)
     example = examples.of_workload(workload)
     since = (example and example.pod.metadata.creation_timestamp) or ""
-    if item is None or not (reported := _reported_amounts(item, since, examples.snapshot)):
+    if creator is None or not (reported := _reported_amounts(creator, since, examples.snapshot)):
         return pod, []
-    then = Admission(examples.snapshot, admission.server)
-    refused, _ = _admitted(_from_template(item, item.template), workload, then, examples)
-    more = beyond(refused, reported, Accounting.of(admission.server))
-    if not (more and pod.spec.containers):
+    # Compare with the pod that was refused, which comes from the cluster before any simulation.
+    admission_as_read = Admission(examples.snapshot, admission.server)
+    requested_pod = _pod_from_template(creator, creator.template)
+    refused_pod, _ = _run_admission(requested_pod, workload, admission_as_read, examples)
+    excess = beyond(refused_pod, reported, Accounting.of(admission.server))
+    if not (excess and pod.spec.containers):
         return pod, []
     first, *others = pod.spec.containers
-    addition = Addition(AdditionSource.REFUSAL, item.name, first.name, first.resources)
-    return pod.with_spec(containers=(_with_more(first, more), *others)), [addition]
+    addition = Addition(AdditionSource.REFUSAL, creator.name, first.name, first.resources)
+    return pod.with_spec(containers=(_with_extra_amounts(first, excess), *others)), [addition]
 
 
-def _reported_amounts(item: Workload, since: str, snapshot: Snapshot) -> SideAmounts:
-    """Return the amounts of the workload's refused pod. Events before `since` do not count.
+def _reported_amounts(workload: Workload, since: str, snapshot: Snapshot) -> SideAmounts:
+    """Return the amounts that a quota's refusal states for the workload's pod; empty if none.
 
-    A quota's refusal states them, after all webhooks.
+    The refusal is in a condition or an event. Events before the timestamp `since` do not count.
     """
-    texts = [each.message for each in item.conditions if each.type == "ReplicaFailure"]
-    event = None if item.reports_refused_pods else latest_event(snapshot, item, FAILED_CREATE)
-    if event is not None and event.seen_at >= since:
-        texts.append(event.text)
-    found = {}
-    for match in filter(None, map(_REQUESTED.search, texts)):
-        for key, _, value in (pair.partition("=") for pair in match[1].split(",")):
+    messages = [each.message for each in workload.conditions if each.type == "ReplicaFailure"]
+    if not workload.reports_refused_pods:
+        event = latest_event(snapshot, workload, FAILED_CREATE)
+        if event is not None and event.seen_at >= since:
+            messages.append(event.text)
+    amounts = {}
+    for match in filter(None, map(_QUOTA_REFUSAL.search, messages)):
+        for entry in match[1].split(","):
+            key, _, value = entry.partition("=")
             side, _, name = key.rpartition(".")
+            # In a quota, a plain "cpu" means "requests.cpu".
             if name in (CPU, MEMORY) and side in ("", REQUESTS, LIMITS) and is_quantity(value):
-                found[side or REQUESTS, name] = scheduler_amount(name, value)
-    return found
+                amounts[side or REQUESTS, name] = scheduler_amount(name, value)
+    return amounts
 
 
 def beyond(pod: Pod, reported: SideAmounts, accounting: Accounting) -> SideAmounts:
-    """Return by how much the reported amounts exceed those of the pod."""
+    """Return by how much the `reported` amounts exceed the pod's totals, where they do."""
     totals = {
         REQUESTS: in_units(pod_requests(pod, accounting, use_status=False)),
         LIMITS: in_units(pod_limits(pod, accounting)),
     }
-    more = {(side, name): n - totals[side].get(name, 0) for (side, name), n in reported.items()}
-    return {place: excess for place, excess in more.items() if excess > 0}
+    excess = {}
+    for (side, name), amount in reported.items():
+        difference = amount - totals[side].get(name, 0)
+        if difference > 0:
+            excess[side, name] = difference
+    return excess
 
 
-def _with_more(container: Container, more: SideAmounts) -> Container:
+def _with_extra_amounts(container: Container, extra: SideAmounts) -> Container:
     """Return the container with these amounts added. A limit grows with its request."""
     stated = container.resources
-    grown = {(LIMITS, name): excess for (_, name), excess in more.items() if name in stated.limits}
-    for (side, name), excess in {**grown, **more}.items():
+    extra_limits = {
+        (LIMITS, name): excess for (_, name), excess in extra.items() if name in stated.limits
+    }
+    for (side, name), excess in {**extra_limits, **extra}.items():
         before = scheduler_amount(name, getattr(stated, side).get(name, 0))
         container = with_amount(container, side, name, format_exact(name, before + excess))
     return container

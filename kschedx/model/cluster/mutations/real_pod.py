@@ -1,4 +1,8 @@
-"""RealPod: a pod that a dry run has returned, which shows what admission does to its like."""
+"""Reads what webhooks do to a workload's pods from the result of a server-side dry run.
+
+With `--dry-run=server`, kschedx asks the real API server for the pod that a template would give.
+The answer is kept in an annotation of the template, which the simulated pods inherit.
+"""
 
 from kschedx.model.api.meta import Struct
 from kschedx.model.api.pod import Pod, PodTemplate
@@ -10,16 +14,17 @@ from kschedx.model.snapshot.snapshot import decode_annotation
 
 
 class RealPod(Struct, frozen=True):
-    """The value of the annotation `REAL_POD`."""
+    """A dry run's question and answer, as the annotation `REAL_POD` has them."""
 
     template: PodTemplate
-    """The template that was asked about. An option may change it afterwards."""
+    """The template that was sent. A command-line option may change the workload's afterwards."""
     pod: Pod
+    """The pod that the API server has returned."""
 
 
 def real_mutation(pod: Pod, admission: Admission) -> Mutation | None:
     """Return what the webhooks do to a new pod; None if no dry run has shown it."""
     if REAL_POD not in pod.metadata.annotations:
         return None
-    real = decode_annotation(pod, REAL_POD, RealPod)
-    return mutation_of(real.pod, real.template, admission) if real else None
+    dry_run = decode_annotation(pod, REAL_POD, RealPod)
+    return mutation_of(dry_run.pod, dry_run.template, admission) if dry_run else None

@@ -1,8 +1,7 @@
-"""The pods that operators' custom resources ask for, and the fields that hold their settings.
+"""Derives the pods that an operator will create from a custom resource, such as a Kafka.
 
-The pod sets of a resource are derived from `OWNER_KINDS`, `POD_RULES` and `COMPARED` in
-`model/ecosystem/`. Findings point at the field of a setting, and
-`advice/commands/resource_patch.py` names it in fixes. `diagnosis/explain/resource_rules.py`
-compares
-the node rules in these fields with those of a pod.
+With that, kschedx can check a custom resource's manifest before any pod exists, and a fix can name
+the field to change, such as `spec.nodeSets[hot].count`. What is known about each operator is in the
+tables `OWNER_KINDS`, `POD_RULES` and `COMPARED` in `model/ecosystem/`. Start with `places.py`,
+which reads a resource's fields, and then `pod_sets.py`, which derives the pods.
 """

@@ -1,4 +1,10 @@
-"""Completes the pod spec of a custom resource with what its operator is known to add."""
+"""Completes the pod spec of a custom resource with what its operator is known to add.
+
+For example, RabbitMQ's operator adds an init container and a zone spread to every pod. The table
+`COMPARED` lists such `Additions` for each kind. Pod specs are plain dicts here, as in JSON. A
+`place` is the part of the custom resource that describes one set of equal pods, such as a node set
+of Elasticsearch.
+"""
 
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
@@ -7,7 +13,7 @@ from kschedx.model.cluster.operated.places import ResourcePart
 from kschedx.model.cluster.operated.pod_requests import raised_limits
 from kschedx.model.cluster.placement import HOSTNAME, ZONE
 from kschedx.model.ecosystem.compared_operators import NO_DEFAULT_SPREAD, Additions, Helper
-from kschedx.model.ecosystem.operators import (
+from kschedx.model.ecosystem.owner_kind import (
     CONTAINERS,
     HOST_NETWORK,
     INIT_CONTAINERS,
@@ -17,88 +23,115 @@ from kschedx.model.ecosystem.operators import (
 )
 
 Plain = dict[str, Any]
+"""A pod spec, or a part of one, as in JSON."""
 
 PREFERRED: Final = "preferredDuringSchedulingIgnoredDuringExecution"
 _MERGE_KEYS: Final = {CONTAINERS: "name", INIT_CONTAINERS: "name", SPREAD: "topologyKey"}
+"""The lists that a strategic merge patch merges item by item, each with the identifying key."""
 
 
 def patched(value: Any, patch: Any, name: str = "") -> Any:
-    """Apply a strategic merge patch to a pod spec, or to its field `name`."""
-    if key := _MERGE_KEYS.get(name):
-        old, new = ({entry.get(key): entry for entry in side or ()} for side in (value, patch))
-        return list(patched(old, new).values())
+    """Return `value` with a strategic merge patch applied.
+
+    `value` is a pod spec, or the part of one that is in a field called `name`.
+    """
+    if merge_key := _MERGE_KEYS.get(name):
+        old_items = {item.get(merge_key): item for item in value or ()}
+        new_items = {item.get(merge_key): item for item in patch or ()}
+        return list(patched(old_items, new_items).values())
     if isinstance(value, dict) and isinstance(patch, dict):
         return value | {key: patched(value.get(key), change, key) for key, change in patch.items()}
     return patch
 
 
 def with_additions(spec: Plain, place: ResourcePart, labels: Mapping[str, str]) -> Plain:
-    """Return the spec with the operator's containers and defaults.
+    """Return a pod spec with the containers, default requests and rules that the operator adds.
 
-    What is stated overrides them.
+    What the custom resource states overrides them. `labels` are those of the pods.
     """
-    row = place.additions
-    containers = []
-    inits = []
-    main: Plain = {}
-    for container in spec[CONTAINERS]:
-        is_main = container.get("name") == place.rules.container
-        main = container.get(RESOURCES, {}) if is_main else main
-        has_defaults = row.requests and (is_main or row.for_sidecars)
-        containers.append(_with_defaults(container, row) if has_defaults else container)
-    for container in spec.get(INIT_CONTAINERS, ()):
-        inherits = row.init_containers_inherit and not container.get(RESOURCES)
-        inits.append({**container, RESOURCES: main} if inherits else container)
-    spec = {**spec, CONTAINERS: containers, INIT_CONTAINERS: inits}
-    for helper in row.helpers:
+    additions = place.additions
+    spec = _with_default_resources(spec, place)
+    for helper in additions.helpers:
+        # `enabled_by` may be a flag, or any field that turns the helper on by being there.
         is_on = not helper.enabled_by or place.value(helper.enabled_by, default=False) is not False
         if is_on and helper.part in ("", place.field):
             spec[helper.group] = _with_helper(spec[helper.group], helper, place)
-    marks = place.resource.metadata.annotations
-    if (key := row.spreads_by) and marks.get(NO_DEFAULT_SPREAD) != "true":
+    annotations = place.resource.metadata.annotations
+    if (key := additions.spreads_by) and annotations.get(NO_DEFAULT_SPREAD) != "true":
         rule = {"maxSkew": 1, "topologyKey": ZONE, "whenUnsatisfiable": "ScheduleAnyway"}
         rule["labelSelector"] = {"matchLabels": {key: labels[key]}}
         spec[SPREAD] = patched([rule], spec.get(SPREAD), SPREAD)
-    if (key := row.avoids_by) and "affinity" not in place.setting(POD_SPEC, {}):
+    if (key := additions.avoids_by) and "affinity" not in place.setting(POD_SPEC, {}):
         term = {"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": {key: labels[key]}}}
         terms = {PREFERRED: [{"weight": 100, "podAffinityTerm": term}]}
         spec["affinity"] = {**spec.get("affinity", {}), "podAntiAffinity": terms}
     return spec
 
 
-def _with_defaults(container: Plain, row: Additions) -> Plain:
-    resources = patched(
-        {"requests": dict(row.requests), "limits": {}}, container.get(RESOURCES, {})
-    )
-    if row.raises_limits:
-        resources["limits"] = resources["limits"] | raised_limits(
-            resources["requests"], resources["limits"]
+def _with_default_resources(spec: Plain, place: ResourcePart) -> Plain:
+    """Return a copy of the spec whose containers have the resources that the operator fills in."""
+    additions = place.additions
+    containers = []
+    main_resources: Plain = {}
+    for container in spec[CONTAINERS]:
+        is_main = container.get("name") == place.rules.container
+        if is_main:
+            main_resources = container.get(RESOURCES, {})
+        gets_defaults = additions.requests and (is_main or additions.for_sidecars)
+        containers.append(
+            _with_default_requests(container, additions) if gets_defaults else container
         )
+    init_containers = []
+    for container in spec.get(INIT_CONTAINERS, ()):
+        inherits = additions.init_containers_inherit and not container.get(RESOURCES)
+        init_containers.append({**container, RESOURCES: main_resources} if inherits else container)
+    return {**spec, CONTAINERS: containers, INIT_CONTAINERS: init_containers}
+
+
+def _with_default_requests(container: Plain, additions: Additions) -> Plain:
+    """Return the container with the operator's default for each request that it does not state."""
+    defaults = {"requests": dict(additions.requests), "limits": {}}
+    resources = patched(defaults, container.get(RESOURCES, {}))
+    if additions.raises_limits:
+        raised = raised_limits(resources["requests"], resources["limits"])
+        resources["limits"] = resources["limits"] | raised
     return {**container, RESOURCES: resources}
 
 
 def _with_helper(stated: list[Plain], helper: Helper, place: ResourcePart) -> list[Plain]:
-    default = {key: dict(helper.requests) for key in ("requests", "limits")}
-    container = {"name": helper.name, RESOURCES: place.value(helper.replaced_by, default)}
-    others = [other for other in stated if other.get("name") != helper.name]
-    container = patched(container, next((entry for entry in stated if entry not in others), {}))
-    last = next((n for n, entry in enumerate(stated) if entry not in others), len(others))
-    others.insert(0 if helper.is_first else last, container)
-    return others
+    """Return the `stated` containers together with one that the operator adds.
+
+    A stated container with the helper's name is a patch of the helper.
+    """
+    default_resources = {side: dict(helper.requests) for side in ("requests", "limits")}
+    container = {"name": helper.name, RESOURCES: place.value(helper.replaced_by, default_resources)}
+    containers = [other for other in stated if other.get("name") != helper.name]
+    position = len(containers)
+    for index, entry in enumerate(stated):
+        if entry.get("name") == helper.name:
+            container = patched(container, entry)
+            position = index
+            break
+    containers.insert(0 if helper.is_first else position, container)
+    return containers
 
 
 def unknown_additions(place: ResourcePart, spec: Plain) -> Iterator[str]:
-    """Yield the fields with which the operator adds something to the pods that is not derived."""
+    """Yield the resource's fields that make the operator add something which is not modelled."""
     yield from (path for path in place.additions.unknown if place.value(path) is not None)
     if spec.get(HOST_NETWORK) and place.is_compared:
-        yield HOST_NETWORK  # it turns the operator's ports into host ports
+        yield HOST_NETWORK  # the container ports that the operator adds become host ports
 
 
 def overriding_fields(place: ResourcePart) -> Iterator[str]:
-    """Yield the fields and annotations that may override any other field of the resource."""
-    row = place.additions
-    stated = place.resource.metadata.annotations
-    for path in (*place.rules.not_modelled, *row.overriding):
+    """Yield the resource's fields and annotations that may override others, and are not modelled.
+
+    Each is a phrase for the user, such as "annotation cnpg.io/podPatch".
+    """
+    additions = place.additions
+    annotations = place.resource.metadata.annotations
+    for path in (*place.rules.not_modelled, *additions.overriding):
         if place.value(path) is not None:
-            yield f"field {path if path in row.overriding else path.rpartition('.')[2]}"
-    yield from (f"annotation {key}" for key in row.annotations if key in stated)
+            shown = path if path in additions.overriding else path.rpartition(".")[2]
+            yield f"field {shown}"
+    yield from (f"annotation {key}" for key in additions.annotations if key in annotations)

@@ -1,4 +1,10 @@
-"""Finds the parts of a custom resource that describe sets of pods, and reads their fields."""
+"""Finds the parts of a custom resource that describe sets of pods, and reads their fields.
+
+An Elasticsearch with the node sets "hot" and "warm" has two such parts, also called places. The
+table `OWNER_KINDS` says where each kind keeps a "setting" of its pods, such as "replicas", as a
+path with a placeholder: "nodeSets[NAME].count". A `ResourcePart` replaces the placeholder with its
+own position, and so reads `spec.nodeSets.1.count`.
+"""
 
 from __future__ import annotations
 
@@ -7,8 +13,9 @@ from typing import Any, Final
 
 from kschedx.base.record import Record
 from kschedx.model.ecosystem.compared_operators import COMPARED, Additions
-from kschedx.model.ecosystem.operator_pods import POD_RULES, PodRules
-from kschedx.model.ecosystem.operators import Scalar
+from kschedx.model.ecosystem.operator_pods import POD_RULES
+from kschedx.model.ecosystem.owner_kind import Scalar
+from kschedx.model.ecosystem.pod_rules import PodRules
 from kschedx.model.snapshot.custom_resources import (
     CustomResource,
     key_of_items,
@@ -18,7 +25,7 @@ from kschedx.model.snapshot.custom_resources import (
 from kschedx.model.snapshot.files.field_path import FieldPath, Where
 
 _HERE: Final = "@"
-"""The start of a path that is relative to its place, and not to the spec."""
+"""The start of a path that is relative to a `ResourcePart`, and not to the resource's spec."""
 
 
 class ResourceField(Record):
@@ -29,15 +36,15 @@ class ResourceField(Record):
     """The path below `spec`. An item of a list is selected by its name, or else by its number."""
 
     def __str__(self) -> str:
-        steps = (
-            f"[{segment.value}]"
-            if isinstance(segment, Where)
-            else f"[{segment}]"
-            if str(segment).isdecimal()
-            else f".{segment}"
-            for segment in self.path
-        )
-        return f"spec{''.join(steps)}"
+        text = "spec"
+        for segment in self.path:
+            if isinstance(segment, Where):
+                text += f"[{segment.value}]"
+            elif str(segment).isdecimal():
+                text += f"[{segment}]"
+            else:
+                text += f".{segment}"
+        return text
 
     @property
     def is_stated(self) -> bool:
@@ -45,12 +52,15 @@ class ResourceField(Record):
 
     @property
     def value(self) -> Any:
+        """The field's value in the resource; None if it is absent."""
         value = self.resource.spec
         for step in self.path:
-            if isinstance(step, Where):  # an operator names a container that has no name
+            if isinstance(step, Where):
                 items = value if isinstance(value, list) else ()
                 key = step.path[0]
-                value = next((v for v in items if value_at(v, key) in (step.value, "", None)), None)
+                # An item without a name matches too: an operator names such a container itself.
+                names = (step.value, "", None)
+                value = next((item for item in items if value_at(item, key) in names), None)
             else:
                 value = value_at(value, str(step).replace(".", r"\."))
         return value
@@ -65,98 +75,115 @@ class ResourcePart(Record):
     index: int | None = None
     """The set's position, if the field is a list."""
     key: str = ""
-    """The field that names the items of that list."""
+    """The field that identifies the items of that list, such as "name"."""
     paths: Mapping[str, str] | None = None
-    """The path of each setting below this place, if it is one of the kind's `other_paths`."""
+    """The path of each setting relative to this part; None if the kind's usual paths apply."""
 
     @property
     def rules(self) -> PodRules:
+        """How the operator names, labels and counts the pods of this part."""
         rules = POD_RULES[self.resource.group, self.resource.kind]
         return rules.of_part.get(self.field, rules)
 
     @property
     def is_compared(self) -> bool:
+        """Whether kschedx's model of this kind was compared with the real operator."""
         return (self.resource.group, self.resource.kind) in COMPARED
 
     @property
     def additions(self) -> Additions:
+        """The containers and defaults that the operator adds; empty unless `is_compared`."""
         return COMPARED.get((self.resource.group, self.resource.kind), Additions())
 
     @property
     def name(self) -> str:
+        """The name of this set of pods, such as "hot" for a node set, or "driver" for Spark."""
         if self.index is None:
             return self.rules.part_names.get(self.field, self.field)
         return str(self.resource.value(f"{self.field}.{self.index}.{self.key}", self.index))
 
-    def _concrete(self, path: str) -> str:
-        indexed = self.field if self.index is None else f"{self.field}.{self.index}"
+    def _resolve(self, path: str) -> str:
+        """Return a path with this part's position in place of the placeholder, or of "@"."""
+        position = self.field if self.index is None else f"{self.field}.{self.index}"
         marker = _HERE if path.startswith(_HERE) else self.resource.known.placeholder
-        return path.replace(marker, indexed).lstrip(".") if marker else path
+        return path.replace(marker, position).lstrip(".") if marker else path
 
     def below(self, path: str) -> Any:
-        """Return the value at a path that starts at this place, or None."""
+        """Return the value at a path that is relative to this part; None if it is absent."""
         return self.value(f"{_HERE}.{path}")
 
     def places_below(self, part: str) -> Iterator[ResourcePart]:
-        """Yield the places that a part such as "steps[]" stands for, starting at this place."""
-        return places_in(self.resource, self._concrete(f"{_HERE}.{part}"))
+        """Yield the parts that a pattern such as "steps[]" stands for, relative to this part."""
+        return places_in(self.resource, self._resolve(f"{_HERE}.{part}"))
 
     def value(self, path: str, default: Any = None) -> Any:
-        """Return the value at a path of the table, which may contain the placeholder."""
-        return self.resource.value(self._concrete(path), default) if path else default
+        """Return the value at a path below `spec`, which may contain the kind's placeholder.
+
+        Return `default` if the field is absent, or if `path` is empty.
+        """
+        return self.resource.value(self._resolve(path), default) if path else default
 
     def path_of(self, setting: str) -> str:
+        """Return the path of a setting such as "tolerations"; empty if there is no such field."""
         if self.paths is not None:
             return f"{_HERE}.{self.paths[setting]}" if setting in self.paths else ""
         return self.resource.known.read_paths.get(setting, "")
 
     def setting(self, setting: str, default: Any = None) -> Any:
+        """Return this part's value of a setting such as "tolerations", or else `default`."""
         return self.value(self.path_of(setting), default)
 
     def scalar(self, wanted: Scalar) -> str:
         """Return the path of the resource's image, version or roles; empty if the kind has none."""
-        return next(
-            (path for path, setting in self.resource.known.settings.items() if setting is wanted),
-            "",
-        )
+        for path, scalar in self.resource.known.settings.items():
+            if scalar is wanted:
+                return path
+        return ""
 
     def fields(self, path: str, rest: FieldPath = ()) -> Iterator[ResourceField]:
-        """Yield the field at a path of the table, followed by `rest`; nothing for an empty path."""
-        if path:
-            steps: list[str | Where] = []
-            value = self.resource.spec
-            for step in split_path(self._concrete(path)):
-                value = value_at(value, step)
-                keys = (key for key in (self.key, "name") if value_at(value, key) is not None)
-                key = next(keys, "") if step.isdecimal() else ""
-                steps.append(Where((key,), value[key]) if key else step)
-            yield ResourceField(self.resource, (*steps, *rest))
+        """Yield the one field at `path`, or at `rest` below it. Yield nothing for an empty `path`.
+
+        `path` may contain the kind's placeholder. The field need not exist in the resource.
+        """
+        if not path:
+            return
+        steps: list[str | Where] = []
+        value = self.resource.spec
+        for step in split_path(self._resolve(path)):
+            value = value_at(value, step)
+            # Select an item of a list by its name, if it has one, and not by its position.
+            name_keys = (key for key in (self.key, "name") if value_at(value, key) is not None)
+            name_key = next(name_keys, "") if step.isdecimal() else ""
+            steps.append(Where((name_key,), value[name_key]) if name_key else step)
+        yield ResourceField(self.resource, (*steps, *rest))
 
 
 def places_of(resource: CustomResource) -> Iterator[ResourcePart]:
-    """Yield the place of each set of pods in a resource."""
+    """Yield one part for each set of pods that a resource describes."""
     rules = ResourcePart(resource).rules
     for part in resource.known.parts or ("",):
         if not part:
             yield ResourcePart(resource)
-        elif part != rules.shared_part and (
-            part not in rules.optional or resource.value(part) is not None
-        ):
-            yield from places_in(resource, part)
+        elif part != rules.shared_part:  # a shared part has settings, but no pods
+            is_absent = part in rules.optional and resource.value(part) is None
+            if not is_absent:
+                yield from places_in(resource, part)
 
 
 def places_in(resource: CustomResource, part: str) -> Iterator[ResourcePart]:
-    """Yield the places that a part such as "nodeSets[name]" stands for: one for each item."""
+    """Yield the parts that a pattern such as "nodeSets[name]" stands for: one for each item."""
     paths = resource.known.other_paths.get(part)
 
-    def expand(path: str) -> Iterator[ResourcePart]:
-        field, bracket, rest = path.partition("[")
+    def expand(pattern: str) -> Iterator[ResourcePart]:
+        field, bracket, rest = pattern.partition("[")
         if not bracket:
-            yield ResourcePart(resource, path, paths=paths)
+            yield ResourcePart(resource, pattern, paths=paths)
             return
         rest = rest.partition("]")[2]
-        for n in range(len(resource.value(field, ()))):
-            last = ResourcePart(resource, field, n, key_of_items(part), paths)
-            yield from expand(f"{field}.{n}{rest}") if rest else (last,)
+        for index in range(len(resource.value(field, ()))):
+            if rest:  # the pattern goes on below the item, perhaps with another list
+                yield from expand(f"{field}.{index}{rest}")
+            else:
+                yield ResourcePart(resource, field, index, key_of_items(part), paths)
 
     return expand(part)

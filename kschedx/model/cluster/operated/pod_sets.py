@@ -1,7 +1,13 @@
-"""Derives the pods that a custom resource asks for.
+"""Derives the pods that an operator will create for a custom resource.
 
-Their requests are a lower bound, as an operator may add more than is known: if these pods do not
-fit, the real ones do not either.
+An Elasticsearch with two node sets gives two `PodSet`s, each with a count, labels and a pod spec. A
+`PodSet` also maps back: from a field of the pod spec to the resource's fields that a fix must
+change. Its requests are a lower bound, as an operator may add more than is known: if these pods do
+not fit, the real ones do not either.
+
+A `place` is the part of the resource that describes one set, and `place.rules` says how the
+operator reads it. A "setting" is one aspect of the pods, such as "tolerations" or "replicas". Pod
+specs are plain dicts here, as in JSON.
 """
 
 import re
@@ -9,15 +15,14 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, Self
 
 from kschedx.base.record import Record, replace
-from kschedx.model.api.meta import ObjectMeta
+from kschedx.model.api.meta import LabelSelector, ObjectMeta
 from kschedx.model.api.pod import PodSpec, PodTemplate
 from kschedx.model.api.quantity import CPU, MEMORY
 from kschedx.model.cluster.operated.additions import PREFERRED, patched, with_additions
 from kschedx.model.cluster.operated.places import ResourceField, ResourcePart, places_in, places_of
 from kschedx.model.cluster.operated.pod_requests import device_of, stated_resources
 from kschedx.model.cluster.placement import ZONE
-from kschedx.model.ecosystem.operator_pods import PodRules
-from kschedx.model.ecosystem.operators import (
+from kschedx.model.ecosystem.owner_kind import (
     ANTI_AFFINITY,
     CONTAINERS,
     COPIED,
@@ -31,13 +36,15 @@ from kschedx.model.ecosystem.operators import (
     TOLERATIONS,
     Scalar,
 )
+from kschedx.model.ecosystem.pod_rules import PodRules
 from kschedx.model.snapshot.custom_resources import CustomResource, value_at
 from kschedx.model.snapshot.files.convert import convert
 from kschedx.model.snapshot.files.field_path import FieldPath, Where
 
 REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
 NODE_TERMS: Final = f"{NODE_AFFINITY}.{REQUIRED}.nodeSelectorTerms"
-_TESTS: Final = "matchExpressions"
+"""The path of the terms of the required node affinity in a pod spec."""
+_EXPRESSIONS: Final = "matchExpressions"
 _CONTAINER_LISTS: Final = ("containers", "initContainers")
 
 
@@ -46,9 +53,9 @@ class PodSet(Record):
 
     place: ResourcePart
     inherited: tuple[ResourcePart, ...]
-    """The places whose placement applies too, such as the Kafka of a node pool."""
+    """The other places whose placement rules apply too, such as the Kafka of a KafkaNodePool."""
     top: ResourcePart
-    """The place with the image, the version and the default resources."""
+    """The place with the image, the version and the default resources; usually `place` itself."""
     prefix: str
     """The pods' names without their number."""
     replicas: int
@@ -58,10 +65,11 @@ class PodSet(Record):
     image: str
     version: str
     containers: tuple[tuple[str, ResourcePart], ...] = ()
-    """The places that give single containers their resources, by name; the deciding one first."""
+    """For containers with their own field for resources: (name, place), the deciding one first."""
 
     @property
     def shards(self) -> int:
+        """The factor by which a field such as Prometheus's `shards` multiplies the pods; else 1."""
         return max(int(self.place.value(self.place.rules.times, 1)), 1)
 
     @property
@@ -80,14 +88,14 @@ class PodSet(Record):
 
     @property
     def completed(self) -> Self:
-        """The same set with what its operator is known to add."""
+        """This set with the containers and defaults that its operator is known to add."""
         if not self.place.is_compared:
             return self
         return replace(self, spec=with_additions(self.spec, self.place, self.labels))
 
     @property
     def all_labels(self) -> dict[str, str]:
-        """The labels, with those of the roles."""
+        """The pods' labels, including those that mark roles such as Elasticsearch's "master"."""
         place = self.place
         roles = self.place.rules.roles
         labels = roles.labels(place.value(place.scalar(Scalar.ROLES))) if roles else {}
@@ -99,98 +107,120 @@ class PodSet(Record):
         return PodTemplate(metadata=metadata, spec=convert(self.completed.spec, PodSpec))
 
     def unknown_labels(self) -> Iterator[str]:
-        """Yield the labels, except derived ones, that required anti-affinity or spread selects."""
+        """Yield the label keys that the pods' hard rules select, but that were not derived.
+
+        Hard rules are required anti-affinity and spread constraints. The operator may or may not
+        set such a label, so it is unknown whether the rule applies to these pods.
+        """
         template = self.template
         labels = template.metadata.labels
-        spec = template.spec
-        stated = (place.setting(LABELS, {}) for place in places_of(self.place.resource))
-        known = set(labels).union(*stated)
-        anti = spec.affinity and spec.affinity.pod_anti_affinity
-        spread = spec.topology_spread_constraints
-        for selector in (
-            *(term.label_selector for term in (anti.required if anti else ())),
-            *(
-                constraint.label_selector
-                for constraint in spread
-                if constraint.when_unsatisfiable != "ScheduleAnyway"
-            ),
-        ):
+        stated_labels = (place.setting(LABELS, {}) for place in places_of(self.place.resource))
+        known_keys = set(labels).union(*stated_labels)
+        for selector in _hard_selectors(template.spec):
+            if not selector:
+                continue
             # A known label with another value shows that the rule is about other pods.
-            if selector and all(labels.get(k, v) == v for k, v in selector.match_labels.items()):
-                keys = (
-                    *selector.match_labels,
-                    *(requirement.key for requirement in selector.match_expressions),
-                )
-                yield from (key for key in keys if key not in known)
+            if all(labels.get(key, value) == value for key, value in selector.match_labels.items()):
+                expression_keys = (requirement.key for requirement in selector.match_expressions)
+                keys = (*selector.match_labels, *expression_keys)
+                yield from (key for key in keys if key not in known_keys)
 
     def has(self, name: str, labels: Mapping[str, str]) -> bool:
-        label = self.place.rules.part_label
-        if self.place.rules.other_label in labels:
+        """Return whether the resource's pod with this name and these labels belongs to this set."""
+        rules = self.place.rules
+        if rules.other_label in labels:
             return False
-        if label in labels:
-            return labels[label] == self.labels[label]
-        is_one_of_several = label or "{part}" in self.place.rules.prefix
-        return not is_one_of_several or name.rpartition("-")[0] == self.prefix
+        if rules.part_label in labels:
+            return labels[rules.part_label] == self.labels[rules.part_label]
+        has_several_sets = rules.part_label or "{part}" in rules.prefix
+        return not has_several_sets or name.rpartition("-")[0] == self.prefix
 
     def fields(self, setting: str, rest: FieldPath = ()) -> Iterator[ResourceField]:
-        """Yield the fields that may hold a setting, such as "tolerations"; the deciding first."""
+        """Yield the resource's fields that may hold a setting, the deciding one first.
+
+        `rest` is a path below the setting, such as ("requests", "cpu") below "resources".
+        """
         generated = self.place.rules.anti_affinity
         inherited = self.inherited
-        if setting == RESOURCES:  # a shared part shares only its placement
+        if setting == RESOURCES:  # a shared part, such as Rook's "all", shares only its placement
             shared = ResourcePart(self.place.resource, self.place.rules.shared_part)
-            inherited = (self.top, *(layer for layer in inherited if layer != shared))
+            inherited = (self.top, *(place for place in inherited if place != shared))
         sources = (self.place, *inherited)
         if setting == ANTI_AFFINITY and generated is not None:
-            for place in (layer for layer in sources if layer.setting(setting)):
+            # Stated terms come first, then the field that makes the operator generate a term.
+            for place in (source for source in sources if source.setting(setting)):
                 yield from place.fields(place.path_of(setting), rest)
             yield from self.place.fields(generated.type)
         for place in sources:
-            rules = place.rules
-            for path in rules.at_least if setting == REPLICAS else ():
-                if isinstance(path, str) and _number(place, path) * self.shards == self.replicas:
-                    yield from place.fields(path)
+            if setting == REPLICAS:
+                yield from self._deciding_minimums(place)
             yield from place.fields(place.path_of(setting), rest)
             if setting == RESOURCES and place.paths is None:
                 yield from _amount_fields(place, rest)
         if setting in (NODE_AFFINITY, SPREAD):
             yield from (field for field, _ in zone_requirement(self.top, self.place.rules))
 
+    def _deciding_minimums(self, place: ResourcePart) -> Iterator[ResourceField]:
+        """Yield the fields such as `minReplicas` whose value gives exactly this set's replicas."""
+        for path in place.rules.at_least:
+            if isinstance(path, str) and _read_number(place, path) * self.shards == self.replicas:
+                yield from place.fields(path)
+
     def is_sidecar(self, name: str) -> bool:
-        """Whether a container is known not to get the resources of the main container."""
+        """Return whether the container with this name is known not to be the main container."""
         place = self.place
-        added = self.place.additions
+        additions = place.additions
         stated = (container.get("name") for container in place.setting(CONTAINERS, ()))
-        known = (*stated, *added.sidecars, *(helper.name for helper in added.helpers))
+        known = (*stated, *additions.sidecars, *(helper.name for helper in additions.helpers))
         return name in known and name != place.rules.container
 
     def translate(self, path: FieldPath) -> Iterator[ResourceField]:
-        """Yield the resource's fields that may stand for a field of the pod spec."""
-        embedded = [*self.fields(POD_SPEC, path)]
+        """Yield the resource's fields that may set a field of the pod spec, the likeliest first.
+
+        For a CloudNativePG Cluster, the `path` ("tolerations",) gives `spec.affinity.tolerations`.
+        """
+        # The fields that have the same form as in a pod spec. They come first if they override the
+        # resource's other fields, and otherwise last.
+        embedded = list(self.fields(POD_SPEC, path))
         if path[0] in COPIED:
-            embedded[:0] = self.fields(str(path[0]), path[1:])
-        yield from (
-            field for field in embedded if self.place.rules.pod_spec_overrides and field.is_stated
-        )
+            embedded = [*self.fields(str(path[0]), path[1:]), *embedded]
+        if self.place.rules.pod_spec_overrides:
+            yield from (field for field in embedded if field.is_stated)
         if path[0] in _CONTAINER_LISTS and RESOURCES in path:
-            rest = path[path.index(RESOURCES) + 1 :]
-            named = [segment.value for segment in path if isinstance(segment, Where)]
-            for name, place in self.containers:
-                if name in named or not named:
-                    yield from place.fields(place.path_of(RESOURCES), rest)
-            for helper in self.place.additions.helpers:
-                if helper.name in named:
-                    yield from self.place.fields(helper.replaced_by, rest)
-            if not any(map(self.is_sidecar, named)):
-                yield from self.fields(RESOURCES, rest)
+            yield from self._fields_of_container_resources(path)
         for setting in PLACEMENT:
             steps = tuple(setting.split("."))
             if path[: len(steps)] == steps:
                 yield from self.fields(setting, path[len(steps) :])
         yield from embedded
 
+    def _fields_of_container_resources(self, path: FieldPath) -> Iterator[ResourceField]:
+        """Yield the resource's fields for a pod spec's `path` into a container's `resources`."""
+        rest = path[path.index(RESOURCES) + 1 :]
+        container_names = [segment.value for segment in path if isinstance(segment, Where)]
+        for name, place in self.containers:
+            if name in container_names or not container_names:
+                yield from place.fields(place.path_of(RESOURCES), rest)
+        for helper in self.place.additions.helpers:
+            if helper.name in container_names:
+                yield from self.place.fields(helper.replaced_by, rest)
+        if not any(map(self.is_sidecar, container_names)):
+            yield from self.fields(RESOURCES, rest)
+
+
+def _hard_selectors(spec: PodSpec) -> Iterator[LabelSelector | None]:
+    """Yield the selectors of the required anti-affinity terms and the hard spread constraints."""
+    if spec.affinity and spec.affinity.pod_anti_affinity:
+        for term in spec.affinity.pod_anti_affinity.required:
+            yield term.label_selector
+    for constraint in spec.topology_spread_constraints:
+        if constraint.when_unsatisfiable != "ScheduleAnyway":
+            yield constraint.label_selector
+
 
 def _amount_fields(place: ResourcePart, rest: FieldPath) -> Iterator[ResourceField]:
     """Yield the fields that determine the amount at `rest`, such as ("requests", "cpu")."""
+    # A later field overrides an earlier one, as Spark's `coreRequest` does `cores`.
     for path, name in reversed(list(place.rules.amounts.items())):
         if any(str(segment).startswith(name) for segment in rest):
             yield from place.fields(path)
@@ -204,113 +234,151 @@ def pod_set(
     whole: CustomResource | None,
     patches: Sequence[ResourcePart] = (),
 ) -> PodSet:
-    """Derive one set of pods. `whole` is the resource that this one is a part of, or itself.
+    """Derive the set of pods that one part of a custom resource describes.
 
-    The placement rules of `patches` apply too.
+    Some resources belong to another, as a KafkaNodePool does to a Kafka. `whole_name` and `whole`
+    are that parent's name and object; without a parent, they are the resource's own. `whole` may be
+    None. `patches` are further places whose placement rules apply.
     """
     resource = place.resource
     rules = place.rules
     names = {"name": resource.name, "part": place.name, "whole": whole_name}
     labels = {key: value.format(**names) for key, value in rules.labels.items()}
-    above = [ResourcePart(whole)] if whole is not None and whole.kind != resource.kind else []
-    inherited = above if place.value(rules.own_template) is None else []
+
+    # Find the other places from which this one inherits.
+    parents = [ResourcePart(whole)] if whole is not None and whole.kind != resource.kind else []
+    inherited = parents if place.value(rules.own_template) is None else []
     if rules.shared_part and not place.value(rules.unshared_by):
         inherited = [ResourcePart(resource, rules.shared_part)]
-    defaults = [layer for part in rules.inherits for layer in places_in(resource, part)]
+    defaults = [default for part in rules.inherits for default in places_in(resource, part)]
     inherited = [*inherited, *defaults, *patches]
-    copied = ((name, layer.setting(name)) for layer in (*inherited, place) for name in COPIED)
+    sources = (*inherited, place)  # a later one overrides
+    top = parents[0] if parents else place
+
+    # An embedded pod spec is either the base for the other fields, or a patch on top of them.
+    copied = ((name, source.setting(name)) for source in sources for name in COPIED)
     embedded = place.setting(POD_SPEC, {}) | {name: value for name, value in copied if value}
-    spec = placement_in((*inherited, place), {} if rules.pod_spec_overrides else embedded)
-    resources = stated_resources(place, (*above, *defaults))
+    spec = placement_in(sources, {} if rules.pod_spec_overrides else embedded)
+    resources = stated_resources(place, (*parents, *defaults))
     if rules.empty_resources_count and place.setting(RESOURCES) is not None:
         rules = replace(rules, default_resources={})
     spec = _with_resources(spec, rules, resources)
-    spec = patched(spec, embedded) if rules.pod_spec_overrides else spec
-    steps = [
-        (f"step-{step_place.name}", step_place)
-        for part in (() if resources else rules.steps)
-        for step_place in places_in(resource, part)
-    ]
+    if rules.pod_spec_overrides:
+        spec = patched(spec, embedded)
+
+    # The steps of a Tekton TaskRun count only if it has no resources for the pod as a whole.
+    steps = [] if resources else _step_containers(resource, rules)
     spec = _with_steps(spec, steps)
-    top = (place, *above)[-1]
-    spec = _with_zones(_with_anti_affinity(spec, place, labels), top, rules, labels)
-    added = place.additions
-    labels = place.value(added.more_labels, {}) | labels | dict(added.labels.get(place.field, {}))
-    for source in (*inherited, place):
+    spec = _with_anti_affinity(spec, place, labels)
+    spec = _with_zones(spec, top, rules, labels)
+
+    # The operator's own labels override those that the resource states.
+    additions = place.additions
+    part_labels = dict(additions.labels.get(place.field, {}))
+    labels = place.value(additions.more_labels, {}) | labels | part_labels
+    for source in sources:
         labels = source.setting(LABELS, {}) | labels
-    image, version = (
-        top.value(top.scalar(scalar), "") for scalar in (Scalar.IMAGE, Scalar.VERSION)
-    )
-    prefix = rules.prefix.format(**names)
-    replicas = _replicas(place)
-    sources = tuple(reversed(steps))
     return PodSet(
-        place, tuple(inherited), top, prefix, replicas, labels, spec, image, version, sources
+        place=place,
+        inherited=tuple(inherited),
+        top=top,
+        prefix=rules.prefix.format(**names),
+        replicas=_count_replicas(place),
+        labels=labels,
+        spec=spec,
+        image=top.value(top.scalar(Scalar.IMAGE), ""),
+        version=top.value(top.scalar(Scalar.VERSION), ""),
+        containers=tuple(reversed(steps)),
     )
+
+
+def _step_containers(resource: CustomResource, rules: PodRules) -> list[tuple[str, ResourcePart]]:
+    """Return (container name, place) for each step of a Tekton TaskRun; [] for other kinds."""
+    return [
+        (f"step-{step.name}", step) for part in rules.steps for step in places_in(resource, part)
+    ]
 
 
 def placement_in(places: Sequence[ResourcePart], spec: dict[str, Any]) -> dict[str, Any]:
-    """Return a pod spec with the places' rules. Tolerations add up; else a later rule overrides."""
-    for source in places:
+    """Return `spec` with the placement rules of `places`, such as selectors and affinities.
+
+    Tolerations add up. For any other setting, a later place overrides an earlier one.
+    """
+    for place in places:
         for setting in PLACEMENT:
-            if value := source.setting(setting):
-                before = value_at(spec, setting) if setting == TOLERATIONS else None
-                spec = with_value(spec, setting, [*before, *value] if before else value)
+            if value := place.setting(setting):
+                earlier = value_at(spec, setting) if setting == TOLERATIONS else None
+                spec = with_value(spec, setting, [*earlier, *value] if earlier else value)
     return spec
 
 
 def zone_requirement(top: ResourcePart, rules: PodRules) -> Iterator[tuple[ResourceField, Any]]:
-    """Yield the requirement that the operator adds to each term of a node affinity, with its field.
+    """Yield at most one pair: a field that asks for zone awareness, and the resulting requirement.
 
-    A set without the field still needs the label if another set has it.
+    With a field such as Strimzi's `rack`, the operator adds a requirement for the zone label to
+    each term of the node affinity. A set without the field still needs the label if another set of
+    the resource has the field.
     """
-    if (row := rules.zones) is None:
+    zones = rules.zones
+    if zones is None:
         return
     for place in (top, *places_of(top.resource)):
-        if place.value(row.field) is not None:
-            values = place.value(row.values) if place == top else None
-            test = {"operator": "In", "values": values} if values else {"operator": "Exists"}
-            field = next(place.fields(row.values if values else row.field))
-            yield field, {"key": place.value(row.key) or ZONE, **test}
+        if place.value(zones.field) is not None:
+            values = place.value(zones.values) if place == top else None
+            condition = {"operator": "In", "values": values} if values else {"operator": "Exists"}
+            field = next(place.fields(zones.values if values else zones.field))
+            yield field, {"key": place.value(zones.key) or ZONE, **condition}
             return
 
 
 def _with_zones(
     spec: dict[str, Any], top: ResourcePart, rules: PodRules, labels: Mapping[str, str]
 ) -> dict[str, Any]:
-    for _, added in zone_requirement(top, rules):
-        spec = with_node_test(spec, added)
-        if rules.zones and rules.zones.spreads_by and top.value(rules.zones.field) is not None:
-            rule = {"maxSkew": 1, "topologyKey": added["key"], "whenUnsatisfiable": "DoNotSchedule"}
-            selector = {"matchLabels": {key: labels[key] for key in rules.zones.spreads_by}}
-            stated = spec.get(SPREAD, [])
-            rule = next(
-                (
-                    constraint
-                    for constraint in stated
-                    if constraint.get("topologyKey") == added["key"]
-                ),
-                rule,
-            )
-            whole = rule | {"labelSelector": rule.get("labelSelector") or selector}
-            spec = {**spec, SPREAD: [*(other for other in stated if other is not rule), whole]}
+    """Return the spec with the node affinity and the spread that zone awareness adds."""
+    zones = rules.zones
+    for _, requirement in zone_requirement(top, rules):
+        spec = with_node_test(spec, requirement)
+        if zones and zones.spreads_by and top.value(zones.field) is not None:
+            selector = {"matchLabels": {key: labels[key] for key in zones.spreads_by}}
+            spec = _with_spread(spec, requirement["key"], selector)
     return spec
 
 
-def with_node_test(spec: dict[str, Any], added: dict[str, Any]) -> dict[str, Any]:
-    """Return a pod spec in which each term of the required node affinity implies a requirement."""
+def _with_spread(spec: dict[str, Any], key: str, selector: dict[str, Any]) -> dict[str, Any]:
+    """Return the spec with a spread over the node label `key` as its last constraint.
+
+    If the spec states such a constraint, that one is used, and gets `selector` if it has none.
+    """
+    default = {"maxSkew": 1, "topologyKey": key, "whenUnsatisfiable": "DoNotSchedule"}
+    stated = spec.get(SPREAD, [])
+    constraint = next((each for each in stated if each.get("topologyKey") == key), default)
+    others = [other for other in stated if other is not constraint]
+    completed = constraint | {"labelSelector": constraint.get("labelSelector") or selector}
+    return {**spec, SPREAD: [*others, completed]}
+
+
+def with_node_test(spec: dict[str, Any], requirement: dict[str, Any]) -> dict[str, Any]:
+    """Return the spec with a requirement added to each term of its required node affinity."""
     terms = value_at(spec, NODE_TERMS) or [{}]
-    return with_value(spec, NODE_TERMS, [_with_test(term, added) for term in terms])
+    return with_value(
+        spec, NODE_TERMS, [_term_with_requirement(term, requirement) for term in terms]
+    )
 
 
-def _with_test(term: dict[str, Any], added: dict[str, Any]) -> dict[str, Any]:
-    tests = term.get(_TESTS, [])
-    has_key = (test.get("key") == added["key"] and test.get("operator") == "In" for test in tests)
-    implied = added in tests or (added["operator"] == "Exists" and any(has_key))
-    return term if implied else term | {_TESTS: [*tests, added]}
+def _term_with_requirement(term: dict[str, Any], requirement: dict[str, Any]) -> dict[str, Any]:
+    """Return a node selector term with the requirement, unless the term already implies it."""
+    expressions = term.get(_EXPRESSIONS, [])
+    if requirement in expressions:
+        return term
+    if requirement["operator"] == "Exists":
+        for expression in expressions:
+            if expression.get("key") == requirement["key"] and expression.get("operator") == "In":
+                return term
+    return term | {_EXPRESSIONS: [*expressions, requirement]}
 
 
-def _replicas(place: ResourcePart) -> int:
+def _count_replicas(place: ResourcePart) -> int:
+    """Return how many pods a place asks for; 0 if the resource is idle, suspended or stopped."""
     rules = place.rules
     if any(place.value(path) == value for path, value in (*rules.idle, *rules.suspended)):
         return 0
@@ -318,22 +386,27 @@ def _replicas(place: ResourcePart) -> int:
         return 0
     count = place.setting(REPLICAS, rules.replicas.get(place.field, 1))
     count = min(count, place.value(rules.at_most, count))
-    count = max(count, 0, *(_number(place, minimum) for minimum in rules.at_least))
-    times = place.value(rules.times, 1) * (2 if place.value(rules.doubled_by) else 1)
-    times = min(times, place.value(rules.times_at_most, times))
-    return int(max(count * times, 0))
+    count = max(count, 0, *(_read_number(place, minimum) for minimum in rules.at_least))
+    factor = place.value(rules.times, 1) * (2 if place.value(rules.doubled_by) else 1)
+    factor = min(factor, place.value(rules.times_at_most, factor))
+    return int(max(count * factor, 0))
 
 
-def _number(place: ResourcePart, path: str | int) -> int:
-    """Return the number in a field, which may be an annotation; 0 if there is none."""
+def _read_number(place: ResourcePart, path: str | int) -> int:
+    """Return the number in the field at `path`, or `path` itself if it is a number; else 0.
+
+    The field may be an annotation, and so hold the number as a string.
+    """
     text = str(place.value(path) if isinstance(path, str) else path)
     return int(text) if re.fullmatch(r"[0-9]{1,10}", text) else 0
 
 
 def without_implied_requests(resources: dict[str, Any]) -> dict[str, Any]:
-    """Drop the limits that would act as requests, for a container that may inherit lower ones.
+    """Return a container's `resources` without the limits for which it states no request.
 
-    The request of an extended resource always equals its limit.
+    Such a limit would become the request, although the container may inherit a lower request from a
+    template that is not read. Limits of extended resources stay, since their requests always equal
+    them.
     """
     implied = {CPU, MEMORY, "ephemeral-storage"} - resources.get("requests", {}).keys()
     limits = {
@@ -343,48 +416,56 @@ def without_implied_requests(resources: dict[str, Any]) -> dict[str, Any]:
 
 
 def _with_steps(spec: dict[str, Any], steps: Sequence[tuple[str, ResourcePart]]) -> dict[str, Any]:
-    """Return the spec with one container for each step. A later amount of a step overrides."""
+    """Return the spec with one container for each step of a TaskRun; unchanged without steps.
+
+    If several places have the same name, the amounts of the later one override.
+    """
     merged: dict[str, dict[str, Any]] = {}
     for name, place in steps:
-        merged[name] = _overridden(merged.get(name, {}), place.setting(RESOURCES, {}))
+        merged[name] = _merge_resources(merged.get(name, {}), place.setting(RESOURCES, {}))
     containers = [
-        {"name": n, RESOURCES: without_implied_requests(resources)}
-        for n, resources in merged.items()
+        {"name": name, RESOURCES: without_implied_requests(resources)}
+        for name, resources in merged.items()
     ]
     return {**spec, CONTAINERS: containers} if containers else spec
 
 
-def _overridden(defaults: dict[str, Any], stated: dict[str, Any]) -> dict[str, Any]:
+def _merge_resources(defaults: dict[str, Any], stated: dict[str, Any]) -> dict[str, Any]:
     return {side: defaults.get(side, {}) | stated.get(side, {}) for side in ("requests", "limits")}
 
 
 def with_value(document: dict[str, Any], path: str, value: Any) -> dict[str, Any]:
-    """Return a copy of nested dicts with another value at a dotted path.
+    """Return a copy of nested dicts with `value` at a dotted path.
 
-    An empty one removes it.
+    An empty value removes the key, and any parent that is then empty.
     """
-    first, dot, rest = path.partition(".")
-    value = with_value(document.get(first, {}), rest, value) if dot else value
-    return {key: part for key, part in {**document, first: value}.items() if part or key != first}
+    key, dot, rest = path.partition(".")
+    if dot:
+        value = with_value(document.get(key, {}), rest, value)
+    result = {**document, key: value}
+    if not value:
+        del result[key]
+    return result
 
 
 def main_index(containers: list[dict[str, Any]], rules: PodRules) -> int:
-    """Return the position of the container that runs the operator's program."""
-    return next(
-        (n for n, container in enumerate(containers) if container.get("name") == rules.container), 0
-    )
+    """Return the position of the main container, such as "postgres"; 0 if none has its name."""
+    for index, container in enumerate(containers):
+        if container.get("name") == rules.container:
+            return index
+    return 0
 
 
 def _with_resources(spec: dict[str, Any], rules: PodRules, stated: Any) -> dict[str, Any]:
+    """Return the spec with the `stated` resources, or else the defaults, in its main container."""
     containers = list(spec.get("containers", ()))
-    if not containers or (
-        (stated or rules.default_resources or rules.adds_container)
-        and all(container.get("name") != rules.container for container in containers)
-    ):
+    needs_main = stated or rules.default_resources or rules.adds_container
+    names = (container.get("name") for container in containers)
+    if not containers or (needs_main and rules.container not in names):
         containers.insert(0, {"name": rules.container or "main"})
     index = main_index(containers, rules)
-    sides = _overridden(containers[index].get(RESOURCES, {}), stated)
-    resources = sides if any(sides.values()) else rules.default_resources
+    merged = _merge_resources(containers[index].get(RESOURCES, {}), stated)
+    resources = merged if any(merged.values()) else rules.default_resources
     containers[index] = {**containers[index], RESOURCES: resources}
     return {**spec, "containers": containers}
 
@@ -392,15 +473,15 @@ def _with_resources(spec: dict[str, Any], rules: PodRules, stated: Any) -> dict[
 def _with_anti_affinity(
     spec: dict[str, Any], place: ResourcePart, labels: dict[str, str]
 ) -> dict[str, Any]:
-    fields = place.rules.anti_affinity
-    if fields is None or not place.value(fields.enabled, default=True):
+    """Return the spec with the term that the operator generates to keep its pods apart."""
+    generated = place.rules.anti_affinity
+    if generated is None or not place.value(generated.enabled, default=True):
         return spec
-    key = place.value(fields.topology_key) or "kubernetes.io/hostname"
     term = {
-        "topologyKey": key,
-        "labelSelector": {"matchLabels": {key: labels[key] for key in fields.selects}},
+        "topologyKey": place.value(generated.topology_key) or "kubernetes.io/hostname",
+        "labelSelector": {"matchLabels": {key: labels[key] for key in generated.selects}},
     }
-    required = place.value(fields.type) in fields.required
-    path = f"{ANTI_AFFINITY}.{REQUIRED if required else PREFERRED}"
-    added = term if required else {"weight": 100, "podAffinityTerm": term}
-    return with_value(spec, path, [added, *(value_at(spec, path) or ())])
+    is_required = place.value(generated.type) in generated.required
+    path = f"{ANTI_AFFINITY}.{REQUIRED if is_required else PREFERRED}"
+    entry = term if is_required else {"weight": 100, "podAffinityTerm": term}
+    return with_value(spec, path, [entry, *(value_at(spec, path) or ())])

@@ -1,4 +1,9 @@
-"""Derives the pods of Workflows and TrainJobs, which depend on more than a table of fields can say.
+"""Derives the pods of Argo Workflows and Kubeflow TrainJobs, which need more than a table.
+
+Such a "run" has stages: the pods of one stage must fit at the same time, and each stage is checked
+alone. In a Workflow, each reachable template with a container is a stage. Where a part cannot be
+derived, the functions yield a clause for the user in place of a stage. A `place` is one part of the
+custom resource, such as a template, and `place.below(path)` reads a field of it.
 
 Upstream: workflow/controller/workflowpod.go of Argo Workflows 4.1, and
 pkg/runtime/core/trainingruntime.go of Kubeflow Trainer 2.3.
@@ -19,22 +24,20 @@ from kschedx.model.cluster.operated.pod_sets import (
     without_implied_requests,
 )
 from kschedx.model.ecosystem.operators import (
-    CONTAINERS,
-    RESOURCES,
-    SELECTOR,
-    TOLERATIONS,
     TRAINER_PATCHES,
     WORKFLOW_CALLS,
     WORKFLOW_CONTAINERS,
     WORKFLOW_DEFAULTS,
     WORKFLOW_UNREAD,
 )
+from kschedx.model.ecosystem.owner_kind import CONTAINERS, RESOURCES, SELECTOR, TOLERATIONS
 from kschedx.model.snapshot.custom_resources import CustomResource, value_at
 
 _PRIORITY: Final = "priorityClassName"
 _POD_TYPES: Final = ("container", "script")
+"""The fields of which a Workflow's template has one if it runs a pod."""
 _TRAINER_JOB: Final = "node"
-"""The job of a runtime that trains, as Trainer's own runtimes call it."""
+"""The name that Trainer's own runtimes give to the job that does the training."""
 
 
 class RunStage(Record):
@@ -44,11 +47,11 @@ class RunStage(Record):
     name: str = ""
     """A name such as "template train"; empty if the run has only one stage."""
     doubt: str = ""
-    """The reason why a problem of these pods may not occur; empty if it is certain."""
+    """A clause on why a problem found with these pods may not occur; empty if it is certain."""
     best_case: PodSet | None = None
-    """The pods if all that `doubt` names is in their favour.
+    """The pods as they are if everything that `doubt` names turns out in their favour.
 
-    If they do not fit, that is certain.
+    If even those do not fit, the problem is certain. None if there is no such bound.
     """
 
 
@@ -58,10 +61,11 @@ Stages = Iterator[RunStage | str]
 
 def _workflow_stages(resource: CustomResource) -> Stages:
     """Yield a stage for each template with a pod that is reached from the entrypoint or onExit."""
+    # The workflow is the parent of the templates: the spec, or a CronWorkflow's `workflowSpec`.
     (workflow,) = places_in(resource, resource.known.parts[0].rpartition(".")[0])
     if workflow.below("workflowTemplateRef"):
         yield "its templates are in a WorkflowTemplate, which kschedx does not read"
-    elif unread := _first_of(workflow, (*WORKFLOW_UNREAD, *WORKFLOW_DEFAULTS)):
+    elif unread := _first_set_field(workflow, (*WORKFLOW_UNREAD, *WORKFLOW_DEFAULTS)):
         yield f"its field {unread} is not modelled"
     elif not workflow.below("entrypoint"):
         yield "it names no entrypoint"
@@ -70,9 +74,10 @@ def _workflow_stages(resource: CustomResource) -> Stages:
 
 
 def _reached_stages(workflow: ResourcePart) -> Stages:
+    """Follow the calls between a Workflow's templates, and yield a stage for each pod."""
     templates = {place.name: place for place in places_of(workflow.resource)}
-    # Each call is (template, caller, whether it has a condition). Certain ones are taken first.
     starts = filter(None, map(workflow.below, ("entrypoint", "onExit")))
+    # Each call is (template, calling template, whether the call depends on a condition).
     calls: deque[tuple[str, str, bool]] = deque((name, "", False) for name in starts)
     seen: set[tuple[str, str]] = set()
     while calls:
@@ -81,58 +86,74 @@ def _reached_stages(workflow: ResourcePart) -> Stages:
         has_pod = place is not None and any(
             place.below(pod_type) is not None for pod_type in _POD_TYPES
         )
-        # Only the direct caller passes its placement on to a pod.
-        if (key := (name, caller if has_pod else "")) in seen:
+        # A pod inherits placement from its direct caller, so it counts once for each caller.
+        key = (name, caller if has_pod else "")
+        if key in seen:
             continue
         seen.add(key)
         if place is None:
             yield f"it has no template {name}" if name else "it has no template"
-        elif unread := _first_of(place, (*WORKFLOW_UNREAD, "containerSet")):
+        elif unread := _first_set_field(place, (*WORKFLOW_UNREAD, "containerSet")):
             yield f"the field {unread} of template {name} is not modelled"
         elif has_pod:
             yield _template_stage(place, templates.get(caller), workflow, conditional=conditional)
         else:
-            for step in (call for part in WORKFLOW_CALLS for call in place.places_below(part)):
-                if other := _first_of(step, ("templateRef", "inline")):
-                    yield f"the field {other} in template {name} is not modelled"
+            for step in _calls_in(place):
+                if unread := _first_set_field(step, ("templateRef", "inline")):
+                    yield f"the field {unread} in template {name} is not modelled"
                     continue
-                maybe = bool(conditional or step.below("when") or place.below("dag.target"))
-                add = calls.append if maybe else calls.appendleft
-                add((step.below("template") or "", name, maybe))
+                # With `dag.target`, only some of the tasks run.
+                may_be_skipped = bool(
+                    conditional or step.below("when") or place.below("dag.target")
+                )
+                call = (step.below("template") or "", name, may_be_skipped)
+                # Certain calls go first, so that a template reached both ways counts as certain.
+                if may_be_skipped:
+                    calls.append(call)
+                else:
+                    calls.appendleft(call)
 
 
-def _first_of(place: ResourcePart, fields: tuple[str, ...]) -> str:
+def _calls_in(template: ResourcePart) -> Iterator[ResourcePart]:
+    """Yield the steps and DAG tasks of a template, each of which calls another template."""
+    for part in WORKFLOW_CALLS:
+        yield from template.places_below(part)
+
+
+def _first_set_field(place: ResourcePart, fields: tuple[str, ...]) -> str:
+    """Return the first of `fields` that is set in the place; "" if none is."""
     return next((name for name in fields if place.below(name)), "")
 
 
 def _template_stage(
     place: ResourcePart, caller: ResourcePart | None, workflow: ResourcePart, *, conditional: bool
 ) -> RunStage | str:
-    """Derive a template's pod. A rule comes whole from it, else its caller, else the Workflow."""
+    """Return the stage for the pod of a template, or a clause on why it cannot be derived."""
     name = f"template {place.name}"
     pods = pod_set(place, place.resource.name, None)
-    layers = (place, *filter(None, (caller,)), workflow)
+    inherited = (workflow,) if caller is None else (caller, workflow)
+
+    # Placement rules are not merged. Each comes whole from the template, or else from the calling
+    # template, or else from the Workflow. The caller does not pass on its priority class.
     spec: dict[str, Any] = {}
-    for layer in reversed(layers):
-        rules = placement_in([layer], {})
-        if layer.below("affinity") is not None:
+    for source in reversed((place, *inherited)):
+        rules = placement_in([source], {})
+        if source.below("affinity") is not None:  # even an empty affinity overrides
             rules.setdefault("affinity", {})
-        spec |= {
-            key: rule for key, rule in rules.items() if layer is not caller or key != _PRIORITY
-        }
+        if source is caller:
+            rules.pop(_PRIORITY, None)
+        spec |= rules
+
     pod_type = "container" if place.below("script") is None else "script"
     main = place.rules.container, replace(place, paths={RESOURCES: f"{pod_type}.resources"})
-    sidecars, inits = (
-        [
-            (sidecar.name, replace(sidecar, paths={RESOURCES: RESOURCES}))
-            for sidecar in place.places_below(part)
-        ]
-        for part in WORKFLOW_CONTAINERS
-    )
-    spec[CONTAINERS] = [_container(*named_place) for named_place in (main, *sidecars)]
-    spec["initContainers"] = [_container(*init) for init in inits]
-    pods = replace(pods, inherited=layers[1:], containers=(main, *sidecars, *inits))
-    if "{{" in repr(spec):
+    sidecars_part, init_containers_part = WORKFLOW_CONTAINERS
+    sidecars = _containers_in(place, sidecars_part)
+    init_containers = _containers_in(place, init_containers_part)
+    spec[CONTAINERS] = [_container_entry(*container) for container in (main, *sidecars)]
+    spec["initContainers"] = [_container_entry(*container) for container in init_containers]
+    pods = replace(pods, inherited=inherited, containers=(main, *sidecars, *init_containers))
+
+    if "{{" in repr(spec):  # Argo fills in {{parameters}} only when the Workflow runs
         return f"the placement of {name} has a parameter"
     doubt = "it runs only if a condition holds" if conditional else ""
     if value_at(spec, f"affinity.podAffinity.{REQUIRED}"):
@@ -140,53 +161,75 @@ def _template_stage(
     return RunStage(replace(pods, spec=spec), name, doubt)
 
 
-def _container(name: str, place: ResourcePart) -> dict[str, Any]:
+def _containers_in(template: ResourcePart, part: str) -> list[tuple[str, ResourcePart]]:
+    """Return (name, place) for each container in a list of a template, such as its sidecars."""
+    return [
+        (container.name, replace(container, paths={RESOURCES: RESOURCES}))
+        for container in template.places_below(part)
+    ]
+
+
+def _container_entry(name: str, place: ResourcePart) -> dict[str, Any]:
+    """Return the entry of a pod spec, as in JSON, for the container at `place`."""
     policy = {"restartPolicy": "Always"} if place.below("restartPolicy") == "Always" else {}
     return {"name": name, RESOURCES: place.setting(RESOURCES, {}), **policy}
 
 
 def _train_job_stages(resource: CustomResource) -> Stages:
-    """Yield the pods that train, with the placement that the TrainJob patches into its runtime."""
+    """Yield the stage of a TrainJob's training pods.
+
+    The pod template is in a TrainingRuntime, which kschedx does not read. So only the TrainJob's
+    own resources are known, and the placement rules that it patches into the runtime.
+    """
     place = ResourcePart(resource)
     if not place.setting(RESOURCES):
         yield "its resources are in its runtime, which kschedx does not read"
         return
-    patches = [
-        patch
-        for part in TRAINER_PATCHES
-        for patch in places_in(resource, part)
-        if any(job.below("name") == _TRAINER_JOB for job in _jobs_of(patch))
-    ]
+    patches = []
+    for part in TRAINER_PATCHES:
+        for patch in places_in(resource, part):
+            if any(job.below("name") == _TRAINER_JOB for job in _patched_jobs(patch)):
+                patches.append(patch)
     pods = pod_set(place, resource.name, None, patches)
     (main,) = pods.spec[CONTAINERS]
-    best = {
+    # At best, the runtime tolerates every taint, and gives the pods a top priority.
+    best_spec = {
         SELECTOR: pods.spec.get(SELECTOR, {}),
         "affinity": {"nodeAffinity": value_at(pods.spec, "affinity.nodeAffinity")},
-        # The list of a patch replaces that of the runtime.
+        # The tolerations of a patch replace those of the runtime.
         TOLERATIONS: pods.spec.get(TOLERATIONS, [{"operator": "Exists"}]),
         _PRIORITY: "system-cluster-critical",
         CONTAINERS: [{**main, RESOURCES: without_implied_requests(main[RESOURCES])}],
     }
     doubt = "its runtime, which kschedx does not read, may set tolerations, requests or a priority"
-    yield RunStage(pods, doubt=doubt, best_case=replace(pods, spec=best))
+    yield RunStage(pods, doubt=doubt, best_case=replace(pods, spec=best_spec))
 
 
-def _jobs_of(patch: ResourcePart) -> tuple[ResourcePart, ...]:
+def _patched_jobs(patch: ResourcePart) -> tuple[ResourcePart, ...]:
+    """Return the places whose `name` says which jobs of the runtime a TrainJob's patch is for.
+
+    An item of `runtimePatches` is itself a named job. The older overrides list their `targetJobs`.
+    """
     return (patch,) if patch.key else tuple(patch.places_below("targetJobs[]"))
 
 
 def overcommitted_machine(sets: Sequence[PodSet]) -> RunStage | None:
-    """Return a stage for a VirtualMachine whose only requests depend on KubeVirt's settings."""
+    """Return a stage for a KubeVirt VirtualMachine that states no requests; else None.
+
+    KubeVirt then derives the requests from the machine's CPUs and guest memory, by cluster-wide
+    ratios that kschedx does not read. The stage assumes the defaults. Its best case has no
+    requests.
+    """
     for pods in sets:
+        if not pods.replicas:
+            continue
         place = pods.place
-        if (
-            pods.replicas
-            and (requests := default_machine_requests(place))
-            and not stated_resources(place, ())
-        ):
+        requests = default_machine_requests(place)
+        if requests and not stated_resources(place, ()):
             main = {"name": place.rules.container, RESOURCES: {"requests": requests}}
+            with_requests = replace(pods, spec={**pods.spec, CONTAINERS: [main]})
             doubt = "KubeVirt's cpuAllocationRatio and memoryOvercommit may not be the defaults"
-            return RunStage(replace(pods, spec={**pods.spec, CONTAINERS: [main]}), "", doubt, pods)
+            return RunStage(with_requests, doubt=doubt, best_case=pods)
     return None
 
 

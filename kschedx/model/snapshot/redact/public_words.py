@@ -40,13 +40,10 @@ from kschedx.model.ecosystem.operator_budgets import BUDGET_LABELS, COMPONENT_NA
 from kschedx.model.ecosystem.operator_pods import (
     COMPARED_PODS,
     DATA_ON_NODE,
-    ECK_ROLES,
-    NODE_ROLES,
     OPERATOR_LABELS,
     POD_RULES,
-    ROLES,
-    STRIMZI_ROLES,
 )
+from kschedx.model.ecosystem.operator_roles import ECK_ROLES, NODE_ROLES, ROLES, STRIMZI_ROLES
 from kschedx.model.ecosystem.operators import OWNER_KINDS, PAUSE_MARKS
 from kschedx.model.ecosystem.pod_replacement import GUARD_WORDS, RESTART_GROUPS, ROLE_LABELS
 from kschedx.model.ecosystem.replica_scalers import SCALERS_BY_LABEL
