@@ -1,4 +1,4 @@
-"""The exceptions for CEL expressions.
+"""The exceptions for CEL expressions, such as the device selector of a ResourceClaim.
 
 Their messages are exactly those of Kubernetes, unless a class says otherwise.
 """
@@ -13,7 +13,10 @@ class CompileError(CelError):
 
 
 class EvaluationError(CelError):
-    """The expression is valid, but fails for this device. The scheduling attempt is aborted."""
+    """A valid expression fails for one device, for example because an attribute is missing.
+
+    kube-scheduler then aborts its attempt to schedule the pod.
+    """
 
 
 def with_hint(error: str) -> str:
@@ -41,7 +44,11 @@ class NotEvaluatedError(CelError):
 
 
 class SourceError(Exception):
-    """A compile error at one position in the expression."""
+    """A compile error at one position in the expression.
+
+    `at` is the offset in the expression's text, and `problem` is the message. All source errors of
+    an expression are combined into one CompileError.
+    """
 
     def __init__(self, at: int, problem: str) -> None:
         super().__init__(problem)

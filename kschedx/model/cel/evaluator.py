@@ -1,4 +1,9 @@
-"""The evaluator, which turns a type-checked syntax tree into Python functions.
+"""The CEL evaluator, which turns a type-checked syntax tree into Python functions.
+
+A device selector is compiled once and evaluated for many devices. So `Planner` builds a closure
+for each node of the tree in advance (cel-go calls this planning), and `evaluate` runs the closure
+of the root with the variables of one device. The closures also count the cost of the evaluation,
+because Kubernetes aborts an expression that costs too much.
 
 Upstream: cel-go interpreter/planner.go, interpretable.go, attributes.go, decorators.go (v0.26.0).
 Differences: none.
@@ -6,7 +11,7 @@ Differences: none.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Final, NamedTuple
 
 from kschedx.model.cel import regex, tree
@@ -26,13 +31,16 @@ from kschedx.model.cel.values import (
     type_name,
 )
 
-_CONVERSIONS: Final = frozenset(
+_CONVERSION_FUNCTIONS: Final = frozenset(
     ["bool", "bytes", "double", "duration", "dyn", "int", "string", "timestamp", "type", "uint"]
 )
-_PATTERNS: Final = frozenset(("matches", "find", "findAll"))
-_INDEXES: Final = (tree.INDEX, tree.OPTIONAL_INDEX, tree.OPTIONAL_SELECT)
-_NEEDS_LIST: Final = frozenset(("sort", "@sortByAssociatedKeys", "distinct"))
-_NO_LIST: Final = (
+_REGEX_FUNCTIONS: Final = frozenset(("matches", "find", "findAll"))
+"""Functions whose second argument is a regular expression."""
+_INDEX_OPERATORS: Final = (tree.INDEX, tree.OPTIONAL_INDEX, tree.OPTIONAL_SELECT)
+"""The operators `a[b]`, `a[?b]` and `a.?b`, which are Call nodes in the syntax tree."""
+_LIST_COST_FUNCTIONS: Final = frozenset(("sort", "@sortByAssociatedKeys", "distinct"))
+"""Functions whose cost upstream computes from a list argument, even if that argument failed."""
+_NOT_A_LIST_PANIC: Final = (
     "internal error: interface conversion: *types.Err is not traits.Lister: missing method Add"
 )
 """The error that Kubernetes gives for `x.sort()` or `x.distinct()` if evaluating `x` fails.
@@ -52,20 +60,23 @@ class Scope:
 
 
 Run = Callable[[Scope], object]
+"""A function that evaluates one node of the syntax tree."""
 
 
 class _PathStep(NamedTuple):
     """One field selection or index in a path such as `a.b[c]`."""
 
-    key: Run
-    optional: bool
-    test: bool
+    get_key: Run
+    is_optional: bool
+    """Whether the step is written `.?b` or `[?c]`, so that a missing key is not an error."""
+    is_presence_test: bool
+    """Whether the step only tests if the key exists, as the last step of `has(a.b)` does."""
 
 
 class _LazyVariable(NamedTuple):
     """A variable that is evaluated when it is first read."""
 
-    value: Run
+    compute: Run
     scope: Scope
 
 
@@ -77,11 +88,12 @@ def evaluate(function: Run, names: dict[str, object]) -> object:
     return function(Scope(names, Meter()))
 
 
-def _read(scope: Scope, name: str) -> object:
+def _read_variable(scope: Scope, name: str) -> object:
+    """Return the value of a variable. If the variable holds an error, raise that error."""
     value = scope.names[name]
     if isinstance(value, _LazyVariable):
         try:
-            value = value.value(value.scope)
+            value = value.compute(value.scope)
         except EvaluationError as error:
             value = error
         scope.names[name] = value
@@ -90,19 +102,21 @@ def _read(scope: Scope, name: str) -> object:
     return value
 
 
-def _always(value: object) -> Run:
+def _plan_constant(value: object) -> Run:
     return lambda _: value
 
 
-def _look_up(value: object, key: object) -> tuple[object, ...]:
+def _look_up(container: object, key: object) -> tuple[object, ...]:
     """Look up a key in a map, or an index in a list. Return (item,), or () if it is missing."""
-    if isinstance(value, dict):
-        return find(value, key) or (({},) if isinstance(value, DomainMap) else ())
-    if isinstance(value, list):
-        whole = isinstance(key, int | float) and not isinstance(key, bool) and key == int(key)
-        if not whole or not isinstance(key, int | float):
+    if isinstance(container, dict):
+        if item := find(container, key):
+            return item
+        # In `device.attributes` and `device.capacity`, an unknown domain gives an empty map.
+        return ({},) if isinstance(container, DomainMap) else ()
+    if isinstance(container, list):
+        if not isinstance(key, int | float) or isinstance(key, bool) or key != int(key):
             raise EvaluationError(f"unsupported index type '{type_name(key)}' in list")
-        return (value[int(key)],) if 0 <= key < len(value) else ()
+        return (container[int(key)],) if 0 <= key < len(container) else ()
     return ()
 
 
@@ -111,57 +125,70 @@ class Planner:
 
     def __init__(self, checked: CheckedExpression) -> None:
         self.checked = checked
-        self.made: dict[Expr, Run] = {}
+        self._planned: dict[Expr, Run] = {}
 
     def plan(self, node: Expr) -> Run:
-        if node not in self.made:
-            self.made[node] = self.new(node)
-        return self.made[node]
+        """Return the function that evaluates a node. It is built only once for each node."""
+        if node not in self._planned:
+            self._planned[node] = self.new(node)
+        return self._planned[node]
 
     def new(self, node: Expr) -> Run:
+        """Build the function that evaluates a node of any kind."""
         constant = self.constant(node)
         if constant is not None:
-            return _always(constant[0])
+            return _plan_constant(constant[0])
         if isinstance(node, ListOf):
             return self.list_of(node)
         if isinstance(node, MapOf):
             return self.map_of(node)
         if isinstance(node, Fold):
             return self.fold(node)
-        if isinstance(node, Call) and node.function not in (*_INDEXES, tree.IF):
+        if isinstance(node, Call) and node.function not in (*_INDEX_OPERATORS, tree.IF):
             return self.call(node)
-        resolve = self.resolve(node)
+
+        # What remains is a variable, a path such as `a.b[c]`, or a conditional. Reading one
+        # costs 1, except for `has()` and conditionals.
+        read = self.resolve(node)
         if self.is_test(node) or self.is_choice(node):
-            return resolve
+            return read
 
-        def attribute(scope: Scope) -> object:
+        def read_and_add_cost(scope: Scope) -> object:
             scope.meter.add(1)
-            return resolve(scope)
+            return read(scope)
 
-        return attribute
+        return read_and_add_cost
 
     def constant(self, node: Expr) -> tuple[object] | None:
-        """Return (value,) if the node is a constant, which empty lists and maps are not."""
+        """Return (value,) if the node's value is known at compile time, and otherwise None.
+
+        The tuple is needed because CEL's null is Python's None. Constants are literals, type names,
+        conversions of constants such as `int("1")`, and lists and maps of constants. Empty lists
+        and maps are not constants, because macros such as map() fill them in place.
+        """
         if isinstance(node, Literal):
             return (node.value,)
         if self.variable(node) in VARIABLES and self.checked.types[node].name == "type":
             return (TypeValue(str(self.variable(node))),)
         if isinstance(node, ListOf | MapOf):
             values = [self.constant(part) for part in children(node)]
-            if not values or None in values or getattr(node, "optional", None):
+            if not values or None in values:
+                return None
+            if isinstance(node, ListOf) and node.optional:
                 return None
             if isinstance(node, MapOf) and any(entry.optional for entry in node.entries):
                 return None
-            run_once = self.list_of(node) if isinstance(node, ListOf) else self.map_of(node)
-            return (run_once(Scope({}, Meter())),)
+            build = self.list_of(node) if isinstance(node, ListOf) else self.map_of(node)
+            return (build(Scope({}, Meter())),)
         if isinstance(node, Call) and node.target is None and len(node.args) == 1:
-            value = self.constant(node.args[0]) if node.function in _CONVERSIONS else None
-            if value is not None and node in self.checked.overloads:
-                return (
-                    self.run_at_compile_time(
-                        lambda: run(node.function, self.checked.overloads[node], [*value])
-                    ),
+            argument = (
+                self.constant(node.args[0]) if node.function in _CONVERSION_FUNCTIONS else None
+            )
+            if argument is not None and node in self.checked.overloads:
+                converted = self.run_at_compile_time(
+                    lambda: run(node.function, self.checked.overloads[node], [*argument])
                 )
+                return (converted,)
         return None
 
     def run_at_compile_time(self, work: Callable[[], object]) -> object:
@@ -172,11 +199,14 @@ class Planner:
             raise CompileError(f"program instantiation failed: {error}") from None
 
     def is_test(self, node: Expr) -> bool:
+        """Return whether the node is a presence test, `has(a.b)`."""
         return isinstance(node, Select) and node.test
 
     def is_choice(self, node: Expr) -> bool:
         """Return whether the node is a conditional `a ? b : c`, or a selection from one."""
-        while isinstance(node, Select) or (isinstance(node, Call) and node.function in _INDEXES):
+        while isinstance(node, Select) or (
+            isinstance(node, Call) and node.function in _INDEX_OPERATORS
+        ):
             if node in self.checked.qualified:
                 return False
             node = node.operand if isinstance(node, Select) else node.args[0]
@@ -195,190 +225,225 @@ class Planner:
         """
         name = self.variable(node)
         if name is not None:
-            return lambda scope: _read(scope, name)
+            return lambda scope: _read_variable(scope, name)
         if isinstance(node, Call) and node.function == tree.IF:
             return self.choice(node)
-        keys = []
+        # The last step of a path is at the top of the tree, so the steps are found backwards.
+        steps = []
         start = node
         while start not in self.checked.qualified:
             if isinstance(start, Select):
-                keys.append(_PathStep(_always(start.field), optional=False, test=start.test))
+                get_key = _plan_constant(start.field)
+                steps.append(_PathStep(get_key, is_optional=False, is_presence_test=start.test))
                 start = start.operand
-            elif isinstance(start, Call) and start.function in _INDEXES:
-                key = self.resolve(start.args[1])
-                keys.append(_PathStep(key, optional=start.function != tree.INDEX, test=False))
+            elif isinstance(start, Call) and start.function in _INDEX_OPERATORS:
+                get_key = self.resolve(start.args[1])
+                is_optional = start.function != tree.INDEX
+                steps.append(_PathStep(get_key, is_optional, is_presence_test=False))
                 start = start.args[0]
             else:
                 break
-        if not keys:
+        if not steps:
             return self.plan(node)
-        return self.path(self.resolve(start), keys[::-1])
+        return self.path(self.resolve(start), steps[::-1])
 
-    def path(self, start: Run, keys: list[_PathStep]) -> Run:
-        nothing = False if keys[-1].test else Optional()
+    def path(self, start: Run, steps: list[_PathStep]) -> Run:
+        """Return a function that evaluates `start`, and then looks up each step's key in turn.
+
+        From the first optional value or step on, a missing key is not an error, and the result is
+        an optional.
+        """
+        result_if_missing = False if steps[-1].is_presence_test else Optional()
 
         def walk(scope: Scope) -> object:
             value = start(scope)
-            optional = isinstance(value, Optional)
+            is_optional = isinstance(value, Optional)
             if isinstance(value, Optional):
                 if not value.content:
-                    return nothing
+                    return result_if_missing
                 value = value.content[0]
-            for key, is_optional, test in keys:
-                name = key(scope)
-                found = _look_up(value, name)
-                optional = optional or is_optional
-                if found or test or not optional:
+            for get_key, step_is_optional, is_presence_test in steps:
+                key = get_key(scope)
+                item = _look_up(value, key)
+                is_optional = is_optional or step_is_optional
+                # Each step costs 1, except for an optional one that finds nothing.
+                if item or is_presence_test or not is_optional:
                     scope.meter.add(1)
-                if test:
-                    return bool(found)
-                if not found and optional:
-                    return nothing
-                if not found:
-                    missing = "index out of bounds" if isinstance(value, list) else "no such key"
-                    raise EvaluationError(f"{missing}: {show(name)}")
-                value = found[0]
-            return Optional((value,)) if optional else value
+                if is_presence_test:
+                    return bool(item)
+                if not item and is_optional:
+                    return result_if_missing
+                if not item:
+                    problem = "index out of bounds" if isinstance(value, list) else "no such key"
+                    raise EvaluationError(f"{problem}: {show(key)}")
+                value = item[0]
+            return Optional((value,)) if is_optional else value
 
         return walk
 
     def choice(self, node: Call) -> Run:
-        test = self.plan(node.args[0])
-        yes = self.resolve(node.args[1])
-        no = self.resolve(node.args[2])
+        """Return a function that evaluates a conditional, `a ? b : c`."""
+        condition = self.plan(node.args[0])
+        if_true = self.resolve(node.args[1])
+        if_false = self.resolve(node.args[2])
 
         def choose(scope: Scope) -> object:
-            value = test(scope)
+            value = condition(scope)
             if not isinstance(value, bool):
                 raise EvaluationError(NO_OVERLOAD)
-            return yes(scope) if value else no(scope)
+            return if_true(scope) if value else if_false(scope)
 
         return choose
 
     def list_of(self, node: ListOf) -> Run:
-        items = [(self.plan(item), at in node.optional) for at, item in enumerate(node.items)]
+        """Return a function that builds a list. An item `?x` is left out if x has no value."""
+        items = [(self.plan(item), index in node.optional) for index, item in enumerate(node.items)]
 
-        def make(scope: Scope) -> object:
+        def build_list(scope: Scope) -> object:
             result = []
-            for item, optional in items:
-                value = item(scope)
-                if not optional:
+            for get_item, is_optional in items:
+                value = get_item(scope)
+                if not is_optional:
                     result.append(value)
                 elif isinstance(value, Optional):
                     result += value.content
                 else:
-                    problem = "cannot initialize optional list element from non-optional value"
-                    raise EvaluationError(f"{problem} {show(value)}")
+                    raise EvaluationError(
+                        "cannot initialize optional list element from non-optional value "
+                        f"{show(value)}"
+                    )
             scope.meter.add(LIST if items else 0)
             return result
 
-        return make
+        return build_list
 
     def map_of(self, node: MapOf) -> Run:
-        entries = [(self.plan(key), self.plan(value), opt) for key, value, opt in node.entries]
+        """Return a function that builds a map. An entry `?k: x` is left out if x has no value."""
+        entries = [
+            (self.plan(entry.key), self.plan(entry.value), entry.optional) for entry in node.entries
+        ]
 
-        def make(scope: Scope) -> object:
+        def build_map(scope: Scope) -> object:
             result: dict[object, object] = {}
-            for key, each, optional in entries:
-                name = key(scope)
-                value = each(scope)
-                if isinstance(name, list | dict):
-                    raise EvaluationError(f"unsupported key type: {type_name(name)}")
-                if not optional:
-                    result[name] = value
+            for get_key, get_value, is_optional in entries:
+                key = get_key(scope)
+                value = get_value(scope)
+                if isinstance(key, list | dict):
+                    raise EvaluationError(f"unsupported key type: {type_name(key)}")
+                if not is_optional:
+                    result[key] = value
                 elif not isinstance(value, Optional):
-                    problem = (
-                        f"cannot initialize optional entry '{show(name)}' from non-optional value"
+                    raise EvaluationError(
+                        f"cannot initialize optional entry '{show(key)}' from non-optional value "
+                        f"{show(value)}"
                     )
-                    raise EvaluationError(f"{problem} {show(value)}")
                 elif value.content:
-                    result[name] = value.content[0]
+                    result[key] = value.content[0]
             scope.meter.add(MAP if entries else 0)
             return result
 
-        return make
+        return build_map
 
     def call(self, node: Call) -> Run:
+        """Return a function that evaluates a call of a function, a method or an operator."""
+        # `sets.contains(a, b)` is parsed like a method call, but "sets.contains" is one name.
         function = self.checked.qualified.get(node, node.function)
-        member = node.target is not None and node not in self.checked.qualified
-        nodes = (node.target, *node.args) if member and node.target else node.args
-        args = [self.plan(arg) for arg in nodes]
+        is_method = node.target is not None and node not in self.checked.qualified
+        arg_nodes = (node.target, *node.args) if is_method and node.target else node.args
+        args = [self.plan(arg) for arg in arg_nodes]
         if function in (tree.AND, tree.OR):
-            return _logic(args, decisive=function == tree.OR)
+            return _plan_logical_operator(args, decisive=function == tree.OR)
         if function == tree.NOT_FALSE:
-            return _not_false(args[0])
+            return _plan_loop_condition(args[0])
         if function in ("or", "orValue"):
-            return _alternative(args[0], args[1], unwrap=function == "orValue")
+            return _plan_optional_or(args[0], args[1], unwrap=function == "orValue")
         if self.appends_to_accumulator(node):
             return _plan_append(args[0], args[1])
         overloads = self.checked.overloads[node]
-        if function == "@in" and len(overloads) == 1 and isinstance(nodes[1], ListOf):
-            if not nodes[1].items:
+        # Upstream turns `x in [constants]` into a lookup in a set, which adds no cost.
+        if function == "@in" and len(overloads) == 1 and isinstance(arg_nodes[1], ListOf):
+            if not arg_nodes[1].items:
                 return lambda _: False
-            if self.constant(nodes[1]):
+            if self.constant(arg_nodes[1]):
                 return lambda scope: BINARY["@in"](args[0](scope), args[1](scope))
-        pattern = self.constant(nodes[1]) if function in _PATTERNS else None
+        # A constant regular expression is compiled now, so an invalid one is a compile error.
+        pattern = self.constant(arg_nodes[1]) if function in _REGEX_FUNCTIONS else None
         if pattern:
             self.run_at_compile_time(lambda: regex.compile_pattern(str(pattern[0])))
-        return _plan_call(function, overloads, args, texts_only=bool(pattern))
+        return _plan_ordinary_call(function, overloads, args, requires_string=bool(pattern))
 
     def appends_to_accumulator(self, node: Call) -> bool:
         """Return whether the call appends to the list that a macro such as map() is building.
 
         That list can safely be changed in place.
         """
-        first = node.args[0] if node.args else None
-        is_total = isinstance(first, Name) and first.name == tree.ACCUMULATOR
-        return node.function == "_+_" and is_total and isinstance(node.args[1], ListOf)
+        first_arg = node.args[0] if node.args else None
+        is_accumulator = isinstance(first_arg, Name) and first_arg.name == tree.ACCUMULATOR
+        return node.function == "_+_" and is_accumulator and isinstance(node.args[1], ListOf)
 
     def fold(self, node: Fold) -> Run:
-        over, start, condition, step, result = map(self.plan, children(node))
+        """Return a function that runs a loop, which a macro such as all() has expanded to.
 
-        def go_through(scope: Scope) -> object:
-            items = over(scope)
-            inner = Scope(dict(scope.names), scope.meter)
-            names = inner.names
+        The loop's accumulator starts as `start`. For each item, the loop stops if `condition` is
+        false, and otherwise sets the accumulator to `step`. The loop's value is `result`.
+        """
+        get_items, start, condition, step, result = map(self.plan, children(node))
+
+        def run_loop(scope: Scope) -> object:
+            items = get_items(scope)
+            loop_scope = Scope(dict(scope.names), scope.meter)
+            names = loop_scope.names
+            # cel.bind() is a loop too, and its value is computed only if it is used.
             names[node.total] = _LazyVariable(start, scope)
             if not isinstance(items, list | dict):
-                kind = f"types.{type_name(items).capitalize()}"
+                go_type = f"types.{type_name(items).capitalize()}"
                 if not node.second:
-                    raise EvaluationError(f"got '{kind}', expected iterable type")
-                raise EvaluationError(f"unsupported comprehension range type: {kind}")
-            for first, second in (
+                    raise EvaluationError(f"got '{go_type}', expected iterable type")
+                raise EvaluationError(f"unsupported comprehension range type: {go_type}")
+            pairs: Iterable[tuple[object, object]] = (
                 list(items.items()) if isinstance(items, dict) else enumerate(items)
-            ):
-                names[node.variable] = first if node.second or isinstance(items, dict) else second
+            )
+            for key, value in pairs:
+                # Two variables get the key or index, and the value. A single variable gets the
+                # key of a map, but the value of a list.
+                names[node.variable] = key if node.second or isinstance(items, dict) else value
                 if node.second:
-                    names[node.second] = second
-                if condition(inner) is False:
+                    names[node.second] = value
+                if condition(loop_scope) is False:
                     break
                 try:
-                    names[node.total] = step(inner)
+                    names[node.total] = step(loop_scope)
                 except EvaluationError as error:
+                    # A later item may still decide all() or exists(), despite this error.
                     names[node.total] = error
+            # `result` must see the outer variables that the loop variables have shadowed.
             for name in (node.variable, node.second):
                 if name in scope.names and name != node.total:
                     names[name] = scope.names[name]
-            return result(inner)
+            return result(loop_scope)
 
-        return go_through
+        return run_loop
 
 
-def _plan_call(
-    function: str, overloads: tuple[Overload, ...], args: list[Run], *, texts_only: bool
+def _plan_ordinary_call(
+    function: str, overloads: tuple[Overload, ...], args: list[Run], *, requires_string: bool
 ) -> Run:
-    work = _implementation(function, overloads)
+    """Return a function that evaluates the arguments, adds the call's cost, and makes the call.
+
+    With `requires_string`, the call fails unless its first argument is a string.
+    """
+    implementation = _find_implementation(function, overloads)
 
     def apply(scope: Scope) -> object:
-        values, problem = _evaluate_arguments(args, scope)
-        if problem:
-            if function in _NEEDS_LIST and len(overloads) == 1:
-                raise StoppedError(_NO_LIST)
-            raise problem
+        values, error = _evaluate_arguments(args, scope)
+        if error:
+            if function in _LIST_COST_FUNCTIONS and len(overloads) == 1:
+                raise StoppedError(_NOT_A_LIST_PANIC)
+            raise error
         scope.meter.add(call_cost(function, overloads, values))
-        if texts_only and not isinstance(values[0], str):
+        if requires_string and not isinstance(values[0], str):
             raise EvaluationError(NO_OVERLOAD)
-        result = work(*values)
+        result = implementation(*values)
         if function == "join":
             scope.meter.add(join_cost(result))
         return result
@@ -394,34 +459,35 @@ def _evaluate_arguments(
     If there are two arguments, both are evaluated even if the first fails. Upstream does the same.
     """
     values: list[object] = []
-    problem = None
+    first_error = None
     for arg in args:
         try:
             values.append(arg(scope))
         except EvaluationError as error:
-            problem = problem or error
-            if len(args) > 2:  # noqa: PLR2004 - longer lists end at the first error
-                return values, problem
-    if problem:
+            first_error = first_error or error
+            if len(args) > 2:  # noqa: PLR2004 - longer argument lists stop at the first error
+                return values, first_error
+    if first_error:
         scope.meter.add(1)
-    return values, problem
+    return values, first_error
 
 
-def _implementation(function: str, overloads: tuple[Overload, ...]) -> Callable[..., object]:
+def _find_implementation(function: str, overloads: tuple[Overload, ...]) -> Callable[..., object]:
+    """Return the Python function that computes a CEL operator or function from its arguments."""
     if function in BINARY:
         return BINARY[function]
     if function in UNARY:
         return UNARY[function]
 
-    def work(*values: object) -> object:
+    def call_overload(*values: object) -> object:
         if values:
             check_first_operand(function, values[0])
         return run(function, overloads, list(values))
 
-    return work
+    return call_overload
 
 
-def _logic(terms: list[Run], *, decisive: bool) -> Run:
+def _plan_logical_operator(operands: list[Run], *, decisive: bool) -> Run:
     """Return a function that evaluates `&&` or `||` on these operands.
 
     `decisive` is the value that decides the result: false for `&&`, true for `||`. If one operand
@@ -429,25 +495,25 @@ def _logic(terms: list[Run], *, decisive: bool) -> Run:
     """
 
     def decide(scope: Scope) -> object:
-        problem = None
-        for term in terms:
+        first_error = None
+        for operand in operands:
             try:
-                value = term(scope)
+                value = operand(scope)
             except EvaluationError as error:
-                problem = problem or error
+                first_error = first_error or error
                 continue
             if value is decisive:
                 return decisive
             if not isinstance(value, bool):
-                problem = problem or EvaluationError(NO_OVERLOAD)
-        if problem:
-            raise problem
+                first_error = first_error or EvaluationError(NO_OVERLOAD)
+        if first_error:
+            raise first_error
         return not decisive
 
     return decide
 
 
-def _not_false(arg: Run) -> Run:
+def _plan_loop_condition(arg: Run) -> Run:
     """Return a function that evaluates a loop's condition. An error counts as true."""
 
     def test(scope: Scope) -> object:
@@ -461,26 +527,33 @@ def _not_false(arg: Run) -> Run:
     return test
 
 
-def _alternative(first: Run, other: Run, *, unwrap: bool) -> Run:
+def _plan_optional_or(first: Run, fallback: Run, *, unwrap: bool) -> Run:
+    """Return a function that evaluates `first.or(fallback)`, or with `unwrap`, `orValue()`.
+
+    `fallback` is evaluated only if `first` is an optional without a value.
+    """
+
     def choose(scope: Scope) -> object:
         value = first(scope)
         if not isinstance(value, Optional):
             return value
         if not value.content:
-            return other(scope)
+            return fallback(scope)
         return value.content[0] if unwrap else value
 
     return choose
 
 
-def _plan_append(total: Run, more: Run) -> Run:
-    def grow(scope: Scope) -> object:
-        items = total(scope)
-        new = more(scope)
+def _plan_append(get_accumulator: Run, get_new_items: Run) -> Run:
+    """Return a function that extends the list that a macro is building, without copying it."""
+
+    def append(scope: Scope) -> object:
+        items = get_accumulator(scope)
+        new_items = get_new_items(scope)
         scope.meter.add(1)
-        if not isinstance(items, list) or not isinstance(new, list):
+        if not isinstance(items, list) or not isinstance(new_items, list):
             raise EvaluationError(NO_OVERLOAD)
-        items += new
+        items += new_items
         return items
 
-    return grow
+    return append

@@ -1,4 +1,9 @@
-"""Explains a CEL result: which subexpression decided it, and from which device values."""
+"""Explains a CEL result: which subexpression decided it, and from which device values.
+
+A user whose claim matches no device wants to know which part of the selector is to blame. If the
+selector is `a && b` and only `b` is false, the answer is `b`, together with the attributes that `b`
+read from the device.
+"""
 
 from kschedx.base.record import Record
 from kschedx.model.api.label_syntax import go_quote
@@ -31,77 +36,89 @@ class DecidingPart(Record):
     """The result of the subexpression, or None if it failed with `error`."""
     error: str = ""
     readings: tuple[Reading, ...] = ()
+    """The values that the subexpression read, without repetitions."""
 
 
 def decide(text: str, node: Expr, plan: Planner, names: dict[str, object]) -> DecidingPart:
-    """Find the smallest subexpression that decided the result of the whole expression."""
+    """Find the smallest subexpression that decided the result of the whole expression.
+
+    `text` is the expression, `node` is the root of its syntax tree, and `plan` evaluates the nodes
+    of that tree. `names` holds the CEL variables for one device.
+    """
     explainer = _Explainer(text, plan, dict(names))
-    part = explainer.find_deciding_node(node)
-    result, error = explainer.outcome(part)
-    source = text[part.place.start : part.place.end]
-    readings = dict.fromkeys(explainer.readings(part))
-    return DecidingPart(
-        source, result if isinstance(result, bool) else None, error, tuple(readings)
-    )
+    deciding_node = explainer.find_deciding_node(node)
+    value, error = explainer.try_evaluate(deciding_node)
+    source = text[deciding_node.place.start : deciding_node.place.end]
+    unique_readings = dict.fromkeys(explainer.find_readings(deciding_node))
+    result = value if isinstance(value, bool) else None
+    return DecidingPart(source, result, error, tuple(unique_readings))
 
 
 class _Explainer:
-    def __init__(self, text: str, plan: Planner, names: dict[str, object]) -> None:
-        self.text = text
-        self.plan = plan
-        self.names = names
+    """Evaluates the parts of one expression separately, for one device."""
 
-    def outcome(self, node: Expr) -> tuple[object, str]:
+    def __init__(self, text: str, planner: Planner, variables: dict[str, object]) -> None:
+        self.text = text
+        self.planner = planner
+        self.variables = variables
+
+    def try_evaluate(self, node: Expr) -> tuple[object, str]:
         """Evaluate a node. Return (value, "") on success, and (None, error message) on failure."""
         try:
-            return evaluate(self.plan.plan(node), self.names), ""
+            return evaluate(self.planner.plan(node), self.variables), ""
         except (CelError, RecursionError) as error:
             return None, str(error)
 
     def find_deciding_node(self, node: Expr) -> Expr:
+        """Descend through `&&`, `||`, `?:` and cel.bind() to the node that decides the result."""
         if isinstance(node, Fold) and node.variable == "#unused":
-            value, _ = self.outcome(node.start)
-            self.names[node.total] = value
+            # This loop is what `cel.bind(name, value, result)` expands to. Define the name, so
+            # that the parts of `result` can be evaluated separately.
+            value, _ = self.try_evaluate(node.start)
+            self.variables[node.total] = value
             return self.find_deciding_node(node.result)
         if not isinstance(node, Call):
             return node
         if node.function == tree.IF:
-            test, _ = self.outcome(node.args[0])
-            if not isinstance(test, bool):
+            condition, _ = self.try_evaluate(node.args[0])
+            if not isinstance(condition, bool):
                 return self.find_deciding_node(node.args[0])
-            return self.find_deciding_node(node.args[1 if test else 2])
+            return self.find_deciding_node(node.args[1 if condition else 2])
         if node.function not in (tree.AND, tree.OR):
             return node
-        decisive = node.function == tree.OR
-        outcomes = [(part, *self.outcome(part)) for part in node.args]
-        for part, value, _ in outcomes:
-            if value is decisive:
-                return self.find_deciding_node(part)
-        for part, value, error in outcomes:
+
+        # One true operand decides `||`, and one false operand decides `&&`, even if others fail.
+        decisive_value = node.function == tree.OR
+        results = [(operand, *self.try_evaluate(operand)) for operand in node.args]
+        for operand, value, _ in results:
+            if value is decisive_value:
+                return self.find_deciding_node(operand)
+        for operand, value, error in results:
             if error or not isinstance(value, bool):
-                return self.find_deciding_node(part)
+                return self.find_deciding_node(operand)
         return node
 
-    def readings(self, node: Expr) -> list[Reading]:
+    def find_readings(self, node: Expr) -> list[Reading]:
         """Return the values that a node reads from the device, each with its full path."""
         if self.is_path(node):
             return [Reading(self.text[node.place.start : node.place.end], self.format_value(node))]
-        return [reading for part in children(node) for reading in self.readings(part)]
+        return [reading for child in children(node) for reading in self.find_readings(child)]
 
     def is_path(self, node: Expr) -> bool:
+        """Return whether the node only reads from a variable, as `device.capacity["a"].b` does."""
         while isinstance(node, Select | Call):
-            if isinstance(node, Call) and not (
-                node.function in (tree.INDEX, tree.OPTIONAL_INDEX, tree.OPTIONAL_SELECT)
-                and isinstance(node.args[1], Literal)
-            ):
-                return False
+            if isinstance(node, Call):
+                is_index = node.function in (tree.INDEX, tree.OPTIONAL_INDEX, tree.OPTIONAL_SELECT)
+                if not is_index or not isinstance(node.args[1], Literal):
+                    return False
             node = node.operand if isinstance(node, Select) else node.args[0]
-        return isinstance(node, Name) and node.name in self.names
+        return isinstance(node, Name) and node.name in self.variables
 
     def format_value(self, node: Expr) -> str | None:
-        if isinstance(node, Select) and node.test:
+        """Return the value of a path as text, or None if the device does not have the value."""
+        if isinstance(node, Select) and node.test:  # For `has(a.b)`, show the value of `a`.
             node = node.operand
-        value, error = self.outcome(node)
+        value, error = self.try_evaluate(node)
         if isinstance(value, Optional) and value.content:
             value = value.content[0]
         if error or isinstance(value, Optional):

@@ -1,5 +1,10 @@
 """The signatures and implementations of the functions in Kubernetes' CEL environment.
 
+The table `FUNCTIONS` tells the type checker which calls a device selector may contain, and the
+evaluator how to compute them. Its signatures are strings. "join(list(string); string) string" is a
+method, whose receiver comes before the semicolon, and " | " separates several signatures. A single
+capital letter is a type variable. Operators have CEL's internal names, such as "_+_".
+
 Upstream: apiserver pkg/cel/environment/base.go, pkg/cel/library (v0.35.4); cel-go
 common/stdlib/standard.go, cel/library.go, ext/strings.go, ext/lists.go, ext/sets.go (v0.26.0).
 Differences: functions without an implementation are type-checked, but not evaluated.
@@ -37,17 +42,19 @@ from kschedx.model.cel.values import (
     type_name,
 )
 
-_Run = Callable[..., object]
+_Implementation = Callable[..., object]
 
 
 class Overload(Record):
     """One signature of a function, with its implementation."""
 
     method: bool
+    """Whether the call is written `receiver.function(...)`."""
     args: tuple[Type, ...]
     """The types of the arguments. For a method, the first is the receiver."""
     result: Type
-    run: _Run | None
+    run: _Implementation | None
+    """The implementation. None if the evaluator handles the call itself, or cannot evaluate it."""
 
     def takes(self, values: list[object]) -> bool:
         """Return whether this overload accepts the values as its arguments.
@@ -55,47 +62,57 @@ class Overload(Record):
         The types of the items inside lists and maps are not checked.
         """
         return len(values) == len(self.args) and all(
-            kind.variable or is_dynamic(kind) or kind.name == type_name(value)
-            for kind, value in zip(self.args, values, strict=True)
+            arg_type.variable or is_dynamic(arg_type) or arg_type.name == type_name(value)
+            for arg_type, value in zip(self.args, values, strict=True)
         )
 
 
 _SIGNATURE: Final = lazy_compile(r"(\S+?)\((.*)\) (\S.*)")
-_ORDERED: Final = ["int", "uint", "double", "bool", "duration", "timestamp", "string", "bytes"]
+"""Matches "name(argument types) result type"."""
+_ORDERED_TYPES: Final = [
+    "int",
+    "uint",
+    "double",
+    "bool",
+    "duration",
+    "timestamp",
+    "string",
+    "bytes",
+]
 
 
-def _table(*rows: tuple[str, _Run | None]) -> dict[str, tuple[Overload, ...]]:
-    """Parse function signatures, and return the overloads by function name.
-
-    A semicolon follows the receiver of a method: "join(list(string); string) string" describes
-    `list.join(separator)`.
-    """
+def _build_table(*rows: tuple[str, _Implementation | None]) -> dict[str, tuple[Overload, ...]]:
+    """Parse rows of (signatures, implementation), and return the overloads by function name."""
     table: dict[str, tuple[Overload, ...]] = {}
-    for signatures, run in rows:
+    for signatures, implementation in rows:
         for signature in signatures.split(" | "):
             match = _SIGNATURE.fullmatch(signature)
             assert match is not None, signature
             name, args, result = match.groups()
-            types = parse_type(f"args({args.replace(';', ',')})").parameters
-            overload = Overload(";" in args, types, parse_type(result), run)
+            # To reuse the parser of types, read the arguments as the parameters of a dummy type.
+            arg_types = parse_type(f"args({args.replace(';', ',')})").parameters
+            is_method = ";" in args
+            overload = Overload(is_method, arg_types, parse_type(result), implementation)
             table[name] = (*table.get(name, ()), overload)
     return table
 
 
 def _for_each_type(signature: str, types: list[str]) -> str:
-    return " | ".join(signature.replace("X", each) for each in types)
+    """Return one signature for each of the types, with that type in place of "X"."""
+    return " | ".join(signature.replace("X", name) for name in types)
 
 
-def _operators() -> list[tuple[str, _Run | None]]:
+def _operator_rows() -> list[tuple[str, _Implementation | None]]:
+    """Return the table rows for operators. The evaluator computes operators itself."""
     numbers = ["int", "uint", "double"]
-    mixed = [f"{a}, {b}" for a in numbers for b in numbers if a != b]
-    pairs = [f"{each}, {each}" for each in _ORDERED]
+    mixed_number_pairs = [f"{a}, {b}" for a in numbers for b in numbers if a != b]
+    same_type_pairs = [f"{name}, {name}" for name in _ORDERED_TYPES]
     comparisons = [
         (f"{name}({pair}) bool", None)
         for name in ("_<_", "_<=_", "_>_", "_>=_")
-        for pair in pairs + mixed
+        for pair in same_type_pairs + mixed_number_pairs
     ]
-    plain: list[tuple[str, _Run | None]] = [
+    other_operators: list[tuple[str, _Implementation | None]] = [
         (f"{AND}(bool, bool) bool | {OR}(bool, bool) bool | {NOT}(bool) bool", None),
         (f"{IF}(bool, A, A) A | {NOT_FALSE}(bool) bool", None),
         ("_==_(A, A) bool | _!=_(A, A) bool", None),
@@ -116,18 +133,20 @@ def _operators() -> list[tuple[str, _Run | None]]:
         (f"{OPTIONAL_SELECT}(dyn, string) optional_type(V)", None),
         ("@in(A, list(A)) bool | @in(A, map(A, B)) bool", None),
     ]
-    return [*comparisons, *plain]
+    return [*comparisons, *other_operators]
 
 
-def _whole(value: object) -> Quantity:
+def _to_quantity(value: object) -> Quantity:
+    """Convert the argument of add() or sub(), which is a quantity or an int, to a quantity."""
     return value if isinstance(value, Quantity) else Quantity.whole(int(str(value)))
 
 
-def _semver(text: str, normalize: bool = False) -> Semver:  # noqa: FBT001, FBT002 - as in CEL
+def _parse_semver(text: str, normalize: bool = False) -> Semver:  # noqa: FBT001, FBT002 - as in CEL
     return Semver.parse_lenient(text) if normalize else Semver.parse(text)
 
 
-def _order(a: Quantity | Semver, b: Quantity | Semver) -> int:
+def _compare(a: Quantity | Semver, b: Quantity | Semver) -> int:
+    """Return -1 if a < b, 0 if a == b, and 1 if a > b. Both must have the same type."""
     if isinstance(a, Quantity) and isinstance(b, Quantity):
         return (a.nano > b.nano) - (a.nano < b.nano)
     if isinstance(a, Semver) and isinstance(b, Semver):
@@ -135,19 +154,23 @@ def _order(a: Quantity | Semver, b: Quantity | Semver) -> int:
     raise AssertionError((a, b))
 
 
-def _value(optional: Optional) -> object:
+def _optional_value(optional: Optional) -> object:
     if not optional.content:
         raise EvaluationError("optional.none() dereference")
     return optional.content[0]
 
 
 def _unwrap_optionals(items: list[object]) -> list[object]:
-    return [
-        value for item in items for value in (item.content if isinstance(item, Optional) else ())
-    ]
+    """Return the values of the optionals in a list, skipping those without a value."""
+    values: list[object] = []
+    for item in items:
+        if isinstance(item, Optional):
+            values.extend(item.content)
+    return values
 
 
-_AMOUNTS: Final = ["kubernetes.Quantity", "kubernetes.Semver"]
+_COMPARE_TO_TYPES: Final = ["kubernetes.Quantity", "kubernetes.Semver"]
+"""The types that are ordered by methods such as compareTo(), and not by `<`."""
 _CONVERSIONS: Final = {
     "int": "int double duration string timestamp uint",
     "uint": "uint double int string",
@@ -158,18 +181,19 @@ _CONVERSIONS: Final = {
     "duration": "duration string",
     "timestamp": "timestamp int string",
 }
+"""For each conversion function, such as int(), the types that it accepts."""
 
 
-def _conversion(result: str) -> Callable[[object], object]:
+def _make_conversion(result: str) -> Callable[[object], object]:
     return lambda value: convert(value, parse_type(result).name)
 
 
-_LIST_ORDER: Final = [f"list({each})" for each in _ORDERED]
+_SORTABLE_LIST_TYPES: Final = [f"list({name})" for name in _ORDERED_TYPES]
 
-FUNCTIONS: Final = _table(
-    *_operators(),
+FUNCTIONS: Final = _build_table(
+    *_operator_rows(),
     *(
-        (f"{result}({source}) {result}", _conversion(result))
+        (f"{result}({source}) {result}", _make_conversion(result))
         for result, sources in _CONVERSIONS.items()
         for source in sources.split()
     ),
@@ -203,18 +227,18 @@ FUNCTIONS: Final = _table(
     ("format(string; list(dyn)) string", strings.format_string),
     ("strings.quote(string) string", strings.quote),
     # Lists
-    (_for_each_type("isSorted(X;) bool", _LIST_ORDER), lists.is_sorted),
+    (_for_each_type("isSorted(X;) bool", _SORTABLE_LIST_TYPES), lists.is_sorted),
     ("sum(list(int);) int", lists.sum_from(0)),
-    *((f"sum(list({each});) {each}", lists.sum_from(zero)) for each, zero in lists.ZEROS.items()),
-    *((f"max(list({each});) {each}", lists.greatest) for each in _ORDERED),
-    *((f"min(list({each});) {each}", lists.least) for each in _ORDERED),
+    *((f"sum(list({name});) {name}", lists.sum_from(zero)) for name, zero in lists.ZEROS.items()),
+    *((f"max(list({name});) {name}", lists.greatest) for name in _ORDERED_TYPES),
+    *((f"min(list({name});) {name}", lists.least) for name in _ORDERED_TYPES),
     ("indexOf(list(A); A) int", lists.first_index),
     ("lastIndexOf(list(A); A) int", lists.last_index),
     ("includes(dyn; dyn) bool", lists.includes),
     ("slice(list(T); int, int) list(T)", lists.slice_list),
     ("flatten(list(list(T));) list(T) | flatten(list(dyn); int) list(dyn)", lists.flatten),
-    *((f"sort(list({each});) list({each})", lists.sort) for each in _ORDERED),
-    (_for_each_type("@sortByAssociatedKeys(list(T); X) list(T)", _LIST_ORDER), lists.sort),
+    *((f"sort(list({name});) list({name})", lists.sort) for name in _ORDERED_TYPES),
+    (_for_each_type("@sortByAssociatedKeys(list(T); X) list(T)", _SORTABLE_LIST_TYPES), lists.sort),
     ("lists.range(int) list(int)", lists.numbers),
     ("reverse(list(T);) list(T)", lambda items: items[::-1]),
     ("distinct(list(T);) list(T)", lists.distinct),
@@ -227,7 +251,7 @@ FUNCTIONS: Final = _table(
     ("optional.of(V) optional_type(V)", lambda value: Optional((value,))),
     ("optional.ofNonZeroValue(V) optional_type(V)", lists.optional_of_non_zero),
     ("optional.none() optional_type(V)", Optional),
-    ("value(optional_type(V);) V", _value),
+    ("value(optional_type(V);) V", _optional_value),
     ("hasValue(optional_type(V);) bool", lambda optional: bool(optional.content)),
     ("or(optional_type(V); optional_type(V)) optional_type(V)", None),
     ("orValue(optional_type(V); V) V", None),
@@ -245,29 +269,33 @@ FUNCTIONS: Final = _table(
     (
         "add(kubernetes.Quantity; kubernetes.Quantity) kubernetes.Quantity"
         " | add(kubernetes.Quantity; int) kubernetes.Quantity",
-        lambda q, other: q.plus(_whole(other)),
+        lambda q, other: q.plus(_to_quantity(other)),
     ),
     (
         "sub(kubernetes.Quantity; kubernetes.Quantity) kubernetes.Quantity"
         " | sub(kubernetes.Quantity; int) kubernetes.Quantity",
-        lambda q, other: q.plus(_whole(other), -1),
+        lambda q, other: q.plus(_to_quantity(other), -1),
     ),
-    ("semver(string) kubernetes.Semver | semver(string, bool) kubernetes.Semver", _semver),
-    ("isSemver(string) bool | isSemver(string, bool) bool", is_valid(_semver)),
+    ("semver(string) kubernetes.Semver | semver(string, bool) kubernetes.Semver", _parse_semver),
+    ("isSemver(string) bool | isSemver(string, bool) bool", is_valid(_parse_semver)),
     ("major(kubernetes.Semver;) int", lambda version: version.numbers[0]),
     ("minor(kubernetes.Semver;) int", lambda version: version.numbers[1]),
     ("patch(kubernetes.Semver;) int", lambda version: version.numbers[2]),
-    (_for_each_type("compareTo(X; X) int", _AMOUNTS), _order),
-    (_for_each_type("isGreaterThan(X; X) bool", _AMOUNTS), lambda a, b: _order(a, b) > 0),
-    (_for_each_type("isLessThan(X; X) bool", _AMOUNTS), lambda a, b: _order(a, b) < 0),
+    (_for_each_type("compareTo(X; X) int", _COMPARE_TO_TYPES), _compare),
+    (
+        _for_each_type("isGreaterThan(X; X) bool", _COMPARE_TO_TYPES),
+        lambda a, b: _compare(a, b) > 0,
+    ),
+    (_for_each_type("isLessThan(X; X) bool", _COMPARE_TO_TYPES), lambda a, b: _compare(a, b) < 0),
     *times.FUNCTIONS,
     *addresses.FUNCTIONS,
 )
+"""The overloads of every CEL function and operator, by name."""
 
 
 SINCE: Final = {"includes": 36}
-"""The Kubernetes minor version that introduced each CEL function."""
-_UNGUARDED: Final = frozenset(("contains", "startsWith", "endsWith", "matches"))
+"""The Kubernetes minor version that added a function. Other functions are always available."""
+_UNNAMED_IN_ERRORS: Final = frozenset(("contains", "startsWith", "endsWith", "matches"))
 """Functions whose "no such overload" error does not name the function."""
 
 
@@ -281,7 +309,7 @@ def run(function: str, overloads: tuple[Overload, ...], values: list[object]) ->
             if overload.run is None:
                 raise NotEvaluatedError(f"kschedx does not evaluate {function}()")
             return overload.run(*values)
-    if function in _UNGUARDED:
+    if function in _UNNAMED_IN_ERRORS:
         raise EvaluationError(NO_OVERLOAD)
     types = ", ".join(map(type_name, values))
     raise EvaluationError(f"{NO_OVERLOAD}: {function}({types})")

@@ -1,5 +1,9 @@
 """CEL functions for lists, sets and maps.
 
+These are the implementations of calls such as `[3, 1].sort()` in a device selector. The table in
+`functions.py` maps CEL's names to them. They compare items with CEL's `equal` and `compare`, since
+Python's operators differ: in CEL, `true` is not 1, and some values cannot be compared at all.
+
 Upstream: apiserver pkg/cel/library/lists.go (v0.37.3); cel-go ext/lists.go, ext/sets.go,
 ext/comprehensions.go (v0.26.0).
 Differences: none.
@@ -28,6 +32,7 @@ from kschedx.model.cel.values import (
 )
 
 ZEROS: Final = {"uint": Uint(0), "double": 0.0, "duration": Duration(0)}
+"""The sum of an empty list, for each item type other than int."""
 
 
 def is_sorted(items: list[object]) -> bool:
@@ -35,6 +40,8 @@ def is_sorted(items: list[object]) -> bool:
 
 
 def sum_from(zero: object) -> Callable[[list[object]], object]:
+    """Return the implementation of sum() for the item type whose zero value is `zero`."""
+
     def add_all(items: list[object]) -> object:
         total = zero
         for item in items:
@@ -45,32 +52,39 @@ def sum_from(zero: object) -> Callable[[list[object]], object]:
 
 
 def greatest(items: list[object]) -> object:
-    return _best("max", items, -1)
+    return _min_or_max("max", items, replace_if=-1)
 
 
 def least(items: list[object]) -> object:
-    return _best("min", items, 1)
+    return _min_or_max("min", items, replace_if=1)
 
 
-def _best(name: str, items: list[object], worse: int) -> object:
+def _min_or_max(function_name: str, items: list[object], replace_if: int) -> object:
+    """Implement min() or max().
+
+    An item replaces the best one so far if `compare(best, item)` returns `replace_if`.
+    """
     if not items:
-        raise EvaluationError(f"{name} called on empty list")
+        raise EvaluationError(f"{function_name} called on empty list")
     best = items[0]
     for item in items[1:]:
-        if compare(best, item) == worse:
+        if compare(best, item) == replace_if:
             best = item
     return best
 
 
 def first_index(items: list[object], value: object) -> int:
-    return next((at for at, item in enumerate(items) if _same(item, value)), -1)
+    """Implement `items.indexOf(value)`. Return -1 if the value is not in the list."""
+    return next((index for index, item in enumerate(items) if _is_equal(item, value)), -1)
 
 
 def last_index(items: list[object], value: object) -> int:
-    return max((at for at, item in enumerate(items) if _same(item, value)), default=-1)
+    """Implement `items.lastIndexOf(value)`. Return -1 if the value is not in the list."""
+    return max((index for index, item in enumerate(items) if _is_equal(item, value)), default=-1)
 
 
-def _same(a: object, b: object) -> bool:
+def _is_equal(a: object, b: object) -> bool:
+    """Return whether two values are equal. Values that cannot be compared count as different."""
     try:
         return equal(a, b)
     except EvaluationError:
@@ -78,6 +92,7 @@ def _same(a: object, b: object) -> bool:
 
 
 def includes(target: object, value: object) -> bool:
+    """Return whether `target` is a list that contains the value, or is itself the value."""
     items = target if isinstance(target, list) else [target]
     return first_index(items, value) >= 0
 
@@ -100,26 +115,34 @@ def flatten(items: list[object], depth: int = 1) -> list[object]:
         raise EvaluationError("level must be non-negative")
     result: list[object] = []
     for item in items:
-        result += flatten(item, depth - 1) if isinstance(item, list) and depth else [item]
+        if isinstance(item, list) and depth:
+            result += flatten(item, depth - 1)
+        else:
+            result.append(item)
     return result
 
 
 def sort(items: list[object], keys: list[object] | None = None) -> list[object]:
-    by = items if keys is None else keys
-    if not by:
+    """Sort a list. For CEL's sortBy(), `keys` holds the sort key of each item."""
+    sort_keys = items if keys is None else keys
+    if not sort_keys:
         return items
-    if any(type(key) is not type(by[0]) for key in by):
+    first_key = sort_keys[0]
+    if any(type(key) is not type(first_key) for key in sort_keys):
         raise EvaluationError("list elements must have the same type")
+    # Comparing a key with itself shows whether its type has an order at all.
     try:
-        compare(by[0], by[0])
+        compare(first_key, first_key)
     except EvaluationError as error:
         if str(error) == NO_OVERLOAD:
             raise EvaluationError("list elements must be comparable") from None
-    order = cmp_to_key(compare)
-    return [items[at] for at in sorted(range(len(items)), key=lambda at: order(by[at]))]
+    as_sort_key = cmp_to_key(compare)
+    sorted_indexes = sorted(range(len(items)), key=lambda index: as_sort_key(sort_keys[index]))
+    return [items[index] for index in sorted_indexes]
 
 
 def numbers(count: int) -> list[object]:
+    """Implement `lists.range(count)`."""
     return list(range(count))
 
 
@@ -132,17 +155,24 @@ def distinct(items: list[object]) -> list[object]:
 
 
 def has_all(items: list[object], others: list[object]) -> bool:
+    """Implement `sets.contains(items, others)`."""
     return all(contains(items, other) for other in others)
 
 
 def same_set(a: list[object], b: list[object]) -> bool:
+    """Implement `sets.equivalent(a, b)`."""
     return has_all(a, b) and has_all(b, a)
 
 
 def insert(target: dict[object, object], *entry: object) -> dict[object, object]:
-    """Add a key and value, or all entries of another map, to the map `target`."""
-    new = entry[0] if len(entry) == 1 else {entry[0]: entry[1]}
-    for key, value in new.items() if isinstance(new, dict) else ():
+    """Add entries to the map `target`, for the macros transformMap() and transformMapEntry().
+
+    `entry` is either a key and a value, or a single map whose entries are all added.
+    """
+    new_entries = entry[0] if len(entry) == 1 else {entry[0]: entry[1]}
+    if not isinstance(new_entries, dict):
+        return target
+    for key, value in new_entries.items():
         if find(target, key):
             raise EvaluationError(f"insert failed: key {show(key)} already exists")
         target[key] = value
@@ -154,7 +184,7 @@ def optional_of_non_zero(value: object) -> Optional:
 
     The result is an empty optional if x is the zero value of its type, such as 0 or "".
     """
-    zero = value is None or (
+    is_zero = value is None or (
         isinstance(value, int | float | str | bytes | list | dict) and not value
     )
-    return Optional() if zero else Optional((value,))
+    return Optional() if is_zero else Optional((value,))

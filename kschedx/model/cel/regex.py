@@ -1,5 +1,10 @@
 r"""Go's regular expressions, matched by RE2 in linear time, with Go's error texts.
 
+A device selector can call `matches()`, which the scheduler evaluates with Go's regexp package.
+Python's `re` has another syntax, and a bad pattern can make it hang. The RE2 library has almost
+Go's syntax, so this module uses RE2 and corrects the differences. A pattern that would take too
+long raises NotEvaluatedError, which means that kschedx cannot tell the result.
+
 Upstream: Go regexp/syntax/parse.go, regexp/regexp.go (1.26).
 Differences: other spellings of Unicode classes, such as `\p{Letter}` or `\p{greek}`, are not
 evaluated. `\p{C}` lacks the unassigned characters. RE2 has its own version of Unicode.
@@ -19,8 +24,9 @@ _MAX_SIZE: Final = 50_000
 The limit also applies after repetitions are expanded, such as `a{3}` to `aaa`.
 """
 _MAX_REPEATS: Final = 1000
+"""The largest count that Go allows in a repetition such as `a{1000}`."""
 _MAX_DEPTH: Final = 249
-"""Go allows a syntax tree of 1,000 levels, and each nested group can add as many as 4."""
+"""Maximum nesting of groups. Go allows 1,000 levels of syntax tree, and a group can add 4."""
 _MAX_STEPS: Final = 500_000_000
 """Maximum amount of work for one regular expression search.
 
@@ -29,7 +35,7 @@ The work is the size of the compiled pattern multiplied by the length of the tex
 _TOO_LARGE: Final = "a regular expression is too large for kschedx"
 _MISSING_PARENTHESIS: Final = "missing closing )"
 _INVALID_RANGE: Final = "invalid character class range"
-_GO_PROBLEMS: Final = {
+_GO_MESSAGES: Final = {
     "bad repetition operator": "invalid nested repetition operator",
     "invalid named capture group": "invalid named capture",
     "invalid perl operator": "invalid or unsupported Perl syntax",
@@ -39,7 +45,7 @@ _GO_PROBLEMS: Final = {
     "no argument for repetition operator": "missing argument to repetition operator",
     "trailing \\": "trailing backslash at end of expression",
 }
-"""Go's error messages for invalid patterns, where they differ from those of RE2."""
+"""Go's error message for each message of RE2 that is worded differently."""
 _TOKEN: Final = r"""(?sax)
       (?P<modifier> [*+?] | \(\? [-imsU]* \) | \\Q\\E )
     | \\Q .*? (?: \\E | \Z )
@@ -53,19 +59,25 @@ _TOKEN: Final = r"""(?sax)
     | (?P<close> \) )
     | .
 """
-"""Matches one token of a regular expression.
+r"""Matches one token of a regular expression.
 
-A character class such as `[a-z]` is a single token. So is a quoted text.
+A character class such as `[a-z]` is a single token, and so is a quoted text, `\Q...\E`. The group
+`modifier` matches what is not an item of its own: `*`, `+`, `?`, flags and an empty quote. The
+groups `escape` and `name` match only what Go rejects: `\C`, and an invalid name of a group.
 """
 _INVALID_IN_GO: Final = {
     "escape": "invalid escape sequence",
     "name": "invalid named capture",
     "count": "invalid repeat count",
 }
+"""Go's error message for an invalid token, by the name of its group in `_TOKEN`."""
 
 
 class PatternError(Exception):
-    """An invalid pattern. str() is Go's error text."""
+    """An invalid regular expression. str() gives Go's error text.
+
+    `problem` says what is wrong, and `part` is the part of the pattern that the error quotes.
+    """
 
     def __init__(self, problem: str, part: str) -> None:
         super().__init__(f"error parsing regexp: {problem}: `{part}`")
@@ -73,7 +85,7 @@ class PatternError(Exception):
         self.part = part
 
 
-@lru_cache(maxsize=64)  # each may take 8 MB
+@lru_cache(maxsize=64)  # A compiled pattern may take 8 MB.
 def compile_pattern(pattern: str) -> Any:
     """Compile a regular expression with RE2. Raises PatternError or NotEvaluatedError."""
     if len(pattern) > _MAX_SIZE:
@@ -81,12 +93,14 @@ def compile_pattern(pattern: str) -> Any:
     tokens = list(re.finditer(_TOKEN, pattern))
     try:
         _check_go_syntax(tokens)
-        too_large = _expanded_size(tokens) > _MAX_SIZE  # RE2 may need minutes to compile it
+        # RE2 may need minutes to compile a huge pattern, so only its syntax is checked.
+        too_large = _expanded_size(tokens) > _MAX_SIZE
         program = _compile_with_re2(pattern, only_parse=too_large)
     except PatternError as error:
         if error.problem == _INVALID_RANGE and _may_be_go_class(error.part):
-            unknown = f"kschedx does not know the characters of {error.part[:64]}"
-            raise NotEvaluatedError(unknown) from None
+            raise NotEvaluatedError(
+                f"kschedx does not know the characters of {error.part[:64]}"
+            ) from None
         raise
     if program is None:
         raise NotEvaluatedError(_TOO_LARGE)
@@ -101,21 +115,26 @@ def _check_go_syntax(tokens: Iterable[re.Match[str]]) -> None:
     """
     for token in tokens:
         if token.lastgroup == "count":
-            low, high = _bounds(token)
+            low, high = _repetition_bounds(token)
             if low <= high <= _MAX_REPEATS:
                 continue
         if token.lastgroup in _INVALID_IN_GO:
-            if _problem_of(token.string[: token.start()]) in (None, _MISSING_PARENTHESIS):
+            text_before = token.string[: token.start()]
+            # An open parenthesis is no earlier mistake: the pattern may close it later.
+            if _find_syntax_problem(text_before) in (None, _MISSING_PARENTHESIS):
                 raise PatternError(_INVALID_IN_GO[token.lastgroup], token[0])
             return
 
 
-def _bounds(count: re.Match[str]) -> tuple[int, int]:
+def _repetition_bounds(repetition: re.Match[str]) -> tuple[int, int]:
     """Return the minimum and maximum of a repetition such as `{2,5}`.
 
-    Only the first five digits of each number are read.
+    If there is no maximum, the minimum is returned twice. Only the first five digits of each number
+    are read, which is enough to see that it is over the limit.
     """
-    return int(count["min"][:5]), int((count["max"] or count["min"])[:5])
+    minimum = repetition["min"]
+    maximum = repetition["max"] or minimum
+    return int(minimum[:5]), int(maximum[:5])
 
 
 def _expanded_size(tokens: Iterable[re.Match[str]]) -> int:
@@ -124,17 +143,20 @@ def _expanded_size(tokens: Iterable[re.Match[str]]) -> int:
     Raises NotEvaluatedError if groups are nested too deeply.
     """
     size = 0
-    last_start = 0
+    last_start = 0  # The size before the item or group that a repetition would repeat.
     group_starts: list[int] = []
     for token in tokens:
         if token.lastgroup == "count":
-            low, high = _bounds(token)
-            size += (size - last_start) * max(high - 1, 0) + max(high - low, 0)
+            low, high = _repetition_bounds(token)
+            extra_copies = max(high - 1, 0)
+            optional_copies = max(high - low, 0)  # Each needs a `?`: `a{1,3}` is `aa?a?`.
+            size += (size - last_start) * extra_copies + optional_copies
         elif token.lastgroup == "open":
             group_starts.append(size)
         elif token.lastgroup == "close" and group_starts:
             last_start = group_starts.pop()
-        elif token.lastgroup == "modifier":  # a repetition after it repeats what is before it
+        elif token.lastgroup == "modifier":
+            # A repetition after a modifier still repeats the item before the modifier.
             size += 1
         else:
             last_start = size
@@ -147,15 +169,19 @@ def _expanded_size(tokens: Iterable[re.Match[str]]) -> int:
 
 
 def _may_be_go_class(part: str) -> bool:
-    r"""Return whether a Unicode class that RE2 rejects may be valid in Go."""
+    r"""Return whether a Unicode class that RE2 rejects, such as `\p{greek}`, may be valid in Go."""
     unicode_class = re.fullmatch(r"\\[pP]\{?\^?([-A-Za-z_ ]+)\}?", part)
-    if unicode_class is None or ("{" in part) != ("}" in part):
+    has_unpaired_brace = ("{" in part) != ("}" in part)
+    if unicode_class is None or has_unpaired_brace:
         return False
+    # Unlike RE2, Go ignores the case of a name, and knows long names and the classes Cn and LC.
     name = unicode_class[1].capitalize()
-    return len(name) > len("Lu") or name in ("Cn", "Lc") or not _problem_of(f"\\p{{{name}}}")
+    is_long_name = len(name) > len("Lu")
+    return is_long_name or name in ("Cn", "Lc") or not _find_syntax_problem(f"\\p{{{name}}}")
 
 
-def _problem_of(pattern: str) -> str | None:
+def _find_syntax_problem(pattern: str) -> str | None:
+    """Return what is wrong with a pattern's syntax according to RE2, or None if it is valid."""
     try:
         _compile_with_re2(pattern, only_parse=True)
     except PatternError as error:
@@ -171,23 +197,25 @@ def _compile_with_re2(pattern: str, *, only_parse: bool) -> Any:
     """
     try:
         import re2
-    except ImportError as error:  # the single file on a system that is too old for it
+    except ImportError as error:
+        # The single-file build of kschedx may run on a system that is too old for RE2.
         raise NotEvaluatedError(f"kschedx cannot load google-re2: {error}") from None
     options = re2.Options()
     options.log_errors = False
     options.never_capture = True
     if only_parse:
-        options.max_mem = 16  # too little for any program
-    re2.purge()  # compile_pattern has the cache
+        options.max_mem = 16  # Too little for any program, so RE2 gives up after parsing.
+    re2.purge()  # Empty RE2's own cache, since `compile_pattern` keeps one.
     try:
         return re2.compile(_utf8(pattern), options)
     except re2.error as error:
         problem, _, part = error.args[0].decode(errors="replace").partition(": ")
     if problem.startswith("pattern too large"):
         return None
-    if part in (r"\p", r"\P") and pattern.endswith(part):  # RE2 differs inside of brackets
+    # Inside of brackets, RE2 reports another problem than Go for a trailing `\p`.
+    if part in (r"\p", r"\P") and pattern.endswith(part):
         problem = _INVALID_RANGE
-    raise PatternError(_GO_PROBLEMS.get(problem, problem), part)
+    raise PatternError(_GO_MESSAGES.get(problem, problem), part)
 
 
 def _utf8(text: str) -> bytes:
@@ -201,7 +229,7 @@ def _utf8(text: str) -> bytes:
         return re.sub("[\ud800-\udfff]", "\ufffd", text).encode()
 
 
-def _matches(pattern: str, text: str) -> Iterator[str]:
+def _iter_matches(pattern: str, text: str) -> Iterator[str]:
     """Yield the matches of a pattern in the text, from left to right.
 
     An empty match directly after another match is skipped, as in Go.
@@ -219,7 +247,8 @@ def _matches(pattern: str, text: str) -> Iterator[str]:
         if match is None:
             return
         begin, end = match.span()
-        # RE2 also finds empty matches between the bytes of one character.
+        # RE2 also finds empty matches between the bytes of one character. In UTF-8, the bytes from
+        # 0x80 to 0xbf continue a character.
         inside_character = b"\x80" <= data[begin : begin + 1] < b"\xc0"
         if not inside_character and end != last_end:
             yield data[begin:end].decode()
@@ -230,9 +259,9 @@ def _matches(pattern: str, text: str) -> Iterator[str]:
 @lru_cache(maxsize=16384)
 def find(pattern: str, text: str) -> str | None:
     """Return the leftmost match, or None. Raises PatternError, NotEvaluatedError."""
-    return next(_matches(pattern, text), None)
+    return next(_iter_matches(pattern, text), None)
 
 
 def find_all(pattern: str, text: str, limit: int) -> list[str]:
     """Return the first `limit` matches, or all of them if `limit` is negative."""
-    return list(islice(_matches(pattern, text), limit if limit >= 0 else None))
+    return list(islice(_iter_matches(pattern, text), limit if limit >= 0 else None))

@@ -1,4 +1,7 @@
-"""Device selectors, which are compiled once and then evaluated for many devices.
+"""CEL device selectors, which are compiled once and then evaluated for many devices.
+
+A ResourceClaim or DeviceClass chooses devices with a CEL expression. This module is the entry point
+for finding out whether a device matches such an expression, and why:
 
     selector = compile_selector("device.driver == 'gpu.example.com'", minor=35)
     selector.matches(device)     # True, False, or raises EvaluationError
@@ -31,9 +34,9 @@ if TYPE_CHECKING:  # the compiler loads slowly, and most clusters have no select
     from kschedx.model.cel.explain import DecidingPart
     from kschedx.model.cel.tree import Expr
 
-_DYNAMIC_ATTRIBUTES: Final = 37
+_LIST_ATTRIBUTES_MINOR: Final = 37
 """The first Kubernetes minor version in which CEL allows device attributes to be lists."""
-_NO_BOOL: Final = {
+_NOT_A_BOOL_REASONS: Final = {
     "string": "unsupported native conversion from string to 'bool'",
     "int": "unsupported type conversion from 'int' to bool",
     "uint": "unsupported type conversion from 'uint' to bool",
@@ -41,6 +44,7 @@ _NO_BOOL: Final = {
     "kubernetes.Semver": "type conversion error from 'Semver' to 'bool'",
     "kubernetes.Quantity": "type conversion error from 'Quantity' to 'bool'",
 }
+"""Upstream's reason why a selector's result is not a bool, by the type of the result."""
 
 
 class Version(Record):
@@ -70,31 +74,35 @@ class CelDevice(Record, dict=True):
     @cached_property
     def variables(self) -> dict[str, object]:
         """The CEL variables for this device. Raises EvaluationError for an invalid value."""
-        attributes = {name: _attribute(name, each) for name, each in self.attributes.items()}
-        capacity = {name: Quantity.parse(each) for name, each in self.capacity.items()}
+        attributes = {name: _to_cel_value(name, value) for name, value in self.attributes.items()}
+        capacity = {name: Quantity.parse(text) for name, text in self.capacity.items()}
         return {
             "device": {
                 "driver": self.driver,
                 "allowMultipleAllocations": self.allow_multiple_allocations,
-                "attributes": self._by_domain(attributes),
-                "capacity": self._by_domain(capacity),
+                "attributes": self._group_by_domain(attributes),
+                "capacity": self._group_by_domain(capacity),
             }
         }
 
-    def _by_domain(self, values: Mapping[str, object]) -> DomainMap:
+    def _group_by_domain(self, values: Mapping[str, object]) -> DomainMap:
+        """Turn {"domain/name": value} into {"domain": {"name": value}}."""
         domains: dict[object, dict[object, object]] = {}
         for name, value in values.items():
             domain, slash, identifier = name.partition("/")
-            key = (domain, identifier) if slash else (self.driver, name)
-            domains.setdefault(key[0], {})[key[1]] = value
+            if not slash:
+                domain = self.driver
+                identifier = name
+            domains.setdefault(domain, {})[identifier] = value
         return DomainMap(domains)
 
 
-def _attribute(name: str, value: Attribute) -> object:
+def _to_cel_value(name: str, value: Attribute) -> object:
+    """Convert an attribute to a CEL value. Raises EvaluationError, which mentions `name`."""
     if value is None:
         raise EvaluationError(f"attribute {name}: unsupported attribute value")
     if isinstance(value, tuple):
-        return [_attribute(name, each) for each in value]
+        return [_to_cel_value(name, item) for item in value]
     if not isinstance(value, Version):
         return value
     try:
@@ -109,7 +117,7 @@ class CelSelector(Record, eq=False):
     expression: str
     _tree: Expr
     _evaluate: Callable[[dict[str, object]], object]
-    _plan: Planner
+    _planner: Planner
 
     def matches(self, device: CelDevice) -> bool:
         """Return whether the device matches the selector.
@@ -125,9 +133,13 @@ class CelSelector(Record, eq=False):
             raise NotEvaluatedError("the expression is nested too deeply for kschedx") from None
         if isinstance(value, bool):
             return value
-        kind = type_name(value)
-        reason = _NO_BOOL.get(kind, f"type conversion error from {kind} to 'bool'")
-        raise EvaluationError(f"CEL result of type {kind} could not be converted to bool: {reason}")
+        result_type = type_name(value)
+        reason = _NOT_A_BOOL_REASONS.get(
+            result_type, f"type conversion error from {result_type} to 'bool'"
+        )
+        raise EvaluationError(
+            f"CEL result of type {result_type} could not be converted to bool: {reason}"
+        )
 
     def decided_by(self, device: CelDevice) -> DecidingPart:
         """Explain the selector's result for this device: a match, a mismatch or an error.
@@ -137,10 +149,10 @@ class CelSelector(Record, eq=False):
         from kschedx.model.cel.explain import DecidingPart, decide
 
         try:
-            names = device.variables
+            variables = device.variables
         except EvaluationError as error:  # no part of the expression is to blame
             return DecidingPart(self.expression, None, str(error))
-        return decide(self.expression, self._tree, self._plan, names)
+        return decide(self.expression, self._tree, self._planner, variables)
 
 
 @lru_cache(maxsize=4096)
@@ -155,36 +167,39 @@ def compile_selector(expression: str, minor: int) -> CelSelector:
     from kschedx.model.cel.parser import parse
     from kschedx.model.cel.types import ANY, BOOL, DYN
 
-    mistakes: list[SourceError] = []
+    syntax_errors: list[SourceError] = []
     try:
-        tree = parse(expression, mistakes)
+        tree = parse(expression, syntax_errors)
         if tree is None:
-            raise CompileError(_format_errors(expression, mistakes))
-        attribute = DYN if minor >= _DYNAMIC_ATTRIBUTES else ANY
-        checked = Checker(attribute, minor).check(tree)
+            raise CompileError(_format_errors(expression, syntax_errors))
+        # An attribute's type is known only at run time. So a selector that is just an attribute
+        # may be a bool, and is valid.
+        attribute_type = DYN if minor >= _LIST_ATTRIBUTES_MINOR else ANY
+        checked = Checker(attribute_type, minor).check(tree)
         if checked.mistakes:
             raise CompileError(_format_errors(expression, checked.mistakes))
-        if checked.types[tree] not in (BOOL, attribute):
-            kind = checked.types[tree]
-            raise CompileError(f"must evaluate to bool or the unknown type, not {kind}")
-        plan = Planner(checked)
-        return CelSelector(expression, tree, partial(evaluate, plan.plan(tree)), plan)
+        if checked.types[tree] not in (BOOL, attribute_type):
+            result_type = checked.types[tree]
+            raise CompileError(f"must evaluate to bool or the unknown type, not {result_type}")
+        planner = Planner(checked)
+        return CelSelector(expression, tree, partial(evaluate, planner.plan(tree)), planner)
     except RecursionError:
         raise NotEvaluatedError("the expression is nested too deeply for kschedx") from None
 
 
-def _format_errors(expression: str, mistakes: list[SourceError]) -> str:
+def _format_errors(expression: str, errors: list[SourceError]) -> str:
     """Format compile errors in source order, each with its line and a caret below it."""
     lines = []
-    for mistake in sorted(mistakes, key=lambda each: each.at):
-        before = expression[: mistake.at]
-        number = before.count("\n") + 1
-        column = len(before) - (before.rfind("\n") + 1)
-        line = expression.split("\n")[number - 1].replace("\t", " ")
+    for error in sorted(errors, key=lambda error: error.at):
+        text_before = expression[: error.at]
+        line_number = text_before.count("\n") + 1
+        column = len(text_before) - (text_before.rfind("\n") + 1)
+        line = expression.split("\n")[line_number - 1].replace("\t", " ")
+        # Below characters that are not ASCII, cel-go prints full-width dots and carets.
         dots = "".join("." if character.isascii() else "\uff0e" for character in line[:column])
-        mark = "^" if line[column : column + 1].isascii() else "\uff3e"
-        lines.append(f"ERROR: <input>:{number}:{column + 1}: {mistake.problem}")
-        lines.append(f" | {line}\n | {dots}{mark}")
+        caret = "^" if line[column : column + 1].isascii() else "\uff3e"
+        lines.append(f"ERROR: <input>:{line_number}:{column + 1}: {error.problem}")
+        lines.append(f" | {line}\n | {dots}{caret}")
     return "compilation failed: " + "\n".join(lines)
 
 
@@ -195,17 +210,26 @@ def to_selector_device(driver: str, device: PublishedDevice, *, lists: bool = Tr
     """
     return CelDevice(
         driver=driver,
-        attributes={name: _value(each, lists=lists) for name, each in device.attributes.items()},
-        capacity={name: str(each.value) for name, each in device.capacity.items()},
+        attributes={
+            name: _attribute_value(attribute, lists=lists)
+            for name, attribute in device.attributes.items()
+        },
+        capacity={name: str(capacity.value) for name, capacity in device.capacity.items()},
         allow_multiple_allocations=bool(device.allow_multiple_allocations),
     )
 
 
-def _value(attribute: DeviceAttribute, *, lists: bool) -> Attribute:
+def _attribute_value(attribute: DeviceAttribute, *, lists: bool) -> Attribute:
+    """Return the value of whichever field of the attribute is set, or None if none is.
+
+    The fields that hold lists are ignored unless `lists` is true.
+    """
     versions = tuple(map(Version, attribute.version_values or ()))
-    values = attribute.int_values or attribute.bool_values or attribute.string_values or versions
-    if values and lists:
-        return values
+    list_value = (
+        attribute.int_values or attribute.bool_values or attribute.string_values or versions
+    )
+    if list_value and lists:
+        return list_value
     if attribute.version_value is not None:
         return Version(attribute.version_value)
     if attribute.string_value is not None:

@@ -1,5 +1,10 @@
 """CEL functions for strings.
 
+These are the implementations of calls such as `"A100".lowerAscii()` in a device selector. A public
+function has the name of the CEL function, and its first parameter is the receiver. The edge cases
+and the messages of EvaluationError are upstream's. NotEvaluatedError means that kschedx gives up,
+although Kubernetes may be able to evaluate the call.
+
 Upstream: cel-go ext/strings.go, ext/formatting.go (v0.26.0); apiserver pkg/cel/library/regex.go.
 Differences: format() does not write %e; a text of more than ten million characters ends the
 evaluation.
@@ -27,31 +32,34 @@ from kschedx.model.cel.values import (
 
 _MAX_STRING_LENGTH: Final = 10_000_000
 _MAX_DECIMALS: Final = 100
-_SPACE: Final = (
+_WHITE_SPACE: Final = (
     "\t\n\v\f\r \x85\xa0\u1680\u2000\u2001\u2002\u2003\u2004\u2005\u2006\u2007\u2008\u2009\u200a"
     "\u2028\u2029\u202f\u205f\u3000"
 )
+"""The characters that Go treats as white space. Python's str.strip() removes a few more."""
 _ASCII: Final = [chr(code) for code in range(128)]
-_LOWER: Final = str.maketrans({letter: letter.lower() for letter in _ASCII})
-_UPPER: Final = str.maketrans({letter: letter.upper() for letter in _ASCII})
+_TO_LOWER_ASCII: Final = str.maketrans({letter: letter.lower() for letter in _ASCII})
+_TO_UPPER_ASCII: Final = str.maketrans({letter: letter.upper() for letter in _ASCII})
 _CLAUSE: Final = lazy_compile(r"%(?:%|(?:\.([0-9]+))?(.?))", re.DOTALL)
+"""Matches "%%", or a clause of a format string such as "%.2f", with its precision and verb."""
 
 
 def _check_length(length: int) -> None:
+    """Raise NotEvaluatedError if a result of this length would take too much memory."""
     if length > _MAX_STRING_LENGTH:
         raise NotEvaluatedError("the expression makes a text that is too long for kschedx")
 
 
 def lower_ascii(text: str) -> str:
-    return text.translate(_LOWER)
+    return text.translate(_TO_LOWER_ASCII)
 
 
 def upper_ascii(text: str) -> str:
-    return text.translate(_UPPER)
+    return text.translate(_TO_UPPER_ASCII)
 
 
 def trim(text: str) -> str:
-    return text.strip(_SPACE)
+    return text.strip(_WHITE_SPACE)
 
 
 def matches(text: str, pattern: str) -> bool:
@@ -62,6 +70,7 @@ def matches(text: str, pattern: str) -> bool:
 
 
 def find(text: str, pattern: str) -> str:
+    """Return the first match of the regular expression, or "" if there is none."""
     try:
         return regex.find(pattern, text) or ""
     except regex.PatternError as error:
@@ -75,22 +84,22 @@ def find_all(text: str, pattern: str, limit: int = -1) -> list[str]:
         raise EvaluationError(f"Illegal regex: {error}") from None
 
 
-def _check(position: int, text: str) -> None:
+def _check_position(position: int, text: str) -> None:
     if not 0 <= position <= len(text):
         raise EvaluationError(f"index out of range: {position}")
 
 
 def char_at(text: str, position: int) -> str:
-    _check(position, text)
+    _check_position(position, text)
     return text[position : position + 1]
 
 
 def substring(text: str, start: int, end: int | None = None) -> str:
     if end is not None and start > end:
         raise EvaluationError(f"invalid substring range. start: {start}, end: {end}")
-    _check(start, text)
+    _check_position(start, text)
     if end is not None:
-        _check(end, text)
+        _check_position(end, text)
     return text[start:end]
 
 
@@ -103,6 +112,7 @@ def index_of(text: str, part: str, start: int = 0) -> int:
 
 
 def last_index_of(text: str, part: str, start: int | None = None) -> int:
+    """Return the index of the last `part` that begins at or before `start`, or -1."""
     if not part:
         return len(text) if start is None else start
     if start is None:
@@ -113,13 +123,19 @@ def last_index_of(text: str, part: str, start: int | None = None) -> int:
 
 
 def replace(text: str, old: str, new: str, limit: int = -1) -> str:
+    """Replace the first `limit` occurrences of `old`, or all of them if `limit` is negative."""
     count = text.count(old)
-    count = count if limit < 0 else min(count, limit)
+    if limit >= 0:
+        count = min(count, limit)
     _check_length(len(text) + count * (len(new) - len(old)))
     return text.replace(old, new, count)
 
 
 def split(text: str, separator: str, limit: int = -1) -> list[str]:
+    """Split a text into at most `limit` parts, or into all parts if `limit` is negative.
+
+    An empty separator splits the text into characters, as in Go.
+    """
     if limit == 0:
         return []
     if separator:
@@ -145,30 +161,31 @@ def quote(text: str) -> str:
 
 def format_string(text: str, values: list[object]) -> str:
     """Implement `format()`, as in `"%s has %d".format([a, b])`."""
-    waiting = iter(values)
-    used = 0
+    next_index = 0
 
-    def clause(match: re.Match[str]) -> str:
-        nonlocal used
+    def replace_clause(match: re.Match[str]) -> str:
+        nonlocal next_index
         if match[0] == "%%":
             return "%"
-        if used >= len(values):
-            raise EvaluationError(f"index {used} out of range")
-        used += 1
-        return _clause(next(waiting), match[2], match[1])
+        if next_index >= len(values):
+            raise EvaluationError(f"index {next_index} out of range")
+        value = values[next_index]
+        next_index += 1
+        precision, verb = match.groups()
+        return _format_clause(value, verb, precision)
 
-    result = _CLAUSE.sub(clause, text)
+    result = _CLAUSE.sub(replace_clause, text)
     _check_length(len(result))
     return result
 
 
-_INTEGERS: Final = ("int", "uint")
-_CLAUSES: Final[dict[str, tuple[tuple[str, ...], str]]] = {
-    "d": (_INTEGERS, "decimal clause can only be used on integers"),
-    "b": ((*_INTEGERS, "bool"), "only integers and bools can be formatted as binary"),
-    "o": (_INTEGERS, "octal clause can only be used on integers"),
+_INTEGER_TYPES: Final = ("int", "uint")
+_VERBS: Final[dict[str, tuple[tuple[str, ...], str]]] = {
+    "d": (_INTEGER_TYPES, "decimal clause can only be used on integers"),
+    "b": ((*_INTEGER_TYPES, "bool"), "only integers and bools can be formatted as binary"),
+    "o": (_INTEGER_TYPES, "octal clause can only be used on integers"),
     "x": (
-        (*_INTEGERS, "string", "bytes"),
+        (*_INTEGER_TYPES, "string", "bytes"),
         "only integers, byte buffers, and strings can be formatted as hex",
     ),
     "f": (("double",), "fixed-point clause can only be used on doubles"),
@@ -182,6 +199,7 @@ _CLAUSES: Final[dict[str, tuple[tuple[str, ...], str]]] = {
         "types, durations, and timestamps",
     ),
 }
+"""For each verb of a format string, the types that it accepts and the error for other types."""
 
 
 def format_verbs(text: str) -> list[str]:
@@ -189,41 +207,49 @@ def format_verbs(text: str) -> list[str]:
     return [match[2] for match in _CLAUSE.finditer(text) if match[0] != "%%"]
 
 
-def format_error(letter: str, kind: str) -> str:
-    """Return the error message if a format verb does not accept the type `kind`.
+def format_error(verb: str, kind: str) -> str:
+    """Return the error message if a format verb does not accept values of the type named `kind`.
 
-    `letter` is the verb, such as "d" for `%d`. Return "" if the verb accepts the type.
+    `verb` is a letter, such as "d" for `%d`, or empty if the format string ends with "%". Return ""
+    if the verb accepts the type.
     """
-    if not letter:
+    if not verb:
         return "unexpected end of string"
-    if letter.lower() not in _CLAUSES or letter in "DBOFES":
-        return f'could not parse formatting clause: unrecognized formatting clause "{letter}"'
-    kinds, problem = _CLAUSES[letter.lower()]
-    return "" if kind in kinds else f"error during formatting: {problem}, was given {kind}"
+    # "X" is the only verb that may be a capital letter.
+    if verb.lower() not in _VERBS or verb in "DBOFES":
+        return f'could not parse formatting clause: unrecognized formatting clause "{verb}"'
+    accepted_types, problem = _VERBS[verb.lower()]
+    return "" if kind in accepted_types else f"error during formatting: {problem}, was given {kind}"
 
 
-def _clause(value: object, letter: str, precision: str | None) -> str:
-    problem = format_error(letter, type_name(value))
+def _format_clause(value: object, verb: str, precision: str | None) -> str:
+    """Format a value for one clause. For "%.2f", `verb` is "f" and `precision` is "2"."""
+    problem = format_error(verb, type_name(value))
     if problem:
         raise EvaluationError(problem)
-    if letter == "s":
-        return _string(value)
-    if letter == "e" or (precision and int(precision[:9]) > _MAX_DECIMALS):
-        raise NotEvaluatedError(f"kschedx does not evaluate %{letter} of format()")
-    if isinstance(value, str | bytes):
+    if verb == "s":
+        return _format_as_string(value)
+    # The precision is cut short because int() refuses thousands of digits.
+    if verb == "e" or (precision and int(precision[:9]) > _MAX_DECIMALS):
+        raise NotEvaluatedError(f"kschedx does not evaluate %{verb} of format()")
+    if isinstance(value, str | bytes):  # The verb is "x" or "X".
         digits = (value.encode() if isinstance(value, str) else value).hex()
-        return digits.upper() if letter == "X" else digits
-    return format(value, f",.{precision or 6}f" if letter == "f" else letter)
+        return digits.upper() if verb == "X" else digits
+    return format(value, f",.{precision or 6}f" if verb == "f" else verb)
 
 
-def _string(value: object) -> str:
+def _format_as_string(value: object) -> str:
+    """Format a value as the clause "%s" does."""
     if value is None:
         return "null"
     if isinstance(value, list):
-        return f"[{', '.join(map(_member, value))}]"
+        return f"[{', '.join(map(_format_nested_value, value))}]"
     if isinstance(value, dict):
-        entries = sorted((_member(key), _member(each)) for key, each in value.items())
-        return f"{{{', '.join(f'{key}:{each}' for key, each in entries)}}}"
+        entries = sorted(
+            (_format_nested_value(key), _format_nested_value(item)) for key, item in value.items()
+        )
+        joined_entries = ", ".join(f"{key}:{item}" for key, item in entries)
+        return f"{{{joined_entries}}}"
     if isinstance(value, Duration | Timestamp):
         return times.format_time(value)
     if isinstance(value, TypeValue):
@@ -233,17 +259,18 @@ def _string(value: object) -> str:
     return go_float(value) if isinstance(value, float) else show(value)
 
 
-_MEMBERS: Final[dict[type, Callable[[str], str]]] = {
+_LITERAL_FORMS: Final[dict[type, Callable[[str], str]]] = {
     str: go_quote,
     bytes: lambda text: f"b{go_quote(text)}",
     Duration: lambda text: f"duration({go_quote(text)})",
     Timestamp: lambda text: f"timestamp({go_quote(text)})",
 }
+"""How to write a value as a literal, given its plain text, for the types where the two differ."""
 
 
-def _member(value: object) -> str:
-    """Format an item of a list or map as %s does."""
+def _format_nested_value(value: object) -> str:
+    """Format an item of a list or map for the clause "%s", where strings are quoted."""
     if isinstance(value, float):
         return f"{value:.6f}"
-    wrapped = _MEMBERS.get(type(value), str)
-    return wrapped(_string(value))
+    to_literal = _LITERAL_FORMS.get(type(value), str)
+    return to_literal(_format_as_string(value))

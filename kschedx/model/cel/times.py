@@ -1,4 +1,7 @@
-"""CEL's durations and timestamps.
+"""CEL's durations and timestamps: parsing, arithmetic, formatting, and getters.
+
+A device selector may use expressions such as `duration("90s").getMinutes()`. Both types are integer
+counts of nanoseconds, because Python's datetime is precise only to microseconds.
 
 Upstream: cel-go common/types/duration.go, timestamp.go, overflow.go (v0.26.0); Go
 time.ParseDuration.
@@ -20,8 +23,10 @@ _TIMESTAMP: Final = lazy_compile(
     r"(?:Z|([+-])([0-9]{2}):([0-9]{2}))"
 )
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
-_FIRST: Final = -62135596800 * _SECOND
-_LAST: Final = 253402300800 * _SECOND
+_MIN_TIMESTAMP: Final = -62135596800 * _SECOND
+"""The start of the year 1, in nanoseconds since 1970."""
+_END_OF_TIMESTAMPS: Final = 253402300800 * _SECOND
+"""The start of the year 10000, which is the first moment that is out of range."""
 
 
 def parse_duration(text: str) -> Duration | None:
@@ -35,15 +40,16 @@ def parse_timestamp(text: str) -> Timestamp | None:
     match = _TIMESTAMP.fullmatch(text)
     if match is None:
         return None
+    # The last three groups are the offset from UTC. They are None for "Z".
     date, time, fraction, sign, hours, minutes = match.groups()
     try:
         moment = datetime.fromisoformat(f"{date}T{time}+00:00")
     except ValueError:
         return None
     nanoseconds = round((moment - _EPOCH).total_seconds()) * _SECOND
-    nanoseconds += int(((fraction or "") + "0" * 9)[:9])
+    nanoseconds += int((fraction or "").ljust(9, "0")[:9])
     if sign:
-        if int(hours) > 24 or int(minutes) > 60:  # noqa: PLR2004 - Go takes these limits
+        if int(hours) > 24 or int(minutes) > 60:  # noqa: PLR2004 - the limits of Go's parser
             return None
         offset = (int(hours) * 60 + int(minutes)) * NANOSECONDS_PER_UNIT["m"]
         nanoseconds += offset if sign == "-" else -offset
@@ -52,47 +58,57 @@ def parse_timestamp(text: str) -> Timestamp | None:
 
 def to_timestamp(nanoseconds: int) -> Timestamp:
     """Return a Timestamp. Raises EvaluationError outside of the years 1 to 9999."""
-    if not _FIRST <= nanoseconds < _LAST:
+    if not _MIN_TIMESTAMP <= nanoseconds < _END_OF_TIMESTAMPS:
         raise EvaluationError("timestamp overflow")
     return Timestamp(nanoseconds)
 
 
 def calculate(function: str, a: Duration | Timestamp, b: Duration | Timestamp) -> object:
-    """Add or subtract durations and timestamps. Raises EvaluationError."""
-    moments = isinstance(a, Timestamp), isinstance(b, Timestamp)
-    if function == "_+_" and moments != (True, True):
-        total = int(a) + int(b)
-        moment = any(moments)
-    elif function == "_-_" and moments != (False, True):
-        total = int(a) - int(b)
-        moment = moments == (True, False)
+    """Add or subtract durations and timestamps. `function` is the operator, "_+_" or "_-_".
+
+    Raises EvaluationError for an overflow, for any other operator, for the sum of two timestamps,
+    and for a duration minus a timestamp.
+    """
+    a_is_timestamp = isinstance(a, Timestamp)
+    b_is_timestamp = isinstance(b, Timestamp)
+    if function == "_+_" and not (a_is_timestamp and b_is_timestamp):
+        nanoseconds = int(a) + int(b)
+        result_is_timestamp = a_is_timestamp or b_is_timestamp
+    elif function == "_-_" and (a_is_timestamp or not b_is_timestamp):
+        nanoseconds = int(a) - int(b)
+        result_is_timestamp = a_is_timestamp and not b_is_timestamp
     else:
         raise EvaluationError(NO_OVERLOAD)
-    if moment:
-        return to_timestamp(total)
-    if not fits_int64(total):
+    if result_is_timestamp:
+        return to_timestamp(nanoseconds)
+    if not fits_int64(nanoseconds):
         raise EvaluationError("integer overflow")
-    return Duration(total)
+    return Duration(nanoseconds)
 
 
 def format_time(value: Duration | Timestamp) -> str:
     """Format a value as CEL's string() does, such as "90s" or "2026-01-31T23:59:59Z"."""
-    seconds, rest = divmod(abs(int(value)) if isinstance(value, Duration) else int(value), _SECOND)
-    fraction = f".{rest:09}".rstrip("0") if rest else ""
+    total_nanoseconds = abs(int(value)) if isinstance(value, Duration) else int(value)
+    seconds, nanoseconds = divmod(total_nanoseconds, _SECOND)
+    fraction = f".{nanoseconds:09}".rstrip("0") if nanoseconds else ""
     if isinstance(value, Duration):
-        return f"{'-' if value < 0 else ''}{seconds}{fraction}s"
-    return f"{_moment(value):%Y-%m-%dT%H:%M:%S}{fraction}Z".rjust(len("2026-01-31T23:59:59Z"), "0")
+        sign = "-" if value < 0 else ""
+        return f"{sign}{seconds}{fraction}s"
+    text = f"{_to_datetime(value):%Y-%m-%dT%H:%M:%S}{fraction}Z"
+    # On some platforms, %Y does not pad a year before 1000 to four digits.
+    return text.rjust(len("2026-01-31T23:59:59Z"), "0")
 
 
-def _moment(value: Timestamp) -> datetime:
+def _to_datetime(value: Timestamp) -> datetime:
     return _EPOCH + timedelta(seconds=int(value) // _SECOND)
 
 
-def _field(read: Callable[[datetime], int]) -> Callable[[Timestamp], int]:
-    return lambda value: read(_moment(value))
+def _timestamp_getter(read: Callable[[datetime], int]) -> Callable[[Timestamp], int]:
+    """Turn a function that reads a field of a datetime into one that takes a Timestamp."""
+    return lambda value: read(_to_datetime(value))
 
 
-def _unit(nanoseconds: int) -> Callable[[Duration], int]:
+def _duration_getter(nanoseconds: int) -> Callable[[Duration], int]:
     """Return a function that converts a duration to a unit, such as hours.
 
     `nanoseconds` is the length of that unit. The function rounds towards zero.
@@ -100,7 +116,7 @@ def _unit(nanoseconds: int) -> Callable[[Duration], int]:
     return lambda value: abs(int(value)) // nanoseconds * (-1 if value < 0 else 1)
 
 
-_FIELDS: Final[dict[str, Callable[[datetime], int]]] = {
+_TIMESTAMP_GETTERS: Final[dict[str, Callable[[datetime], int]]] = {
     "getFullYear": lambda moment: moment.year,
     "getMonth": lambda moment: moment.month - 1,
     "getDayOfYear": lambda moment: moment.timetuple().tm_yday - 1,
@@ -111,19 +127,32 @@ _FIELDS: Final[dict[str, Callable[[datetime], int]]] = {
     "getMinutes": lambda moment: moment.minute,
     "getSeconds": lambda moment: moment.second,
 }
-_OF_DURATION: Final = {
+"""The getters of a timestamp. All count from 0, except for getFullYear() and getDate()."""
+_DURATION_GETTER_UNITS: Final = {
     "getHours": "h",
     "getMinutes": "m",
     "getSeconds": "s",
     "getMilliseconds": "ms",
 }
+"""The getters of a duration, each with the unit that it converts the whole duration to."""
 
 FUNCTIONS: Final[tuple[tuple[str, Callable[..., object] | None], ...]] = (
-    *((f"{name}(timestamp;) int", _field(read)) for name, read in _FIELDS.items()),
-    ("getMilliseconds(timestamp;) int", lambda value: int(value) % _SECOND // 10**6),
-    *((f"{name}(timestamp; string) int", None) for name in (*_FIELDS, "getMilliseconds")),
     *(
-        (f"{name}(duration;) int", _unit(NANOSECONDS_PER_UNIT[unit]))
-        for name, unit in _OF_DURATION.items()
+        (f"{name}(timestamp;) int", _timestamp_getter(read))
+        for name, read in _TIMESTAMP_GETTERS.items()
+    ),
+    ("getMilliseconds(timestamp;) int", lambda value: int(value) % _SECOND // 10**6),
+    *(
+        (f"{name}(timestamp; string) int", None)
+        for name in (*_TIMESTAMP_GETTERS, "getMilliseconds")
+    ),
+    *(
+        (f"{name}(duration;) int", _duration_getter(NANOSECONDS_PER_UNIT[unit]))
+        for name, unit in _DURATION_GETTER_UNITS.items()
     ),
 )
+"""The rows for the table of CEL functions in `functions.py`: (signature, implementation).
+
+In a signature, the type before the semicolon is the receiver. The getters that take a time zone
+have no implementation.
+"""

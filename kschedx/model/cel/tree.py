@@ -1,4 +1,8 @@
-"""The nodes of a CEL syntax tree. Macros are already expanded, as in cel-go."""
+"""The nodes of a CEL syntax tree, which the parser builds from a device selector.
+
+As in cel-go, there are few kinds of nodes. Operators are calls: `a == b` is a `Call` of "_==_".
+Macros such as all() are already expanded, most of them into a loop, the `Fold`.
+"""
 
 from typing import NamedTuple
 
@@ -11,7 +15,9 @@ class SourcePosition(NamedTuple):
     at: int
     """The offset that errors point to, which is the node's operator, dot or bracket."""
     start: int
+    """The offset of the node's first character."""
     end: int
+    """The offset after the node's last character."""
 
 
 class Expr(Record, eq=False):
@@ -38,6 +44,7 @@ class Select(Expr, eq=False):
     operand: Expr
     field: str
     test: bool = False
+    """Whether this is the presence test, which gives a bool instead of the field's value."""
 
 
 class Call(Expr, eq=False):
@@ -45,6 +52,7 @@ class Call(Expr, eq=False):
 
     function: str
     target: Expr | None
+    """The receiver of a method, such as `a` in `a.size()`. None for functions and operators."""
     args: tuple[Expr, ...]
 
 
@@ -53,6 +61,7 @@ class ListOf(Expr, eq=False):
 
     items: tuple[Expr, ...]
     optional: frozenset[int] = frozenset()
+    """The indexes of the items that are written with `?`, and left out if they have no value."""
 
 
 class Entry(NamedTuple):
@@ -72,20 +81,30 @@ class MapOf(Expr, eq=False):
 class Fold(Expr, eq=False):
     """A loop, which macros such as all() and map() expand to.
 
-    `over` is the list or map to loop over, and `total` is the name of the accumulator variable.
+    The loop computes its result in a variable, the accumulator. In Python it would read:
+
+        accumulator = start
+        for variable in over:
+            if not condition:
+                break
+            accumulator = step
+        return result
     """
 
     over: Expr
+    """The list or map to loop over."""
     variable: str
     second: str
     """The loop's second variable, such as `v` in `m.all(k, v, ...)`; empty if it has none."""
     total: str
+    """The name of the accumulator variable."""
     start: Expr
     condition: Expr
     step: Expr
     result: Expr
 
 
+# CEL's internal names for operators. An underscore stands for an operand.
 AND = "_&&_"
 OR = "_||_"
 NOT = "!_"
@@ -94,6 +113,7 @@ INDEX = "_[_]"
 OPTIONAL_INDEX = "_[?_]"
 OPTIONAL_SELECT = "_?._"
 NOT_FALSE = "@not_strictly_false"
+"""The internal function in a loop's condition. It gives true for everything but false."""
 ACCUMULATOR = "@result"
 """The name of the variable in which a macro accumulates its result.
 

@@ -1,5 +1,10 @@
 """The static types of CEL, and the rules for which type is assignable to which.
 
+Kubernetes rejects a device selector that has a type error, such as `device.driver + 1`. The type
+checker uses this module to match the arguments of a call with a signature. A signature may contain
+type variables, as "size(list(A))" does, and `Bindings` infers what they stand for. The type `dyn`
+matches every type.
+
 Upstream: cel-go checker/types.go, checker/format.go, common/types/types.go (v0.26.0).
 Differences: none.
 """
@@ -19,38 +24,40 @@ class Type(Record):
     parameters: tuple[Type, ...] = ()
 
     def __str__(self) -> str:
-        name = _SHORT.get(self.name, self.name)
+        name = _SHORT_NAMES.get(self.name, self.name)
         return f"{name}({', '.join(map(str, self.parameters))})" if self.parameters else name
 
     @property
     def variable(self) -> bool:
+        """Whether this is a type variable, such as the A in list(A)."""
         return self.name[0] == "_"
 
 
-_SHORT: Final = {
+_SHORT_NAMES: Final = {
     "google.protobuf.Duration": "duration",
     "google.protobuf.Timestamp": "timestamp",
     "google.protobuf.Any": "any",
     "null_type": "null",
 }
-_LONG: Final = {short: name for name, short in _SHORT.items()}
-_WORD: Final = lazy_compile(r"[\w.!]+|[(),]")
+"""The names that signatures and error messages use for some types, by full name."""
+_FULL_NAMES: Final = {short: name for name, short in _SHORT_NAMES.items()}
+_TOKEN: Final = lazy_compile(r"[\w.!]+|[(),]")
 
 
 def parse_type(text: str) -> Type:
     """Parse a type such as "map(string, A)". A name of one letter is a type variable."""
-    words = _WORD.findall(text)
+    tokens = _TOKEN.findall(text)
 
     def next_type() -> Type:
-        name = words.pop(0)
+        name = tokens.pop(0)
         parameters = []
-        if words and words[0] == "(":
-            while words[0] != ")":
-                words.pop(0)
-                if words[0] != ")":
+        if tokens and tokens[0] == "(":
+            while tokens[0] != ")":
+                tokens.pop(0)  # The "(" or "," before a parameter.
+                if tokens[0] != ")":
                     parameters.append(next_type())
-            words.pop(0)
-        name = f"_{name}" if len(name) == 1 else _LONG.get(name, name)
+            tokens.pop(0)
+        name = f"_{name}" if len(name) == 1 else _FULL_NAMES.get(name, name)
         return Type(name, tuple(parameters))
 
     return next_type()
@@ -63,11 +70,14 @@ INT: Final = Type("int")
 STRING: Final = Type("string")
 NULL: Final = parse_type("null")
 ERROR: Final = Type("!error!")
+"""The type of an expression that has a type error."""
 DEVICE: Final = Type("kubernetes.DRADevice")
-_WILD: Final = (DYN, ANY, ERROR)
-_PLAIN: Final = frozenset(
+_WILDCARD_TYPES: Final = (DYN, ANY, ERROR)
+"""The types that match every type. ERROR does, so that one mistake is reported only once."""
+_NOT_NULLABLE: Final = frozenset(
     ("bool", "int", "uint", "double", "string", "bytes", "list", "map", "type")
 )
+"""The names of the types that do not match null."""
 
 
 def is_dynamic(kind: Type) -> bool:
@@ -80,18 +90,23 @@ class Bindings:
 
     def __init__(self) -> None:
         self.known: dict[Type, Type] = {}
-        self.count = 0
+        self._variable_count = 0
 
     def fresh(self) -> Type:
-        self.count += 1
-        return Type(f"_{self.count}")
+        """Return a new type variable, which is not bound yet."""
+        self._variable_count += 1
+        return Type(f"_{self._variable_count}")
 
     def instantiate(self, kinds: tuple[Type, ...]) -> tuple[Type, ...]:
-        fresh: dict[Type, Type] = {}
+        """Replace the type variables in the types of a signature with new ones.
+
+        This lets the A in list(A) stand for a different type in each call.
+        """
+        new_variables: dict[Type, Type] = {}
 
         def rename(kind: Type) -> Type:
             if kind.variable:
-                return fresh.setdefault(kind, self.fresh())
+                return new_variables.setdefault(kind, self.fresh())
             if not kind.parameters:
                 return kind
             return Type(kind.name, tuple(map(rename, kind.parameters)))
@@ -106,7 +121,7 @@ class Bindings:
             return DYN if final else kind
         if not kind.parameters:
             return kind
-        parameters = (self.resolve(each, final=final) for each in kind.parameters)
+        parameters = (self.resolve(parameter, final=final) for parameter in kind.parameters)
         return Type(kind.name, tuple(parameters))
 
     def accept(self, wanted: tuple[Type, ...], given: tuple[Type, ...]) -> bool:
@@ -114,66 +129,77 @@ class Bindings:
 
         If they match, type variables are bound accordingly. Otherwise the bindings stay unchanged.
         """
-        before = dict(self.known)
-        if len(wanted) == len(given) and all(map(self._fits, given, wanted)):
+        saved_bindings = dict(self.known)
+        if len(wanted) == len(given) and all(map(self._is_assignable, given, wanted)):
             return True
-        self.known = before
+        self.known = saved_bindings
         return False
 
-    def _fits(self, one: Type, other: Type) -> bool:
-        if other.variable:
-            valid, had_one = self._substitutes(one, other)
-            if valid or had_one:
-                return valid
-        if one.variable:
-            return self._substitutes(other, one)[0]
-        if one in _WILD or other in _WILD:
+    def _is_assignable(self, given: Type, wanted: Type) -> bool:
+        """Return whether one type matches another, and bind type variables so that it does."""
+        if wanted.variable:
+            succeeded, was_bound = self._try_to_bind(given, wanted)
+            if succeeded or was_bound:
+                return succeeded
+        if given.variable:
+            succeeded, _ = self._try_to_bind(wanted, given)
+            return succeeded
+        if given in _WILDCARD_TYPES or wanted in _WILDCARD_TYPES:
             return True
-        if NULL in (one, other):
-            return one == other or (other if one == NULL else one).name not in _PLAIN
-        if one.name == "type":
-            return other.name == "type"
-        if one.name != other.name or len(one.parameters) != len(other.parameters):
+        if NULL in (given, wanted):
+            other = wanted if given == NULL else given
+            return given == wanted or other.name not in _NOT_NULLABLE
+        if given.name == "type":  # All type values match, such as type(int) and type(string).
+            return wanted.name == "type"
+        if given.name != wanted.name or len(given.parameters) != len(wanted.parameters):
             return False
-        return all(map(self._fits, one.parameters, other.parameters))
+        return all(map(self._is_assignable, given.parameters, wanted.parameters))
 
-    def _substitutes(self, kind: Type, variable: Type) -> tuple[bool, bool]:
+    def _try_to_bind(self, kind: Type, variable: Type) -> tuple[bool, bool]:
         """Try to bind a type variable to the type `kind`.
 
         Return (whether that succeeded, whether the variable was already bound).
         """
         if kind == variable:
             return True, True
-        known = self.known.get(variable)
-        if known is None:
-            if self._occurs(variable, kind):
+        bound_type = self.known.get(variable)
+        if bound_type is None:
+            if self._occurs_in(variable, kind):
                 return False, False
             self.known[variable] = kind
             return True, False
-        if kind == known:
+        if kind == bound_type:
             return True, True
-        if not self._fits(kind, known):
+        if not self._is_assignable(kind, bound_type):
             return False, True
-        general = more_general(kind, known)
-        if not self._occurs(variable, general):
+        # The variable now has to stand for both types, so it gets the more general one.
+        general = more_general(kind, bound_type)
+        if not self._occurs_in(variable, general):
             self.known[variable] = general
         return True, True
 
-    def _occurs(self, variable: Type, kind: Type) -> bool:
+    def _occurs_in(self, variable: Type, kind: Type) -> bool:
+        """Return whether a type contains the variable, as list(A) contains A.
+
+        Binding the variable to such a type would make an infinite type.
+        """
         while kind in self.known and kind != variable:
             kind = self.known[kind]
-        return kind == variable or any(self._occurs(variable, each) for each in kind.parameters)
+        if kind == variable:
+            return True
+        return any(self._occurs_in(variable, parameter) for parameter in kind.parameters)
 
 
-def more_general(one: Type, other: Type) -> Type:
+def more_general(first: Type, second: Type) -> Type:
     """Return the less specific of two types."""
-    return one if _is_less_specific(one, other) else other
+    return first if _is_less_specific(first, second) else second
 
 
-def _is_less_specific(one: Type, other: Type) -> bool:
-    if one.variable or is_dynamic(one):
+def _is_less_specific(first: Type, second: Type) -> bool:
+    """Return whether `first` is at least as general as `second`, as list(dyn) is for list(int)."""
+    if first.variable or is_dynamic(first):
         return True
-    if other.variable or is_dynamic(other):
+    if second.variable or is_dynamic(second):
         return False
-    same = one.name == other.name and len(one.parameters) == len(other.parameters)
-    return same and all(map(_is_less_specific, one.parameters, other.parameters))
+    same_shape = first.name == second.name and len(first.parameters) == len(second.parameters)
+    return same_shape and all(map(_is_less_specific, first.parameters, second.parameters))

@@ -1,7 +1,8 @@
-"""CEL's values, with their type names, equality and order.
+"""The values that a CEL expression computes with, and their type names, equality and order.
 
 CEL's bool, int, double, string, bytes, null, list and map use Python's built-in types. The other
-types are defined here.
+types are defined here, such as the quantity in `quantity("40Gi")`. A selector that fails must fail
+with the scheduler's message, so the error texts and edge cases are copied from upstream.
 
 Upstream: cel-go common/types (v0.26.0); apiserver pkg/cel/quantity.go, semver.go; apimachinery
 pkg/api/resource/quantity.go, amount.go (v0.35.4); blang/semver v4.
@@ -25,16 +26,32 @@ from kschedx.model.api.quantity import QuantityError, to_nano
 from kschedx.model.cel.errors import EvaluationError, NotEvaluatedError
 
 NO_OVERLOAD: Final = "no such overload"
+"""CEL's error message for an operation on values of the wrong types."""
 _QUANTITY: Final = lazy_compile(r"([+-]?)([0-9]*)(?:\.([0-9]*))?([eEinumkKMGTP]*)([-+]?[0-9]*)")
-_QUANTITY_SHAPE: Final = (
+_INVALID_QUANTITY_MESSAGE: Final = (
     "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"
 )
-_DECIMAL: Final = {"": 0, "n": -9, "u": -6, "m": -3, "k": 3, "M": 6, "G": 9, "T": 12, "P": 15}
-_DECIMAL_E: Final = {**_DECIMAL, "E": 18}
-_BINARY: Final = {"Ki": 10, "Mi": 20, "Gi": 30, "Ti": 40, "Pi": 50, "Ei": 60}
-_NANO: Final = -9
-_PLAIN_DIGITS: Final = 21
-_SMALL_DIGITS: Final = 18
+_DECIMAL_SUFFIXES: Final = {
+    "": 0,
+    "n": -9,
+    "u": -6,
+    "m": -3,
+    "k": 3,
+    "M": 6,
+    "G": 9,
+    "T": 12,
+    "P": 15,
+    "E": 18,
+}
+"""The power of 10 that each decimal suffix of a quantity stands for."""
+_BINARY_SUFFIXES: Final = {"Ki": 10, "Mi": 20, "Gi": 30, "Ti": 40, "Pi": 50, "Ei": 60}
+"""The power of 2 that each binary suffix of a quantity stands for."""
+_NANO_SCALE: Final = -9
+"""The smallest scale of a quantity: it is precise to 10^-9."""
+_SCIENTIFIC_EXPONENT: Final = 21
+"""Floats from 10^21 on are formatted in scientific notation."""
+_INT64_DIGITS: Final = 18
+"""The number of decimal digits that always fit into a signed 64-bit integer."""
 
 
 class Uint(int):
@@ -98,43 +115,48 @@ class Quantity(Record):
     """A Kubernetes quantity, such as "500Mi".
 
     Kubernetes usually stores a quantity as a 64-bit integer multiplied by 10^`scale`. If it needs
-    an arbitrary-precision decimal instead, `scale` is None.
+    an arbitrary-precision decimal instead, `scale` is None. The form matters because CEL's
+    asInteger() fails for a decimal, even if its value is a whole number.
     """
 
     nano: int
+    """The amount, in units of 10^-9."""
     scale: int | None
     computed: bool = False
     """Whether this quantity is the result of add() or sub().
 
-    Kubernetes cannot compare such a quantity with any other value.
+    In Kubernetes, `==` fails if such a quantity is on its right side.
     """
     text: str = ""
+    """The text that the quantity was parsed from; empty if it was not parsed."""
 
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, Quantity) and self._compared == other._compared
+        return isinstance(other, Quantity) and self._equality_key == other._equality_key
 
     def __hash__(self) -> int:
-        return hash(self._compared)
+        return hash(self._equality_key)
 
     @property
-    def _compared(self) -> tuple[int, int | None, bool]:
+    def _equality_key(self) -> tuple[int, int | None, bool]:
         return self.nano, self.scale, self.computed
 
     @classmethod
     @lru_cache(maxsize=1024)  # thousands of devices share a few values
     def parse(cls, text: str) -> Quantity:
+        """Parse a quantity, and choose its scale as Kubernetes does. Raises EvaluationError."""
         match = _QUANTITY.fullmatch(text)
         if match is None or not text:
-            raise EvaluationError(_QUANTITY_SHAPE)
+            raise EvaluationError(_INVALID_QUANTITY_MESSAGE)
         sign, integer, fraction, letters, exponent = match.groups()
         integer = integer.lstrip("0") or "0"
         fraction = fraction or ""
         suffix = letters + exponent
-        power = _DECIMAL_E.get(suffix)
-        if power is None and suffix not in _BINARY:
+        power = _DECIMAL_SUFFIXES.get(suffix)
+        if power is None and suffix not in _BINARY_SUFFIXES:
+            # The only other valid suffix is an exponent, as in "5e3".
             if letters not in ("e", "E") or not exponent.strip("+-"):
                 raise EvaluationError("unable to parse quantity's suffix")
-            power = int(exponent) if len(exponent) < _SMALL_DIGITS else 0
+            power = int(exponent) if len(exponent) < _INT64_DIGITS else 0
         try:
             amount = to_nano(f"{sign}{integer}.{fraction}{suffix}")
         except QuantityError:
@@ -142,15 +164,18 @@ class Quantity(Record):
                 f"the exponent of quantity {text[:60]!r} is too large"
             ) from None
         if power is None:
-            room = 14 - len(integer) - _BINARY[suffix] * 3 // 10
-            small = not fraction and room >= 0 and fits_int64(amount // 10**9)
-            return cls(amount, 0 if small else None, text=text)
+            # The suffix is binary. This is upstream's estimate of whether the amount fits into an
+            # integer, in which 10 bits count as 3 digits.
+            spare_digits = 14 - len(integer) - _BINARY_SUFFIXES[suffix] * 3 // 10
+            is_int64 = not fraction and spare_digits >= 0 and fits_int64(amount // 10**9)
+            return cls(amount, 0 if is_int64 else None, text=text)
         scale = power - len(fraction)
-        small = len(integer) + len(fraction) <= _SMALL_DIGITS and scale >= _NANO
-        return cls(amount, scale if small else None, text=text)
+        is_int64 = len(integer) + len(fraction) <= _INT64_DIGITS and scale >= _NANO_SCALE
+        return cls(amount, scale if is_int64 else None, text=text)
 
     @classmethod
     def whole(cls, number: int) -> Quantity:
+        """Return the quantity for an integer."""
         return cls(number * 10**9, 0)
 
     def as_integer(self) -> int:
@@ -159,17 +184,20 @@ class Quantity(Record):
         return self.nano // 10**9
 
     def as_float(self) -> float:
-        scale = _NANO if self.scale is None else self.scale
-        return float(self.nano // 10 ** (scale - _NANO)) * float(f"1e{scale}")
+        """Implement asApproximateFloat(), which multiplies the stored digits by 10^scale."""
+        scale = _NANO_SCALE if self.scale is None else self.scale
+        return float(self.nano // 10 ** (scale - _NANO_SCALE)) * float(f"1e{scale}")
 
     def plus(self, other: Quantity, sign: int = 1) -> Quantity:
+        """Add `other` to this quantity, or subtract it if `sign` is -1."""
         total = self.nano + sign * other.nano
         scale = None
         if self.scale is not None and other.scale is not None:
             scale = min(self.scale, other.scale)
             if not self.nano or not other.nano:
+                # A zero operand does not affect the scale.
                 scale = other.scale if other.nano else self.scale
-            elif not fits_int64(total // 10 ** (scale - _NANO)):
+            elif not fits_int64(total // 10 ** (scale - _NANO_SCALE)):
                 scale = None
         return Quantity(total, scale, computed=True)
 
@@ -182,8 +210,12 @@ class Semver(Record):
     """A semantic version. Comparisons ignore its build metadata."""
 
     numbers: tuple[int, int, int]
+    """The major, minor and patch numbers."""
     pre: tuple[tuple[bool, int, str], ...]
-    """The pre-release identifiers, as sort keys that put numbers before words."""
+    """The pre-release identifiers, such as "rc" and "1" in "2.0.0-rc.1".
+
+    Each is a sort key that puts numbers before words: (False, number, "") or (True, 0, word).
+    """
     text: str = ""
 
     def __eq__(self, other: object) -> bool:
@@ -195,6 +227,7 @@ class Semver(Record):
     @classmethod
     @lru_cache(maxsize=1024)
     def parse(cls, text: str) -> Semver:
+        """Parse a version such as "1.2.3-rc.1+build". Raises EvaluationError if it is invalid."""
         if not text:
             raise EvaluationError("Version string empty")
         parts = text.split(".", 2)
@@ -202,18 +235,13 @@ class Semver(Record):
             raise EvaluationError("No Major.Minor.Patch elements found")
         patch, plus, build = parts[2].partition("+")
         patch, dash, pre = patch.partition("-")
-        major = _version_number("major", parts[0])
-        minor = _version_number("minor", parts[1])
-        numbers = (major, minor, _version_number("patch", patch))
-        words = tuple(map(_pre_release, pre.split("."))) if dash else ()
-        for word in build.split(".") if plus else ():
-            if not word:
-                raise EvaluationError("Build meta data is empty")
-            if not _ALPHANUMERIC.issuperset(word):
-                raise EvaluationError(
-                    f"Invalid character(s) found in build meta data {go_quote(word)}"
-                )
-        return cls(numbers, words, text)
+        major = _parse_version_number("major", parts[0])
+        minor = _parse_version_number("minor", parts[1])
+        numbers = (major, minor, _parse_version_number("patch", patch))
+        pre_release_keys = tuple(map(_parse_pre_release, pre.split("."))) if dash else ()
+        if plus:
+            _check_build_metadata(build)
+        return cls(numbers, pre_release_keys, text)
 
     @classmethod
     def parse_lenient(cls, text: str) -> Semver:
@@ -221,18 +249,22 @@ class Semver(Record):
         parts = text.removeprefix("v").split(".", 2)
         for position, part in enumerate(parts):
             if len(part) > 1:
+                # Remove leading zeros, but keep one if no other digit follows, as in "0-rc".
                 rest = part.lstrip("0")
                 parts[position] = rest if rest[:1] in _DIGITS else f"0{rest}"
-        missing = 3 - len(parts)
-        if missing and {"+", "-"} & set(parts[-1]):
+        missing_count = 3 - len(parts)
+        if missing_count and ("+" in parts[-1] or "-" in parts[-1]):
             raise EvaluationError("short version cannot contain PreRelease/Build meta data")
-        return cls.parse(".".join([*parts, *["0"] * missing]))
+        parts += ["0"] * missing_count
+        return cls.parse(".".join(parts))
 
     def order(self) -> tuple[object, ...]:
+        """Return a sort key. A pre-release comes before the release with the same numbers."""
         return self.numbers, not self.pre, self.pre
 
 
-def _version_number(part: str, digits: str) -> int:
+def _parse_version_number(part: str, digits: str) -> int:
+    """Parse one number of a version. `part` is "major", "minor" or "patch", for error messages."""
     if not digits:
         raise EvaluationError('strconv.ParseUint: parsing "": invalid syntax')
     if not _DIGITS.issuperset(digits):
@@ -249,20 +281,31 @@ def _parse_unsigned(digits: str) -> int:
     return int(digits)
 
 
-def _pre_release(word: str) -> tuple[bool, int, str]:
+def _parse_pre_release(word: str) -> tuple[bool, int, str]:
+    """Parse one pre-release identifier into a sort key, as described at `Semver.pre`."""
     if not word:
         raise EvaluationError("Prerelease is empty")
     if _DIGITS.issuperset(word):
         if len(word) > 1 and word[0] == "0":
-            problem = "Numeric PreRelease version must not contain leading zeroes"
-            raise EvaluationError(f"{problem} {go_quote(word)}")
+            raise EvaluationError(
+                f"Numeric PreRelease version must not contain leading zeroes {go_quote(word)}"
+            )
         return False, _parse_unsigned(word), ""
     if not _ALPHANUMERIC.issuperset(word):
         raise EvaluationError(f"Invalid character(s) found in prerelease {go_quote(word)}")
     return True, 0, word
 
 
-_NAMES: Final[dict[type, str]] = {
+def _check_build_metadata(build: str) -> None:
+    """Raise EvaluationError if the part of a version after the "+" is invalid."""
+    for word in build.split("."):
+        if not word:
+            raise EvaluationError("Build meta data is empty")
+        if not _ALPHANUMERIC.issuperset(word):
+            raise EvaluationError(f"Invalid character(s) found in build meta data {go_quote(word)}")
+
+
+_TYPE_NAMES: Final[dict[type, str]] = {
     bool: "bool",
     int: "int",
     Uint: "uint",
@@ -285,8 +328,9 @@ _NAMES: Final[dict[type, str]] = {
     IPv4Network: "net.CIDR",
     IPv6Network: "net.CIDR",
 }
-_NUMBERS: Final = (int, Uint, float)
+_NUMBER_TYPES: Final = (int, Uint, float)
 _ORDERED: Final = (bool, str, bytes, Duration, Timestamp)
+"""The types other than numbers that `<` can compare, each only with itself."""
 
 
 class DomainMap(dict[object, object]):
@@ -298,36 +342,39 @@ class DomainMap(dict[object, object]):
 
 def type_name(value: object) -> str:
     """Return the CEL name of a value's type."""
-    return _NAMES.get(type(value), "map")
+    return _TYPE_NAMES.get(type(value), "map")  # The default is for DomainMap.
 
 
-def find(box: dict[object, object], key: object) -> tuple[object, ...]:
-    """Look up a key in the map `box`. Return (value,), or () if the key is missing."""
+def find(mapping: dict[object, object], key: object) -> tuple[object, ...]:
+    """Look up a key in a CEL map. Return (value,), or () if the key is missing."""
     try:
-        found = key in box
-    except TypeError:  # a list or map as a key
+        has_key = key in mapping
+    except TypeError:  # The key is a list or a map, which Python cannot hash.
         return ()
-    # To Python, True is 1.
-    if found and isinstance(key, bool) is isinstance(next(iter(box)), bool):
-        return (box[key],)
+    # In Python, True and 1 are the same key, but not in CEL. The map's first key shows whether its
+    # keys are bools.
+    if has_key and isinstance(key, bool) is isinstance(next(iter(mapping)), bool):
+        return (mapping[key],)
     return ()
 
 
 def equal(a: object, b: object) -> bool:
     """Return whether two values are equal. Raises EvaluationError if they cannot be compared."""
     kind = type(a)
-    if kind in _NUMBERS:
-        return type(b) in _NUMBERS and a == b
+    if kind in _NUMBER_TYPES:
+        return type(b) in _NUMBER_TYPES and a == b
     if kind is list and isinstance(a, list):
-        return isinstance(b, list) and len(a) == len(b) and all(map(_alike, a, b))
+        return isinstance(b, list) and len(a) == len(b) and all(map(_items_equal, a, b))
     if isinstance(a, dict):
         if not isinstance(b, dict) or len(a) != len(b):
             return False
-        others = ((value, find(b, key)) for key, value in a.items())
-        return all(other and _alike(value, other[0]) for value, other in others)
+        pairs = ((value, find(b, key)) for key, value in a.items())
+        return all(in_b and _items_equal(value, in_b[0]) for value, in_b in pairs)
     if isinstance(a, Optional):
-        both = isinstance(b, Optional) and len(a.content) == len(b.content)
-        return both and all(map(equal, a.content, b.content if isinstance(b, Optional) else ()))
+        if not isinstance(b, Optional) or len(a.content) != len(b.content):
+            return False
+        return all(map(equal, a.content, b.content))
+    # For a quantity or a version, comparing with another type is an error, except with null.
     if isinstance(a, Quantity) and b is not None:
         if not isinstance(b, Quantity) or b.computed:
             raise EvaluationError(NO_OVERLOAD)
@@ -337,7 +384,7 @@ def equal(a: object, b: object) -> bool:
     return kind is type(b) and a == b
 
 
-def _alike(a: object, b: object) -> bool:
+def _items_equal(a: object, b: object) -> bool:
     """Return whether two items of lists or maps are equal. Incomparable items count as equal."""
     try:
         return equal(a, b)
@@ -366,7 +413,7 @@ def compare(a: object, b: object) -> int:
 
     Raises EvaluationError if the values cannot be ordered.
     """
-    if type(a) in _NUMBERS and type(b) in _NUMBERS:
+    if type(a) in _NUMBER_TYPES and type(b) in _NUMBER_TYPES:
         if (isinstance(a, float) and math.isnan(a)) or (isinstance(b, float) and math.isnan(b)):
             raise EvaluationError("NaN values cannot be ordered")
     elif type(a) is not type(b) or type(a) not in _ORDERED:
@@ -374,9 +421,18 @@ def compare(a: object, b: object) -> int:
     return int(a > b) - int(a < b)  # type: ignore[operator]
 
 
-ESCAPES: Final[dict[str, str | int | None]] = dict(
-    zip('\\"\n\t\r\a\b\f\v', ("\\\\", '\\"', *(f"\\{each}" for each in "ntrabfv")), strict=True)
-)
+ESCAPES: Final[dict[str, str | int | None]] = {
+    "\\": "\\\\",
+    '"': '\\"',
+    "\n": "\\n",
+    "\t": "\\t",
+    "\r": "\\r",
+    "\a": "\\a",
+    "\b": "\\b",
+    "\f": "\\f",
+    "\v": "\\v",
+}
+"""The escape sequence for each character that needs one in a quoted string."""
 
 
 def show(value: object) -> str:
@@ -392,12 +448,15 @@ def show(value: object) -> str:
 
 def go_float(value: float) -> str:
     """Format a float as Go's %g does, with as few digits as possible."""
-    if not math.isfinite(value):
-        return "NaN" if math.isnan(value) else "+Inf" if value > 0 else "-Inf"
-    sign, digits, power = Decimal(repr(value)).as_tuple()
-    text = "".join(map(str, digits)).rstrip("0") or "0"
+    if math.isnan(value):
+        return "NaN"
+    if math.isinf(value):
+        return "+Inf" if value > 0 else "-Inf"
+    is_negative, digits, power = Decimal(repr(value)).as_tuple()
+    significant_digits = "".join(map(str, digits)).rstrip("0") or "0"
     exponent = len(digits) + int(power) - 1
-    if value == 0 or -5 < exponent < _PLAIN_DIGITS:  # noqa: PLR2004 - as in Go
+    if value == 0 or -5 < exponent < _SCIENTIFIC_EXPONENT:  # noqa: PLR2004 - as in Go
         return repr(value).removesuffix(".0")
-    fraction = f".{text[1:]}" if len(text) > 1 else ""
-    return f"{'-' if sign else ''}{text[0]}{fraction}e{exponent:+03}"
+    sign = "-" if is_negative else ""
+    fraction = f".{significant_digits[1:]}" if len(significant_digits) > 1 else ""
+    return f"{sign}{significant_digits[0]}{fraction}e{exponent:+03}"

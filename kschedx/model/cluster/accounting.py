@@ -1,5 +1,10 @@
 """Computation of a pod's effective requests and limits from its containers and status.
 
+Whether a pod fits on a node depends on more than the sum of its containers' requests. Init
+containers, sidecars, overhead, `spec.resources` and in-place resizes count too, by rules that
+change between Kubernetes versions. `Accounting` holds the rules of one version, and
+`counted_requests` applies them. Sums are computed in thousandths of a unit, and rounded at the end.
+
 Upstream: component-helpers resource/helpers.go (v0.34.4 to v0.38.0-rc.0), PodRequests;
 pkg/scheduler/framework/types.go CalculateResource, pkg/scheduler/util/pod_resources.go.
 Differences: the feature gate DRANodeAllocatableResources is not modelled. A container that was
@@ -23,7 +28,6 @@ from kschedx.model.api.quantity import (
     Quantity,
     scheduler_amount,
     to_milli,
-    to_whole_units,
     wrap_int64,
 )
 from kschedx.model.api.release import Release
@@ -33,8 +37,8 @@ Amounts = Mapping[str, int]
 
 DEFAULT_MILLI_CPU: Final = 100
 DEFAULT_MEMORY: Final = 200 * 1024 * 1024
-_NATIVE: Final = "kubernetes.io/"
-_QUOTA: Final = "requests."
+_NATIVE_DOMAIN: Final = "kubernetes.io/"
+_QUOTA_PREFIX: Final = "requests."
 
 
 class Accounting(Record):
@@ -103,9 +107,11 @@ def is_extended(resource: str) -> bool:
     """
     return (
         "/" in resource
-        and _NATIVE not in resource
-        and not resource.startswith(_QUOTA)
-        and not label_key_error(_QUOTA + resource)
+        and _NATIVE_DOMAIN not in resource
+        and not resource.startswith(_QUOTA_PREFIX)
+        and not label_key_error(
+            _QUOTA_PREFIX + resource
+        )  # A ResourceQuota must be able to name it.
     )
 
 
@@ -117,7 +123,7 @@ def is_scalar(resource: str) -> bool:
     """
     return (
         resource.startswith((HUGEPAGES, "attachable-volumes-"))
-        or _NATIVE in resource
+        or _NATIVE_DOMAIN in resource
         or is_extended(resource)
     )
 
@@ -129,7 +135,10 @@ def is_tracked(resource: str) -> bool:
 
 
 def supported_at_pod_level(resource: str) -> bool:
-    """Return whether spec.resources may set this. Upstream: IsSupportedPodLevelResource."""
+    """Return whether `spec.resources` may set the resource.
+
+    Upstream: IsSupportedPodLevelResource.
+    """
     return resource in (CPU, MEMORY) or resource.startswith(HUGEPAGES)
 
 
@@ -138,12 +147,14 @@ def to_thousandths(amounts: ResourceList) -> dict[str, int]:
     return {name: to_milli(quantity) for name, quantity in amounts.items()}
 
 
-def _add(total: dict[str, int], more: Amounts) -> None:
+def add_amounts(total: dict[str, int], more: Amounts) -> None:
+    """Add each amount in `more` to `total`, in place."""
     for name, value in more.items():
         total[name] = total.get(name, 0) + value
 
 
 def _take_maximum(total: dict[str, int], other: Amounts) -> None:
+    """Raise each amount in `total` to at least its value in `other`, in place."""
     for name, value in other.items():
         if name not in total or value > total[name]:
             total[name] = value
@@ -159,7 +170,7 @@ def in_units(
 
     `written` is needed only if an amount overflows 64 bits. It returns the resource's quantities as
     written in the manifest. A sum of several quantities wraps around, whereas a single quantity
-    overflows as in `quantity.amount`.
+    overflows as in `scheduler_amount`.
     """
     units = {
         name: value if name == CPU else -(-value // 1000)
@@ -168,9 +179,9 @@ def in_units(
     }
     for name, value in units.items():
         if not MIN_INT64 <= value <= MAX_INT64:
-            parts = list(written(name))
-            alone = len(parts) == 1
-            units[name] = scheduler_amount(name, parts[0]) if alone else wrap_int64(value)
+            quantities = list(written(name))
+            is_single = len(quantities) == 1
+            units[name] = scheduler_amount(name, quantities[0]) if is_single else wrap_int64(value)
     return units
 
 
@@ -181,7 +192,7 @@ def resize_infeasible(pod: Pod) -> bool:
 
 
 def resize_may_evict(pod: Pod, release: Release) -> bool:
-    """Return whether the pod waits for room to grow, and may evict pods of its node for that."""
+    """Return whether the pod's in-place resize is deferred, and may preempt pods on its node."""
     pending = pod.condition("PodResizePending")
     is_deferred = pending is not None and pending.reason == "Deferred"
     may_preempt = pod.spec.preemption_policy != "Never" and not pod.terminating
@@ -189,126 +200,141 @@ def resize_may_evict(pod: Pod, release: Release) -> bool:
 
 
 class _ContainerWithStatus(Record):
-    container: Container
+    """A container's spec together with what the kubelet reports about the container."""
+
+    spec: Container
     status: ContainerStatus | None
     infeasible: bool
     """Whether the pod's requested resize can never fit on the node."""
 
 
-def _spec(seen: _ContainerWithStatus) -> dict[str, int]:
-    return to_thousandths(seen.container.resources.requests)
+_RequestsOf = Callable[[_ContainerWithStatus], dict[str, int]]
+"""A function that returns one container's requests in thousandths, as a new dict."""
 
 
-def _largest(seen: _ContainerWithStatus) -> dict[str, int]:
+def _spec_requests(container: _ContainerWithStatus) -> dict[str, int]:
+    return to_thousandths(container.spec.resources.requests)
+
+
+def _largest_requests(container: _ContainerWithStatus) -> dict[str, int]:
     """Return the requests that count for a resized container before Kubernetes 1.37.
 
     For each resource, this is the largest of the request in the spec, the allocated request and the
     actuated (applied) request. If the resize is infeasible, the spec is ignored.
     """
-    status = seen.status
+    status = container.status
     if status is None or status.resources is None:
-        return _spec(seen)
-    requests = {} if seen.infeasible else _spec(seen)
+        return _spec_requests(container)
+    requests = {} if container.infeasible else _spec_requests(container)
     _take_maximum(requests, to_thousandths(status.resources.requests))
     _take_maximum(requests, to_thousandths(status.allocated_resources))
     return requests
 
 
-def _allocated_requests(seen: _ContainerWithStatus) -> dict[str, int]:
-    if seen.status is not None and seen.status.allocated_resources:
-        return to_thousandths(seen.status.allocated_resources)
-    return {} if seen.infeasible else _spec(seen)
+def _allocated_requests(container: _ContainerWithStatus) -> dict[str, int]:
+    """Return the requests that the kubelet has reserved for a container.
+
+    If it reports none, the spec counts, unless the resize is infeasible.
+    """
+    if container.status is not None and container.status.allocated_resources:
+        return to_thousandths(container.status.allocated_resources)
+    return {} if container.infeasible else _spec_requests(container)
 
 
-def _actuated_requests(seen: _ContainerWithStatus) -> dict[str, int]:
-    resources = seen.status.resources if seen.status is not None else None
+def _actuated_requests(container: _ContainerWithStatus) -> dict[str, int]:
+    """Return the requests that are applied to the running container, or else the allocated ones."""
+    resources = container.status.resources if container.status is not None else None
     if resources is not None and resources.requests:
         return to_thousandths(resources.requests)
-    return _allocated_requests(seen)
+    return _allocated_requests(container)
 
 
-class _Sum(Record):
+class _RequestAdder(Record):
+    """The settings for adding up the requests of one pod's containers."""
+
     default_requests: Amounts
+    """The amounts to assume, in thousandths, for resources that a container does not request."""
     statuses: Mapping[str, ContainerStatus] = field(default_factory=dict)
+    """The statuses by container name; empty if only the spec counts."""
     infeasible: bool = False
+    """Whether the pod's requested resize can never fit on the node."""
     init_statuses: bool = False
     """Whether the statuses of all init containers count, and not only sidecars' (since 1.37)."""
 
-    def _need(
-        self,
-        container: Container,
-        share: Callable[[_ContainerWithStatus], dict[str, int]],
-        *,
-        with_status: bool,
+    def _container_requests(
+        self, container: Container, requests_of: _RequestsOf, *, with_status: bool
     ) -> dict[str, int]:
         status = self.statuses.get(container.name) if with_status else None
-        requests = share(_ContainerWithStatus(container, status, self.infeasible))
+        requests = requests_of(_ContainerWithStatus(container, status, self.infeasible))
         for name, value in self.default_requests.items():
             requests.setdefault(name, value)
         return requests
 
-    def of(
-        self, pod: Pod, share: Callable[[_ContainerWithStatus], dict[str, int]]
-    ) -> dict[str, int]:
+    def peak(self, pod: Pod, requests_of: _RequestsOf) -> dict[str, int]:
         """Return the peak total requests of the pod's containers, in thousandths of a unit.
 
-        The peak is the largest total among containers that run at the same time. `share` is a
-        function that returns the requests of one container.
+        The peak is the largest total among containers that run at the same time.
 
         Upstream: AggregateContainerRequests.
         """
         total: dict[str, int] = {}
         for container in pod.spec.containers:
-            _add(total, self._need(container, share, with_status=True))
+            add_amounts(total, self._container_requests(container, requests_of, with_status=True))
         if pod.spec.init_containers:
             sidecars: dict[str, int] = {}
-            worst: dict[str, int] = {}
+            init_peak: dict[str, int] = {}
             for container in pod.spec.init_containers:
                 with_status = container.restartable or self.init_statuses
-                need = self._need(container, share, with_status=with_status)
+                requests = self._container_requests(container, requests_of, with_status=with_status)
+                # A sidecar keeps running beside later init containers and the regular ones.
                 if container.restartable:
-                    _add(total, need)
-                    _add(sidecars, need)
-                    need = sidecars
+                    add_amounts(total, requests)
+                    add_amounts(sidecars, requests)
+                    requests = sidecars
                 else:
-                    _add(need, sidecars)
-                _take_maximum(worst, need)
-            _take_maximum(total, worst)
+                    add_amounts(requests, sidecars)
+                _take_maximum(init_peak, requests)
+            _take_maximum(total, init_peak)
         return total
 
 
-def _reports_resources(pod: Pod, accounting: Accounting) -> bool:
+def _status_may_differ(pod: Pod, accounting: Accounting) -> bool:
     """Return whether the pod's status may report resources that differ from its spec."""
     status = pod.status
     if status.resources is not None or (status.allocated_resources and pod.spec.resources):
         return True
-    if accounting.resize_by_pod_sums and resize_infeasible(pod):  # it then counts even alone
+    # Since 1.37, an infeasible resize discards the spec even if no container reports resources.
+    if accounting.resize_by_pod_sums and resize_infeasible(pod):
         return True
-    for report in status.container_statuses:
-        if _differs(report, pod.spec.containers):
+    for container_status in status.container_statuses:
+        if _differs_from_spec(container_status, pod.spec.containers):
             return True
-    for report in status.init_container_statuses:
-        if _differs(report, pod.spec.init_containers):
+    for container_status in status.init_container_statuses:
+        if _differs_from_spec(container_status, pod.spec.init_containers):
             return True
     return False
 
 
-def _differs(report: ContainerStatus, containers: Iterable[Container]) -> bool:
-    """Return whether the kubelet reports requests that differ from the container's spec."""
-    actuated = report.resources
-    allocated = report.allocated_resources
+def _differs_from_spec(status: ContainerStatus, containers: Iterable[Container]) -> bool:
+    """Return whether the kubelet reports requests that differ from the container's spec.
+
+    `status` is the status of one of the `containers`. If none of them has its name, any reported
+    resources count as different.
+    """
+    actuated = status.resources
+    allocated = status.allocated_resources
     if actuated is None and not allocated:
         return False
     for container in containers:
-        if container.name == report.name:
-            wanted = container.resources.requests
-            if allocated and allocated != wanted:
+        if container.name == status.name:
+            spec_requests = container.resources.requests
+            if allocated and allocated != spec_requests:
                 return True
-            return actuated is not None and actuated.requests != wanted
+            return actuated is not None and actuated.requests != spec_requests
     return True
 
 
-def _reported_for_pod(pod: Pod, accounting: Accounting) -> dict[str, int]:
+def _pod_status_requests(pod: Pod, accounting: Accounting) -> dict[str, int]:
     """Return the larger of the pod's actuated and allocated requests, in thousandths."""
     status = pod.status
     total = to_thousandths(status.resources.requests) if status.resources is not None else {}
@@ -319,7 +345,9 @@ def _reported_for_pod(pod: Pod, accounting: Accounting) -> dict[str, int]:
     return total
 
 
-def _with_statuses(pod: Pod, accounting: Accounting, default_requests: Amounts) -> dict[str, int]:
+def _sum_with_statuses(
+    pod: Pod, accounting: Accounting, default_requests: Amounts
+) -> dict[str, int]:
     """Sum the container requests of a running pod, taking in-place resizes into account.
 
     The amounts in the pod's status count if they are larger than those in its spec. If the resize
@@ -328,40 +356,38 @@ def _with_statuses(pod: Pod, accounting: Accounting, default_requests: Amounts) 
     status = pod.status
     infeasible = resize_infeasible(pod)
     statuses = {s.name: s for s in (*status.container_statuses, *status.init_container_statuses)}
-    sums = _Sum(default_requests, statuses, infeasible, accounting.resize_by_pod_sums)
+    adder = _RequestAdder(default_requests, statuses, infeasible, accounting.resize_by_pod_sums)
     if not accounting.resize_by_pod_sums:
-        return sums.of(pod, _largest)
-    total = {} if infeasible else sums.of(pod, _spec)
-    if (
-        accounting.pod_level_resize_status
-        and status.allocated_resources
-        and status.resources is not None
-        and status.resources.requests
-    ):
-        _take_maximum(total, _reported_for_pod(pod, accounting))
+        return adder.peak(pod, _largest_requests)
+    total = {} if infeasible else adder.peak(pod, _spec_requests)
+    has_pod_totals = (
+        status.allocated_resources and status.resources is not None and status.resources.requests
+    )
+    if accounting.pod_level_resize_status and has_pod_totals:
+        _take_maximum(total, _pod_status_requests(pod, accounting))
     else:
-        _take_maximum(total, sums.of(pod, _actuated_requests))
-        _take_maximum(total, sums.of(pod, _allocated_requests))
+        _take_maximum(total, adder.peak(pod, _actuated_requests))
+        _take_maximum(total, adder.peak(pod, _allocated_requests))
     return total
 
 
-def _at_pod_level(pod: Pod, accounting: Accounting, *, use_status: bool) -> dict[str, int]:
+def _pod_level_requests(pod: Pod, accounting: Accounting, *, use_status: bool) -> dict[str, int]:
     """Return the requests that the pod sets in `spec.resources`, in thousandths.
 
     They override the sum of the container requests. With `use_status`, larger amounts in the pod's
     status may count instead.
     """
-    wanted = pod.spec.resources.requests if pod.spec.resources is not None else {}
-    if not any(supported_at_pod_level(name) for name in wanted):
+    spec_requests = pod.spec.resources.requests if pod.spec.resources is not None else {}
+    if not any(supported_at_pod_level(name) for name in spec_requests):
         return {}
-    effective = to_thousandths(wanted)
-    allocated = accounting.allocated_counts_alone and pod.status.allocated_resources
-    reported = pod.status.resources is not None or allocated
-    names: Iterable[str] = wanted
-    if use_status and accounting.pod_level_resize_status and reported:
+    effective = to_thousandths(spec_requests)
+    has_allocated = accounting.allocated_counts_alone and pod.status.allocated_resources
+    has_status = pod.status.resources is not None or has_allocated
+    names: Iterable[str] = spec_requests
+    if use_status and accounting.pod_level_resize_status and has_status:
         if resize_infeasible(pod):
             effective = {}
-        _take_maximum(effective, _reported_for_pod(pod, accounting))
+        _take_maximum(effective, _pod_status_requests(pod, accounting))
         if accounting.resize_by_pod_sums:
             names = effective
     return {name: effective.get(name, 0) for name in names if supported_at_pod_level(name)}
@@ -381,27 +407,31 @@ def pod_requests(
     status. `default_requests` gives the amounts, in thousandths, to assume for missing container
     requests. `pod_level` overrides `accounting.pod_level`.
     """
-    use_status = use_status and accounting.resize_status and _reports_resources(pod, accounting)
+    use_status = use_status and accounting.resize_status and _status_may_differ(pod, accounting)
     if use_status:
-        total = _with_statuses(pod, accounting, default_requests or {})
+        total = _sum_with_statuses(pod, accounting, default_requests or {})
     else:
-        total = _Sum(default_requests or {}).of(pod, _spec)
-    if accounting.pod_level if pod_level is None else pod_level:
-        total.update(_at_pod_level(pod, accounting, use_status=use_status))
+        total = _RequestAdder(default_requests or {}).peak(pod, _spec_requests)
+    if pod_level is None:
+        pod_level = accounting.pod_level
+    if pod_level:
+        total.update(_pod_level_requests(pod, accounting, use_status=use_status))
     if pod.spec.overhead:
-        _add(total, to_thousandths(pod.spec.overhead))
+        add_amounts(total, to_thousandths(pod.spec.overhead))
     return total
 
 
 def pod_limits(pod: Pod, accounting: Accounting) -> dict[str, int]:
     """Return the pod's limits in thousandths of a unit, such as millicores. Upstream: PodLimits."""
-    total = _Sum({}).of(pod, lambda seen: to_thousandths(seen.container.resources.limits))
-    whole_pod = pod.spec.resources
-    if accounting.pod_level and whole_pod is not None:
-        limits = to_thousandths(whole_pod.limits)
+    total = _RequestAdder({}).peak(
+        pod, lambda container: to_thousandths(container.spec.resources.limits)
+    )
+    pod_resources = pod.spec.resources
+    if accounting.pod_level and pod_resources is not None:
+        limits = to_thousandths(pod_resources.limits)
         total |= {name: limits[name] for name in limits if supported_at_pod_level(name)}
     for name, value in to_thousandths(pod.spec.overhead).items():
-        if total.get(name):
+        if total.get(name):  # A resource without a limit stays unlimited.
             total[name] += value
     return total
 
@@ -421,48 +451,53 @@ so that these ids are not reused.
 def counted_requests(
     pod: Pod, accounting: Accounting, *, use_status: bool, scoring_defaults: bool = False
 ) -> Amounts:
-    """Return the pod's requests for the resources that the scheduler tracks.
+    """Return the pod's requests for the resources that the scheduler tracks, in its units.
 
-    The result is shared, so do not modify it. With `scoring_defaults`, missing requests get the
-    defaults that scoring uses.
+    The result is shared, so do not modify it. Set `use_status` for a pod on a node. With
+    `scoring_defaults`, missing requests get the defaults that scoring uses.
     """
     if accounting.like_1_11:
         return _count_requests_1_11(pod, with_init_containers=not use_status)
     spec = pod.spec
+    # The cache is only for pods whose total depends on nothing but their containers' requests.
     if (
         spec.overhead
         or spec.resources is not None
-        or (use_status and _reports_resources(pod, accounting))
+        or (use_status and _status_may_differ(pod, accounting))
     ):
         return _count_requests(
             pod, accounting, use_status=use_status, scoring_defaults=scoring_defaults
         )
-    # Equal requests are one object (api.pod), and its id is a much faster key than its items.
-    parts: list[object] = [scoring_defaults]
+    # `api.pod` makes equal requests share one dict, whose id is a much faster key than its items.
+    key_parts: list[object] = [scoring_defaults]
     for container in spec.containers:
-        parts.append(id(container.resources.requests or None))
+        key_parts.append(id(container.resources.requests or None))
     for container in spec.init_containers:
-        parts += container.restart_policy, id(container.resources.requests or None)
-    shape = tuple(parts)
-    known = _requests_cache.get(shape)
-    if known is None:
+        key_parts += container.restart_policy, id(container.resources.requests or None)
+    cache_key = tuple(key_parts)
+    cached = _requests_cache.get(cache_key)
+    if cached is None:
         if len(_requests_cache) >= _MAX_CACHED_SHAPES:
             _requests_cache.clear()
         total = _count_requests(
             pod, accounting, use_status=False, scoring_defaults=scoring_defaults
         )
-        known = _requests_cache[shape] = total, spec
-    return known[0]
+        cached = (total, spec)
+        _requests_cache[cache_key] = cached
+    return cached[0]
 
 
 def _count_requests(
     pod: Pod, accounting: Accounting, *, use_status: bool, scoring_defaults: bool
 ) -> Amounts:
+    """Compute the result of `counted_requests` without the cache."""
     defaults = SCORING_DEFAULTS if scoring_defaults else {}
-    only_if_unrequested = (
+    # Before 1.38, a pod with pod-level requests gets defaults only for resources that it does not
+    # request anywhere.
+    may_limit_defaults = (
         scoring_defaults and accounting.pod_level and not accounting.scoring_defaults_always
     )
-    if only_if_unrequested and _at_pod_level(pod, accounting, use_status=False):
+    if may_limit_defaults and _pod_level_requests(pod, accounting, use_status=False):
         requests = pod_requests(pod, accounting, use_status=use_status)
         defaults = {name: value for name, value in defaults.items() if name not in requests}
     total = pod_requests(pod, accounting, use_status=use_status, default_requests=defaults)
@@ -478,7 +513,7 @@ def _count_requests_1_11(pod: Pod, *, with_init_containers: bool) -> Amounts:
     """
     total = _sum_rounded(tuple([tuple(c.resources.requests.items()) for c in pod.spec.containers]))
     if with_init_containers and pod.spec.init_containers:
-        total = {**total}
+        total = {**total}  # A copy, because the sum is cached.
         for container in pod.spec.init_containers:
             for name, quantity in container.resources.requests.items():
                 value = scheduler_amount(name, quantity) if is_tracked(name) else 0
@@ -488,77 +523,26 @@ def _count_requests_1_11(pod: Pod, *, with_init_containers: bool) -> Amounts:
 
 
 @lru_cache(maxsize=16384)
-def _sum_rounded(shape: tuple[tuple[tuple[str, Quantity], ...], ...]) -> Amounts:
+def _sum_rounded(containers: tuple[tuple[tuple[str, Quantity], ...], ...]) -> Amounts:
     """Sum the requests of containers. Each request is first rounded up to the scheduler's units.
 
-    `shape` holds the (resource, quantity) pairs of each container.
+    `containers` holds the (resource, quantity) pairs of each container.
     """
     total: dict[str, int] = {}
-    for container in shape:
-        _add(
-            total,
-            {
-                name: scheduler_amount(name, quantity)
-                for name, quantity in container
-                if is_tracked(name)
-            },
-        )
+    for requests in containers:
+        for name, quantity in requests:
+            if is_tracked(name):
+                total[name] = total.get(name, 0) + scheduler_amount(name, quantity)
     return total
 
 
 def _quantities_in_spec(pod: Pod, resource: str) -> list[Quantity]:
     """Return every request and overhead for this resource in the pod's spec."""
     spec = pod.spec
-    lists = [
+    resource_lists = [
         container.resources.requests for container in (*spec.containers, *spec.init_containers)
     ]
-    lists.append(spec.overhead)
+    resource_lists.append(spec.overhead)
     if spec.resources is not None:
-        lists.append(spec.resources.requests)
-    return [amounts[resource] for amounts in lists if resource in amounts]
-
-
-def nonzero_requests(pod: Pod, accounting: Accounting) -> tuple[int, int]:
-    """Return the (millicores, memory bytes) that scoring counts for a pod on a node.
-
-    Upstream: framework PodInfo.CalculateResource.
-    """
-    if accounting.like_1_11:
-        return _nonzero_of_containers(pod)
-    if not accounting.nonzero_counts_sidecars:
-        return _nonzero_until_1_31(pod)
-    total = counted_requests(pod, accounting, use_status=True, scoring_defaults=True)
-    return total.get(CPU, 0), total.get(MEMORY, 0)
-
-
-def _nonzero_of_containers(pod: Pod) -> tuple[int, int]:
-    cpu = memory = 0
-    for container in pod.spec.containers:
-        requests = container.resources.requests
-        cpu += to_milli(requests[CPU]) if CPU in requests else DEFAULT_MILLI_CPU
-        memory += to_whole_units(requests[MEMORY]) if MEMORY in requests else DEFAULT_MEMORY
-    return cpu, memory
-
-
-def _nonzero_until_1_31(pod: Pod) -> tuple[int, int]:
-    """Return the pod's (millicores, memory bytes) as scoring counts them before Kubernetes 1.32.
-
-    A sidecar's requests are added to each init container that starts after it. They are not added
-    to the requests of the regular containers.
-    """
-    cpu, memory = _nonzero_of_containers(pod)
-    sidecars: dict[str, int] = {}
-    for container in pod.spec.init_containers:
-        need = to_thousandths(container.resources.requests)
-        if container.restartable:
-            _add(sidecars, need)
-            need = sidecars
-        else:
-            _add(need, sidecars)
-        cpu = max(cpu, need.get(CPU, SCORING_DEFAULTS[CPU]))
-        memory = max(memory, -(-need.get(MEMORY, SCORING_DEFAULTS[MEMORY]) // 1000))
-    overhead = pod.spec.overhead
-    return (
-        cpu + (to_milli(overhead[CPU]) if CPU in overhead else 0),
-        memory + (to_whole_units(overhead[MEMORY]) if MEMORY in overhead else 0),
-    )
+        resource_lists.append(spec.resources.requests)
+    return [amounts[resource] for amounts in resource_lists if resource in amounts]

@@ -1,5 +1,9 @@
 """Parsed inter-pod affinity terms, cached because many pods have equal ones.
 
+To check pod affinity and anti-affinity, the scheduler matches the terms of many pods against the
+labels of other pods. The replicas of a workload all have the same terms, so `affinity_terms` parses
+them once and returns one shared object.
+
 Upstream: k8s.io/kube-scheduler framework types.go, AffinityTerm, GetAffinityTerms; kubernetes
 pkg/scheduler/framework/types.go, PodInfo.Update (v1.35.4).
 Differences: none.
@@ -29,23 +33,25 @@ class AffinityTerm:
         self.topology_key = term.topology_key
         self.selector: Selector = parse(term.label_selector)
         self.namespace_selector: Selector = parse(term.namespace_selector)
-        names = frozenset(term.namespaces)
-        if not names and term.namespace_selector is None:
-            names = frozenset((own_namespace,))
-        self.namespaces: frozenset[str] = names
+        namespaces = frozenset(term.namespaces)
+        # A term that says nothing about namespaces applies to its own pod's namespace.
+        if not namespaces and term.namespace_selector is None:
+            namespaces = frozenset((own_namespace,))
+        self.namespaces: frozenset[str] = namespaces
         self.weight = weight
 
     def matches(
         self, namespace: str, labels: Mapping[str, str], namespace_labels: Mapping[str, str]
     ) -> bool:
+        """Return whether the term selects a pod that has this namespace and these labels."""
         return (
             namespace in self.namespaces or self.namespace_selector.matches(namespace_labels)
         ) and self.selector.matches(labels)
 
     def may_match(self, namespace: str, labels: Mapping[str, str]) -> bool:
-        """Return whether the term selects such a pod, if any namespaceSelector matches."""
-        named = namespace in self.namespaces or self.namespace_selector is not NOTHING
-        return named and self.selector.matches(labels)
+        """Like `matches`, but assume that the term's namespaceSelector, if it has one, matches."""
+        may_cover_namespace = namespace in self.namespaces or self.namespace_selector is not NOTHING
+        return may_cover_namespace and self.selector.matches(labels)
 
 
 class AffinityTerms(Record, eq=False):
@@ -59,7 +65,7 @@ class AffinityTerms(Record, eq=False):
     preferred: tuple[AffinityTerm, ...] = ()
     preferred_anti: tuple[AffinityTerm, ...] = ()
     errors: tuple[tuple[str, SelectorError], ...] = ()
-    """The error of each group of terms that is invalid, with upstream's name for the group."""
+    """(Upstream's name for the group, the error) for each group of terms that is invalid."""
 
     def error_message(self, minor: int) -> str:
         """Return the message of Kubernetes 1.<minor> for `errors`. Upstream: NewPodInfo."""
@@ -69,7 +75,7 @@ class AffinityTerms(Record, eq=False):
 NO_TERMS: Final = AffinityTerms()
 
 
-class _AffinityShape:
+class _AffinityKey:
     """Cache key made of a pod's inter-pod affinity and its namespace."""
 
     __slots__ = ("affinity", "key", "namespace")
@@ -77,67 +83,80 @@ class _AffinityShape:
     def __init__(self, affinity: Affinity, namespace: str) -> None:
         self.affinity = affinity
         self.namespace = namespace
-        self.key = (namespace, _side(affinity.pod_affinity), _side(affinity.pod_anti_affinity))
+        self.key = (
+            namespace,
+            _rules_key(affinity.pod_affinity),
+            _rules_key(affinity.pod_anti_affinity),
+        )
 
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, _AffinityShape) and self.key == other.key
+        return isinstance(other, _AffinityKey) and self.key == other.key
 
     def __hash__(self) -> int:
         return hash(self.key)
 
 
-def _side(side: PodAffinity | None) -> object:
-    if side is None:
+def _rules_key(rules: PodAffinity | None) -> object:
+    """Return a hashable form of a pod's `podAffinity` or `podAntiAffinity`."""
+    if rules is None:
         return None
-    preferred = tuple((w.weight, _term_shape(w.pod_affinity_term)) for w in side.preferred)
-    return tuple(map(_term_shape, side.required)), preferred
+    preferred = tuple(
+        (weighted.weight, _term_key(weighted.pod_affinity_term)) for weighted in rules.preferred
+    )
+    return tuple(map(_term_key, rules.required)), preferred
 
 
-def _term_shape(term: PodAffinityTerm) -> object:
+def _term_key(term: PodAffinityTerm) -> object:
     return (
         term.topology_key,
-        _selector_shape(term.label_selector),
+        _selector_key(term.label_selector),
         term.namespaces,
-        _selector_shape(term.namespace_selector),
+        _selector_key(term.namespace_selector),
     )
 
 
-def _selector_shape(selector: LabelSelector | None) -> object:
+def _selector_key(selector: LabelSelector | None) -> object:
     if selector is None:
         return None
     return tuple(selector.match_labels.items()), selector.match_expressions
 
 
 @lru_cache(maxsize=16384)
-def _parse_terms(shape: _AffinityShape) -> AffinityTerms:
-    together = shape.affinity.pod_affinity
-    apart = shape.affinity.pod_anti_affinity
+def _parse_terms(key: _AffinityKey) -> AffinityTerms:
+    affinity = key.affinity.pod_affinity
+    anti_affinity = key.affinity.pod_anti_affinity
     errors: list[tuple[str, SelectorError]] = []
 
-    def parse_term(
+    def parse_group(
         name: str, terms: Iterable[tuple[PodAffinityTerm, int]]
     ) -> tuple[AffinityTerm, ...]:
+        """Parse (term, weight) pairs. If any term is invalid, record the error and return ()."""
         try:
-            return tuple(AffinityTerm(term, shape.namespace, weight) for term, weight in terms)
-        except SelectorError as refused:
-            errors.append((name, refused))
+            return tuple(AffinityTerm(term, key.namespace, weight) for term, weight in terms)
+        except SelectorError as error:
+            errors.append((name, error))
             return ()
 
-    terms = (
-        parse_term("requiredAffinityTerms", _required_terms(together)),
-        parse_term("requiredAntiAffinityTerms", _required_terms(apart)),
-        parse_term("preferredAffinityTerms", _preferred_terms(together)),
-        parse_term("preferredAntiAffinityTerms", _preferred_terms(apart)),
+    groups = (
+        parse_group("requiredAffinityTerms", _required_terms(affinity)),
+        parse_group("requiredAntiAffinityTerms", _required_terms(anti_affinity)),
+        parse_group("preferredAffinityTerms", _preferred_terms(affinity)),
+        parse_group("preferredAntiAffinityTerms", _preferred_terms(anti_affinity)),
     )
-    return AffinityTerms(*terms, errors=tuple(errors))
+    return AffinityTerms(*groups, errors=tuple(errors))
 
 
-def _required_terms(side: PodAffinity | None) -> Iterable[tuple[PodAffinityTerm, int]]:
-    return ((term, 0) for term in side.required) if side else ()
+def _required_terms(rules: PodAffinity | None) -> Iterable[tuple[PodAffinityTerm, int]]:
+    """Return (term, weight) for each required term. Required terms have no weight, so it is 0."""
+    return ((term, 0) for term in rules.required) if rules else ()
 
 
-def _preferred_terms(side: PodAffinity | None) -> Iterable[tuple[PodAffinityTerm, int]]:
-    return ((w.pod_affinity_term, w.weight) for w in side.preferred) if side else ()
+def _preferred_terms(rules: PodAffinity | None) -> Iterable[tuple[PodAffinityTerm, int]]:
+    return (
+        ((weighted.pod_affinity_term, weighted.weight) for weighted in rules.preferred)
+        if rules
+        else ()
+    )
 
 
 def affinity_terms(affinity: Affinity, namespace: str) -> AffinityTerms:
@@ -145,7 +164,7 @@ def affinity_terms(affinity: Affinity, namespace: str) -> AffinityTerms:
 
     Equal inputs return the same object, so the result can be used as a key.
     """
-    return _parse_terms(_AffinityShape(affinity, namespace))
+    return _parse_terms(_AffinityKey(affinity, namespace))
 
 
 @lru_cache(maxsize=8)
@@ -166,9 +185,18 @@ def required_anti_terms(
 
 @lru_cache(maxsize=16384)
 def labels_that_score(terms: AffinityTerms) -> frozenset[tuple[str, str] | None]:
-    """Return labels of which a pod needs one for these terms to score it. None means any pod."""
-    found: set[tuple[str, str] | None] = set()
+    """Return the labels that a new pod needs for a placed pod's `terms` to affect node scores.
+
+    The new pod needs at least one of these (key, value) pairs. If the result contains None, some
+    term requires no particular label, so it may select any pod.
+    """
+    labels: set[tuple[str, str] | None] = set()
+    # Required anti-affinity only filters nodes. The other three groups count in scoring.
     for term in (*terms.required, *terms.preferred, *terms.preferred_anti):
-        label = required_label_of(term.selector)
-        found.update([(label[0], value) for value in label[1]] if label else [None])
-    return frozenset(found)
+        required_label = required_label_of(term.selector)
+        if required_label is None:
+            labels.add(None)
+        else:
+            key, values = required_label
+            labels.update((key, value) for value in values)
+    return frozenset(labels)

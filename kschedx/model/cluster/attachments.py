@@ -39,23 +39,33 @@ class Disk(Record):
     """A pod's volume that can be attached to only one node at a time."""
 
     volume: str
+    """The name of the PersistentVolume."""
     claim: str
     """The PersistentVolumeClaim, as "namespace/name"."""
     driver: str = ""
-    """Name of the volume's driver, set only if it is unknown whether that attaches volumes."""
+    """The name of the CSI driver if it is unknown whether the driver attaches volumes; else ""."""
 
 
 def disks_of(pod: Pod, snapshot: Snapshot) -> Iterator[Disk]:
     """Yield the pod's volumes that can be attached to only one node at a time.
 
-    An assumed cluster has none, because the node that each pod gets there is only a guess.
+    Yield nothing in the cluster that `check --no-cluster` makes up, because the node that each pod
+    gets there is only a guess.
     """
-    for claim, item in () if snapshot.assumed_nodes else bound_volumes(pod, snapshot):
-        if is_for_one_node(item, snapshot):
-            driver = item.spec.csi.driver if item.spec.csi is not None else ""
-            known = snapshot.get(CSIDriver, driver)
-            is_shown = snapshot.read(CSIDriver) and UNKNOWN_DRIVER not in item.metadata.annotations
-            yield Disk(item.name, claim, "" if known or is_shown else driver)
+    if snapshot.assumed_nodes:
+        return
+    for claim, volume in bound_volumes(pod, snapshot):
+        if not is_for_one_node(volume, snapshot):
+            continue
+        driver = volume.spec.csi.driver if volume.spec.csi is not None else ""
+        driver_object = snapshot.get(CSIDriver, driver)
+        # A CSI driver without a CSIDriver object attaches its volumes. That settles the question
+        # only if CSIDriver objects were read, and the provisioner is known to be a CSI driver.
+        default_applies = (
+            snapshot.read(CSIDriver) and UNKNOWN_DRIVER not in volume.metadata.annotations
+        )
+        uncertain_driver = "" if driver_object or default_applies else driver
+        yield Disk(volume.name, claim, uncertain_driver)
 
 
 def is_for_one_node(volume: PersistentVolume, snapshot: Snapshot) -> bool:
@@ -64,7 +74,7 @@ def is_for_one_node(volume: PersistentVolume, snapshot: Snapshot) -> bool:
     driver = snapshot.get(CSIDriver, spec.csi.driver) if spec.csi is not None else None
     if driver is not None and driver.spec.attach_required is False:
         return False
-    sources = (
+    attachable_sources = (
         spec.csi,
         spec.gce_persistent_disk,
         spec.aws_elastic_block_store,
@@ -75,7 +85,7 @@ def is_for_one_node(volume: PersistentVolume, snapshot: Snapshot) -> bool:
         spec.fc,
     )
     modes = spec.access_modes
-    return any(sources) and bool(modes) and SHARED_MODES.isdisjoint(modes)
+    return any(attachable_sources) and bool(modes) and SHARED_MODES.isdisjoint(modes)
 
 
 def holds_volumes(pod: Pod) -> bool:
@@ -90,7 +100,8 @@ class Attached(Record):
     users: dict[str, dict[str, None]]
     """The pods ("namespace/name") that use the volume, by node name.
 
-    Only the pods on `node` can start. The others wait for the volume.
+    Each inner dict is an ordered set. Only the pods on `node` can start. The others wait for the
+    volume.
     """
 
 
@@ -106,10 +117,10 @@ class AttachedElsewhere(Record):
     pod_count: int
     """Number of pods that use the volume on the node that it is attached to."""
     driver: str = ""
-    """Name of the volume's driver, if it is not known whether it attaches volumes.
+    """The name of the CSI driver if it is unknown whether that attaches volumes; else empty.
 
-    That is so without CSIDriver objects, and for a new volume of a provisioner that no object
-    names.
+    It is unknown if no CSIDriver objects were read, and for a simulated volume whose provisioner
+    may not be a CSI driver.
     """
 
     @published
@@ -118,7 +129,7 @@ class AttachedElsewhere(Record):
         return self.sentence()
 
     def sentence(self, namespace: str = "") -> str:
-        """Return `message`, with the names in `namespace` shown without it."""
+        """Return `message`, but omit the namespace from the names of objects in `namespace`."""
         claim, *pods = (key.removeprefix(f"{namespace}/") for key in (self.claim, *self.pods))
         text = f"the volume of claim {claim} is attached to {self.node}"
         if pods:
@@ -139,59 +150,73 @@ def find_attachments(snapshot: Snapshot, pods: Iterable[Pod]) -> Mapping[str, At
         if pod.spec.volumes and holds_volumes(pod):
             for disk in disks_of(pod, snapshot):
                 users.setdefault(disk.volume, []).append(pod)
-    recorded = {
-        (item.spec.source.persistent_volume_name, item.spec.node_name)
-        for item in snapshot.all(VolumeAttachment).values()
-        if item.status.attached
+    attached_volumes_and_nodes = {
+        (attachment.spec.source.persistent_volume_name, attachment.spec.node_name)
+        for attachment in snapshot.all(VolumeAttachment).values()
+        if attachment.status.attached
     }
 
     def attachment_rank(volume: str, pod: Pod) -> tuple[object, ...]:
+        """Return a sort key that puts first the pod whose node most likely has the volume.
+
+        A VolumeAttachment is the best evidence, then a Ready pod, and then the oldest pod.
+        """
         return (
-            (volume, pod.spec.node_name) not in recorded,
+            (volume, pod.spec.node_name) not in attached_volumes_and_nodes,
             not pod.reports_ready,
             pod.metadata.creation_timestamp or "",
             pod.key,
         )
 
-    found = {}
-    for volume, using in sorted(users.items()):
-        first = min(using, key=lambda pod: attachment_rank(volume, pod))
+    attachments: dict[str, Attached] = {}
+    for volume, volume_users in sorted(users.items()):
+        holder = min(volume_users, key=lambda pod: attachment_rank(volume, pod))
         by_node: dict[str, dict[str, None]] = {}
-        for pod in sorted(using, key=lambda pod: pod.key):
+        for pod in sorted(volume_users, key=lambda pod: pod.key):
             by_node.setdefault(pod.spec.node_name, {})[pod.key] = None
-        found[volume] = Attached(first.spec.node_name, by_node)
-    return found
+        attachments[volume] = Attached(holder.spec.node_name, by_node)
+    return attachments
 
 
 def attached_elsewhere(
-    pod: Pod, snapshot: Snapshot, where: Mapping[str, Attached]
+    pod: Pod, snapshot: Snapshot, attachments: Mapping[str, Attached]
 ) -> Iterator[AttachedElsewhere]:
-    """Yield the volumes that keep the pod from starting because they are attached elsewhere."""
+    """Yield the volumes that keep the pod from starting because they are attached elsewhere.
+
+    `attachments` has the form that `find_attachments` returns.
+    """
     for disk in disks_of(pod, snapshot):
-        found = where.get(disk.volume)
-        if found is not None and found.node != pod.spec.node_name:
-            there = found.users.get(found.node, {})
-            named = tuple(islice(there, MAX_NAMES_LISTED))
+        attached = attachments.get(disk.volume)
+        if attached is not None and attached.node != pod.spec.node_name:
+            users = attached.users.get(attached.node, {})
+            first_users = tuple(islice(users, MAX_NAMES_LISTED))
             yield AttachedElsewhere(
-                disk.claim, disk.volume, found.node, named, len(there), disk.driver
+                disk.claim, disk.volume, attached.node, first_users, len(users), disk.driver
             )
 
 
 def unattachable_nodes(
     pod: Pod, nodes: Iterable[str], cluster: ClusterView
 ) -> Mapping[str, AttachedElsewhere]:
-    """Return the volume that is attached elsewhere, for each node that this closes to the pod."""
-    if next(disks_of(pod, cluster.snapshot), None) is None:
+    """Return the `nodes` on which the pod could not start because a volume is attached elsewhere.
+
+    The result maps the name of each such node to the first volume that is in the way.
+    """
+    snapshot = cluster.snapshot
+    if next(disks_of(pod, snapshot), None) is None:
         return {}
-    users = (
+    # Only pods in the same namespace can use the pod's claims.
+    other_pods = (
         other.pod
-        for there in cluster.pods_in_namespace(pod.namespace).values()
-        for other in there
+        for pods_on_node in cluster.pods_in_namespace(pod.namespace).values()
+        for other in pods_on_node
         if other.key != pod.key
     )
-    where = find_attachments(snapshot := cluster.snapshot, users)
-    return {
-        node: volume
-        for node in nodes
-        for volume in islice(attached_elsewhere(pod.with_spec(node_name=node), snapshot, where), 1)
-    }
+    attachments = find_attachments(snapshot, other_pods)
+    blocked_nodes: dict[str, AttachedElsewhere] = {}
+    for node in nodes:
+        placed_pod = pod.with_spec(node_name=node)
+        volume = next(attached_elsewhere(placed_pod, snapshot, attachments), None)
+        if volume is not None:
+            blocked_nodes[node] = volume
+    return blocked_nodes

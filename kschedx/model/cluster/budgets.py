@@ -1,5 +1,9 @@
 """PodDisruptionBudgets: the pods that they cover, and how many must stay healthy.
 
+To tell whether a pod may be evicted, as in a drain, one needs the budgets that select the pod and
+the number of disruptions that each allows. In a simulation the stored status of a budget is soon
+out of date, so `budget_health` computes it as the disruption controller does.
+
 Upstream: pkg/controller/disruption/disruption.go getPodsForPdb, getExpectedPodCount (v1.35.4).
 Differences: none.
 """
@@ -23,15 +27,19 @@ ParsedBudget = tuple[str, PodDisruptionBudget, Selector]
 def by_namespace(
     budgets: Mapping[str, PodDisruptionBudget],
 ) -> LazyDict[str, LabelIndex[ParsedBudget] | None]:
-    """Index the budgets of each namespace by label, on first use. Invalid selectors are skipped."""
+    """Index the budgets of each namespace by label, on first use.
+
+    `budgets` is keyed by "namespace/name". Budgets with an invalid selector are skipped. A
+    namespace without budgets gives None.
+    """
 
     def index(namespace: str) -> LabelIndex[ParsedBudget] | None:
-        found: list[tuple[ParsedBudget, RequiredLabel | None]] = []
+        entries: list[tuple[ParsedBudget, RequiredLabel | None]] = []
         for key, budget in in_namespace(PodDisruptionBudget, budgets, namespace).items():
             with suppress(SelectorError):
                 selector = parse(budget.spec.selector)
-                found.append(((key, budget, selector), required_label_of(selector)))
-        return LabelIndex(found) if found else None
+                entries.append(((key, budget, selector), required_label_of(selector)))
+        return LabelIndex(entries) if entries else None
 
     return LazyDict(index)
 
@@ -48,25 +56,30 @@ class BudgetIndex:
         self._cache: dict[tuple[str, ...], list[str]] = {}
 
     def covered(self, pods: Iterable[Pod]) -> dict[str, list[str]]:
-        """Return the keys of those of the pods that each budget covers, by the budget's key."""
-        found: dict[str, list[str]] = {}
+        """Return the keys of the pods that each budget covers, by the budget's key.
+
+        Budgets that cover none of the `pods` are left out.
+        """
+        pods_by_budget: dict[str, list[str]] = {}
         for pod in pods:
-            for key in self.of(pod):
-                found.setdefault(key, []).append(pod.key)
-        return found
+            for budget_key in self.of(pod):
+                pods_by_budget.setdefault(budget_key, []).append(pod.key)
+        return pods_by_budget
 
     def of(self, pod: Pod) -> list[str]:
+        """Return the keys ("namespace/name") of the budgets that cover the pod."""
         namespace = pod.metadata.namespace
         labels = pod.metadata.labels
         if (selectors := self._selectors[namespace]) is None:
             return []
-        shape = namespace, *labels, *labels.values()  # that of its siblings, too
-        known = self._cache.get(shape)
-        if known is None:
+        # The replicas of a workload have the same labels, and so share one cache entry.
+        cache_key = (namespace, *labels, *labels.values())
+        budget_keys = self._cache.get(cache_key)
+        if budget_keys is None:
             candidates = selectors.candidates(labels)
-            known = [key for key, _, selector in candidates if selector.matches(labels)]
-            self._cache[shape] = known
-        return known
+            budget_keys = [key for key, _, selector in candidates if selector.matches(labels)]
+            self._cache[cache_key] = budget_keys
+        return budget_keys
 
 
 class Health(Record):
@@ -80,6 +93,7 @@ class Health(Record):
 
     @property
     def allowed(self) -> int:
+        """The number of evictions that the budget allows, as in `status.disruptionsAllowed`."""
         return max(self.healthy - self.desired, 0) if self.expected > 0 else 0
 
 
@@ -98,7 +112,7 @@ def budget_health(spec: PodDisruptionBudgetSpec, healthy: int, expected: int) ->
 
 
 def never_allows(spec: PodDisruptionBudgetSpec, pods: int) -> bool:
-    """Return whether the budget allows no eviction even if all its pods are healthy."""
+    """Return whether a budget over this many `pods` allows no eviction even if all are healthy."""
     return budget_health(spec, pods, pods).allowed == 0
 
 
@@ -112,8 +126,12 @@ def format_budget_limit(spec: PodDisruptionBudgetSpec) -> str:
 
 
 def written_budgets(before: Snapshot, now: Snapshot) -> Iterator[PodDisruptionBudget]:
-    """Yield the budgets that are new or have another spec. A simulation changes only the status."""
+    """Yield the budgets in `now` that are not in `before`, or had a different spec there.
+
+    A different status does not count, because a simulation updates the status by itself.
+    """
     for key in before.changed_keys(PodDisruptionBudget, now):
-        old, new = (each.get(PodDisruptionBudget, key) for each in (before, now))
-        if new and not (old and old.spec == new.spec):
+        old = before.get(PodDisruptionBudget, key)
+        new = now.get(PodDisruptionBudget, key)
+        if new is not None and (old is None or old.spec != new.spec):
             yield new

@@ -1,4 +1,10 @@
-"""Simulated time, in seconds since the snapshot, and the time that pods take to start and stop."""
+"""Simulated time, in seconds since the snapshot, and the time that pods take to start and stop.
+
+A snapshot is the state of a cluster at one moment. A simulation of a rollout or a drain starts
+there, at second 0. `Calendar` converts between those seconds and the timestamps in Kubernetes
+objects, and `Timing` holds the delays that the simulation assumes. The `format_*` functions word
+durations for messages.
+"""
 
 import math
 from collections.abc import Iterable, Mapping
@@ -17,10 +23,15 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 Seconds = Fraction | int
 CONTROLLER_SECONDS: Final = 120
-"""A controller reacts within seconds. This leaves time for a new leader and a full queue."""
-_MAX_HOURS: Final = 72
+"""The time after which a working controller should have reacted to a change.
+
+A controller normally needs seconds. This leaves time for electing a new leader and for a full
+queue.
+"""
+_MIN_HOURS_AS_DAYS: Final = 72
 """Durations of this many hours or more are shown in days."""
-_EPOCH: Final = "2000-01-01T00:00:00Z"
+_FALLBACK_START: Final = "2000-01-01T00:00:00Z"
+"""The start of a simulation if the snapshot contains no usable time."""
 
 
 def format_time(seconds: Seconds) -> str:
@@ -30,39 +41,48 @@ def format_time(seconds: Seconds) -> str:
 
 def format_duration(seconds: Seconds) -> str:
     """Format a duration, such as "45s", "12m30s", "3h5m" or "4 days"."""
-    whole = round(float(seconds))
-    if whole < 60:
-        return f"{whole}s"
-    hours = whole // 3600
-    minutes = whole // 60 % 60
-    rest = whole % 60
-    if hours >= _MAX_HOURS:
+    whole_seconds = round(float(seconds))
+    if whole_seconds < 60:
+        return f"{whole_seconds}s"
+    hours = whole_seconds // 3600
+    minutes = whole_seconds // 60 % 60
+    extra_seconds = whole_seconds % 60
+    if hours >= _MIN_HOURS_AS_DAYS:
         return f"{hours // 24} days"
     if hours:
         return f"{hours}h{minutes}m" if minutes else f"{hours}h"
-    return f"{minutes}m{rest}s" if rest else f"{minutes}m"
+    return f"{minutes}m{extra_seconds}s" if extra_seconds else f"{minutes}m"
 
 
 def format_roughly(seconds: Seconds) -> str:
     """Format a duration in its largest whole unit, such as "30s", "4h" or "2d"."""
-    whole = int(seconds)
+    whole_seconds = int(seconds)
     for unit, size in (("d", 86400), ("h", 3600), ("m", 60)):
-        if whole >= size:
-            return f"{whole // size}{unit}"
-    return f"{whole}s"
+        if whole_seconds >= size:
+            return f"{whole_seconds // size}{unit}"
+    return f"{whole_seconds}s"
 
 
 def format_nearest(seconds: int) -> str:
     """Format a duration as the nearest whole number of one unit, such as "2d" for 47 hours."""
     for unit, size in (("d", 86400), ("h", 3600), ("m", 60)):
+        # Rounding to a single unit is too coarse unless it is close, so 80 minutes stay "80m".
         if seconds >= 1.5 * size or 0.9 <= seconds / size <= 1.25:
             return f"{round(seconds / size)}{unit}"
     return f"{seconds}s"
 
 
 def format_rounded(seconds: Seconds) -> str:
-    """Format a simulated duration. It rests on assumed times, so it has few digits."""
-    step = 60 if seconds >= 120 else 10 if seconds >= 20 else 1
+    """Format a simulated duration, rounded to a minute, 10 seconds or a second.
+
+    The duration rests on assumed delays, so more digits would suggest a false precision.
+    """
+    if seconds >= 120:
+        step = 60
+    elif seconds >= 20:
+        step = 10
+    else:
+        step = 1
     return format_duration(max(round(seconds / step) * step, 1))
 
 
@@ -72,7 +92,7 @@ def format_age(seconds: int) -> str:
 
 
 class Timing(Record):
-    """How long pods take to start and to stop in a simulation, and when that ends."""
+    """How long pods take to start and to stop in a simulation, and when the simulation ends."""
 
     stop_seconds: Seconds | None = None
     """Seconds from deleting a pod until its containers stop; None for its whole grace period."""
@@ -85,17 +105,21 @@ class Timing(Record):
 
     @property
     def less_favourable(self) -> "Timing":
-        """Pods take twice as long to start, and stop at once unless the user has said otherwise."""
+        """A pessimistic timing, for checking whether a result depends on the assumed delays.
+
+        Pods take twice as long to start. They stop at once, unless `stop_seconds` is set.
+        """
         return replace(
             self, start_seconds=2 * self.start_seconds, stop_seconds=self.stop_seconds or 0
         )
 
     @property
     def assumed_start(self) -> str:
-        """The words that follow a predicted time. No object says how long an app needs to start."""
+        """The caveat to print after a predicted time, since an app's real start time is unknown."""
         return f"(assuming that a pod starts in {float(self.start_seconds):.12g}s)"
 
     def stop(self, pod: Pod) -> Seconds:
+        """Return the seconds from deleting the pod until its containers stop."""
         if self.stop_seconds is not None:
             return self.stop_seconds
         return max(grace_period(pod), 1)
@@ -110,30 +134,35 @@ def grace_period(pod: Pod) -> int:
     return DEFAULT_GRACE_SECONDS if grace is None else grace
 
 
-_LATEST: Final = "9999-12-31T23:59:59Z"
+_MAX_TIMESTAMP: Final = "9999-12-31T23:59:59Z"
 
 
 class Calendar(Record):
     """Converter between simulated seconds and timestamps."""
 
     start: datetime
+    """The moment that is second 0."""
     known: bool
-    """Whether the snapshot records when it was taken."""
+    """Whether the snapshot records when it was taken. If not, `start` is an estimate."""
 
     @classmethod
     def of(cls, snapshot: Snapshot) -> Self:
-        """Return a calendar that starts at the snapshot's time, or else at the pods' latest one."""
-        start = snapshot.taken_at or _latest_of(snapshot.all(Pod)) or _EPOCH
+        """Return a calendar that starts when the snapshot was taken.
+
+        If that time is unknown, the calendar starts at the newest timestamp in any pod.
+        """
+        start = snapshot.taken_at or _latest_pod_timestamp(snapshot.all(Pod)) or _FALLBACK_START
         try:
             return cls(datetime.fromisoformat(start), snapshot.taken_at is not None)
         except ValueError:
-            return cls(datetime.fromisoformat(_EPOCH), known=False)
+            return cls(datetime.fromisoformat(_FALLBACK_START), known=False)
 
     def timestamp(self, now: Seconds) -> str:
+        """Convert seconds since the start to a timestamp such as "2026-01-31T23:59:59Z"."""
         try:
             return (self.start + timedelta(seconds=int(now // 1))).isoformat()[:19] + "Z"
-        except OverflowError:  # a grace period can be 292 billion years
-            return _LATEST
+        except OverflowError:  # A grace period can be as long as 292 billion years.
+            return _MAX_TIMESTAMP
 
     def seconds(self, timestamp: str | None) -> int | None:
         """Convert a timestamp to seconds since the start of the simulation.
@@ -149,9 +178,15 @@ class Calendar(Record):
 
 
 def age_of(timestamp: str | None, calendar: Calendar) -> int | None:
-    """Return the seconds since a timestamp; None if it is later than an estimated clock."""
+    """Return how many seconds before the calendar's start a timestamp lies; 0 if it is later.
+
+    Return None if the timestamp is missing or invalid. Also return None if it is later than a start
+    that is only an estimate, because that proves the estimate wrong.
+    """
     seconds = calendar.seconds(timestamp or None)
-    return None if seconds is None or (seconds > 0 and not calendar.known) else max(0, -seconds)
+    if seconds is None or (seconds > 0 and not calendar.known):
+        return None
+    return max(0, -seconds)
 
 
 def latest_time(snapshot: Snapshot) -> Calendar:
@@ -162,21 +197,24 @@ def latest_time(snapshot: Snapshot) -> Calendar:
     """
     if snapshot.taken_at:
         return Calendar.of(snapshot)
-    beats = (
+    heartbeats = (
         condition.last_heartbeat_time or ""
         for node in snapshot.all(Node).values()
         for condition in node.status.conditions
     )
-    events = (event.seen_at for event in snapshot.all(Event).values())
-    leases = (lease.spec.renew_time for lease in snapshot.all(Lease).values())
-    times = (_latest_of(snapshot.all(Pod)), *beats, *events, *leases)
-    latest = max(filter(None, times), default=_EPOCH)
+    event_times = (event.seen_at for event in snapshot.all(Event).values())
+    renewals = (lease.spec.renew_time for lease in snapshot.all(Lease).values())
+    times = (_latest_pod_timestamp(snapshot.all(Pod)), *heartbeats, *event_times, *renewals)
+    latest = max(filter(None, times), default=_FALLBACK_START)
     return replace(Calendar.of(replace(snapshot, taken_at=latest)), known=False)
 
 
 @lru_cache(maxsize=65536)
 def start_seconds(timestamp: str | None) -> float:
-    """Convert a start time to seconds. A pod that has not started counts as the latest."""
+    """Convert a pod's start time to seconds since 1970, for ordering pods.
+
+    A missing or invalid time gives infinity, so a pod that has not started counts as the latest.
+    """
     if timestamp is None:
         return math.inf
     try:
@@ -198,22 +236,22 @@ def whole_seconds_between(earlier: str | None, later: str | None) -> int | None:
     Return 0 if `later` is before `earlier`, and None if either timestamp is missing or invalid.
     """
     try:
-        passed = datetime.fromisoformat(later or "") - datetime.fromisoformat(earlier or "")
+        elapsed = datetime.fromisoformat(later or "") - datetime.fromisoformat(earlier or "")
     except (ValueError, TypeError):
         return None
-    return max(0, int(passed.total_seconds()))
+    return max(0, int(elapsed.total_seconds()))
 
 
 @cached_for_last
-def _latest_of(pods: Mapping[str, Pod]) -> str:
+def _latest_pod_timestamp(pods: Mapping[str, Pod]) -> str:
     return max(timestamps_of(pods.values()), default="")
 
 
 def timestamps_of(pods: Iterable[Pod]) -> set[str]:
     """Return the times at which these pods were created and their conditions changed."""
-    found: set[str | None] = set()
+    timestamps: set[str | None] = set()
     for pod in pods:
-        found.add(pod.metadata.creation_timestamp)
+        timestamps.add(pod.metadata.creation_timestamp)
         for condition in pod.status.conditions:
-            found.add(condition.last_transition_time)
-    return set(filter(None, found))
+            timestamps.add(condition.last_transition_time)
+    return set(filter(None, timestamps))

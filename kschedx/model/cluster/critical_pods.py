@@ -31,10 +31,13 @@ def lacks_quota_for_system_class(pod: Pod, snapshot: Snapshot) -> bool:
 
 
 def _may_cover_class(quota: ResourceQuota, priority_class: str) -> bool:
+    """Return whether the quota has a PriorityClass scope that may apply to this class."""
     if "PriorityClass" in quota.spec.scopes:
         return True
     selector = quota.spec.scope_selector
-    for scope in selector.match_expressions if selector else ():
+    if selector is None:
+        return False
+    for scope in selector.match_expressions:
         if scope.scope_name != "PriorityClass":
             continue
         if scope.operator != "In" or priority_class in scope.values:

@@ -1,5 +1,9 @@
 """The nodes that run a DaemonSet's pod, and the pods that a new node starts with.
 
+The first half answers "why does this DaemonSet have no pod on that node?". The second half serves
+simulations that add a node: DaemonSet pods and static pods take some of its room before any Pending
+pod can.
+
 Upstream: pkg/controller/daemon/daemon_controller.go NodeShouldRunDaemonPod,
 util/daemonset_util.go AddOrUpdateDaemonPodTolerations (v1.35.4).
 Differences: none.
@@ -34,8 +38,13 @@ from kschedx.model.cluster.placement import RequiredNodeAffinity, untolerated_ta
 from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.admission.admit import Admission
 
-_EXECUTE: Final = ("not-ready", "unreachable")
-_SCHEDULE: Final = ("disk-pressure", "memory-pressure", "pid-pressure", "unschedulable")
+_TOLERATED_NO_EXECUTE: Final = ("not-ready", "unreachable")
+_TOLERATED_NO_SCHEDULE: Final = (
+    "disk-pressure",
+    "memory-pressure",
+    "pid-pressure",
+    "unschedulable",
+)
 
 
 def added_tolerations(*, host_network: bool) -> tuple[Toleration, ...]:
@@ -43,16 +52,21 @@ def added_tolerations(*, host_network: bool) -> tuple[Toleration, ...]:
 
     Upstream: AddOrUpdateDaemonPodTolerations.
     """
-    added = [Toleration(TAINT_PREFIX + name, "Exists", "", NO_EXECUTE) for name in _EXECUTE]
-    added += [Toleration(TAINT_PREFIX + name, "Exists", "", NO_SCHEDULE) for name in _SCHEDULE]
-    if host_network:
+    added = [
+        Toleration(TAINT_PREFIX + name, "Exists", "", NO_EXECUTE) for name in _TOLERATED_NO_EXECUTE
+    ]
+    added += [
+        Toleration(TAINT_PREFIX + name, "Exists", "", NO_SCHEDULE)
+        for name in _TOLERATED_NO_SCHEDULE
+    ]
+    if host_network:  # Such a pod does not need the pod network.
         added.append(Toleration(TAINT_PREFIX + "network-unavailable", "Exists", "", NO_SCHEDULE))
     return tuple(added)
 
 
-def all_tolerations(item: Workload) -> tuple[Toleration, ...]:
+def all_tolerations(daemon_set: Workload) -> tuple[Toleration, ...]:
     """Return the tolerations of the DaemonSet's template plus those that its controller adds."""
-    spec = item.template.spec
+    spec = daemon_set.template.spec
     return (*spec.tolerations, *added_tolerations(host_network=spec.host_network))
 
 
@@ -64,13 +78,15 @@ class DaemonNodes(Record):
     """
 
     name: str
+    """The `nodeName` in the DaemonSet's template; usually empty."""
     required: RequiredNodeAffinity
     tolerations: tuple[Toleration, ...]
 
     @classmethod
-    def of(cls, item: Workload) -> Self:
-        spec = item.template.spec
-        return cls(spec.node_name, RequiredNodeAffinity.of(Pod(spec=spec)), all_tolerations(item))
+    def of(cls, daemon_set: Workload) -> Self:
+        spec = daemon_set.template.spec
+        required = RequiredNodeAffinity.of(Pod(spec=spec))
+        return cls(spec.node_name, required, all_tolerations(daemon_set))
 
     def include(self, node: NodeView) -> bool:
         """Return whether the node should run the pod. Upstream: NodeShouldRunDaemonPod."""
@@ -80,78 +96,108 @@ class DaemonNodes(Record):
         return self.required.matches(node) and not untolerated_taints(taints, self.tolerations)
 
     def names_in(self, cluster: ClusterView) -> AbstractSet[str]:
+        """Return the names of the cluster's nodes that should run the pod."""
         return cluster.grouped(_is_included, self).get(True, frozenset())
 
 
-def _is_included(wanted: DaemonNodes, node: NodeView) -> tuple[bool]:
-    return (wanted.include(node),)
+def _is_included(daemon_nodes: DaemonNodes, node: NodeView) -> tuple[bool]:
+    """Return a node's groups for `ClusterView.grouped`: the single group True or False."""
+    return (daemon_nodes.include(node),)
 
 
-def why_excluded(item: Workload, node: NodeView) -> tuple[str, str] | None:
-    """Return why a DaemonSet wants no pod on a node, and the remedy without a full stop; else None.
+def why_excluded(daemon_set: Workload, node: NodeView) -> tuple[str, str] | None:
+    """Return (reason, remedy) if a DaemonSet should run no pod on the node, and otherwise None.
 
-    The reason continues a sentence about the DaemonSet: "does not tolerate the taint x of n1".
+    The reason continues a sentence about the DaemonSet: "does not tolerate the taint x of n1". The
+    remedy is a sentence without its full stop.
     """
-    if DaemonNodes.of(item).include(node):
+    if DaemonNodes.of(daemon_set).include(node):
         return None
-    name = object_name(item)
-    for key, value in item.template.spec.node_selector.items():
-        if (has := node.labels.get(key)) != value:
+    name = object_name(daemon_set)
+    spec = daemon_set.template.spec
+
+    for key, value in spec.node_selector.items():
+        node_value = node.labels.get(key)
+        if node_value == value:
+            continue
+        if likely_intended_name(value, [node_value or ""]):
+            remedy = f"Change {value} to {node_value} in the nodeSelector of {name}"
+        else:
             remedy = f"Label {node.name} with {key}={value}, or correct the nodeSelector of {name}"
-            if likely_intended_name(value, [has or ""]):
-                remedy = f"Change {value} to {has} in the nodeSelector of {name}"
-            found = "no such label" if has is None else f"the value {has}"
-            return f"selects {key}={value}, and {node.name} has {found}", remedy
-    if not RequiredNodeAffinity.of(Pod(spec=item.template.spec)).matches(node):
+        actual = "no such label" if node_value is None else f"the value {node_value}"
+        return f"selects {key}={value}, and {node.name} has {actual}", remedy
+
+    if not RequiredNodeAffinity.of(Pod(spec=spec)).matches(node):
         remedy = f"Label {node.name}, or correct the node affinity of {name}"
         reason = f"has a node affinity that excludes {node.name}"
-        required = item.template.spec.required_nodes
+        required = spec.required_nodes
         if required and len(required.node_selector_terms) == 1:
             reason += f" ({show_node_term(required.node_selector_terms[0])})"
         return reason, remedy
-    for taint in untolerated_taints(node.node.spec.taints, all_tolerations(item)):
+
+    if taints := untolerated_taints(node.node.spec.taints, all_tolerations(daemon_set)):
+        taint = taints[0]
         remedy = f"Let {name} tolerate the taint {taint.key}, or remove that taint"
         return f"does not tolerate the taint {taint} of {node.name}", remedy
+
     return "names another node in its template", f"Remove nodeName from the template of {name}"
 
 
-def nearest_node(item: Workload, cluster: ClusterView) -> tuple[str, str] | None:
-    """Return the node that a DaemonSet misses most narrowly; None if it wants a pod on any node.
+def nearest_node(daemon_set: Workload, cluster: ClusterView) -> tuple[str, str] | None:
+    """For a DaemonSet that selects no node at all, find the node that comes closest.
 
-    With it comes the first key of the nodeSelector that it does not match, or "".
+    Return (the node's name, the first key of the nodeSelector that the node fails, or ""). Return
+    None if the DaemonSet does select some node, or if the cluster has no nodes.
     """
     nodes = cluster.nodes.values()
-    wanted = item.template.spec.node_selector.items()
-    if not nodes or any(map(DaemonNodes.of(item).include, nodes)):
+    node_selector = daemon_set.template.spec.node_selector
+    if not nodes or any(map(DaemonNodes.of(daemon_set).include, nodes)):
         return None
 
-    def mismatches(node: NodeView) -> list[str]:
-        return [key for key, value in wanted if node.labels.get(key) != value]
+    def mismatched_keys(node: NodeView) -> list[str]:
+        return [key for key, value in node_selector.items() if node.labels.get(key) != value]
 
     def distance(node: NodeView) -> tuple[int, int, int]:
-        keys = mismatches(node)
-        return len(keys), sum(key not in node.labels for key in keys), len(node.node.spec.taints)
+        # A label with another value is closer than a missing label.
+        keys = mismatched_keys(node)
+        missing_labels = sum(key not in node.labels for key in keys)
+        return len(keys), missing_labels, len(node.node.spec.taints)
 
     nearest = min(nodes, key=distance)
-    return nearest.name, "".join(mismatches(nearest)[:1])
+    failed_keys = mismatched_keys(nearest)
+    return nearest.name, failed_keys[0] if failed_keys else ""
 
 
 def misspelled_selector(item: Object, cluster: ClusterView) -> str:
-    """Return a clause on the misspelled value that keeps a DaemonSet off all nodes; else ""."""
+    """Describe a typo in a nodeSelector that keeps a DaemonSet off all nodes.
+
+    An example is "it selects disk=sdd, and n1 has the value ssd". Return "" if there is no such
+    typo, or if `item` is not a DaemonSet.
+    """
     if not (isinstance(item, Workload) and item.one_per_node):
         return ""
-    if (found := nearest_node(item, cluster)) is None:
+    nearest = nearest_node(item, cluster)
+    if nearest is None:
         return ""
-    node = cluster.nodes[found[0]]
-    key = found[1]
-    has = node.labels.get(key)
-    is_meant = has and likely_intended_name(item.template.spec.node_selector[key], [has])
-    why = why_excluded(item, node) if is_meant else None
-    return f"it {why[0]}" if why else ""
+    node_name, key = nearest
+    node = cluster.nodes[node_name]
+    node_value = node.labels.get(key)
+    if not node_value:
+        return ""
+    if not likely_intended_name(item.template.spec.node_selector[key], [node_value]):
+        return ""
+    exclusion = why_excluded(item, node)
+    if exclusion is None:
+        return ""
+    reason, _ = exclusion
+    return f"it {reason}"
 
 
 def pin_to_node(node: str, affinity: Affinity | None) -> Affinity:
-    """Return the affinity with a match on the node's name as its required node affinity."""
+    """Return the affinity with its required node affinity replaced by a match on the node's name.
+
+    This is how the DaemonSet controller ties each of its pods to one node.
+    """
     match = NodeSelectorRequirement("metadata.name", "In", (node,))
     required = NodeSelector((NodeSelectorTerm(match_fields=(match,)),))
     affinity = affinity or Affinity()
@@ -160,11 +206,13 @@ def pin_to_node(node: str, affinity: Affinity | None) -> Affinity:
 
 
 def target_node_of(pod: Pod) -> str:
-    """Return the node that a pod runs on or is pinned to. Upstream: GetTargetNodeName."""
+    """Return the node that a pod runs on or is pinned to, or "". Upstream: GetTargetNodeName."""
     if pod.spec.node_name:
         return pod.spec.node_name
     required = pod.spec.required_nodes
-    for term in required.node_selector_terms if required else ():
+    if required is None:
+        return ""
+    for term in required.node_selector_terms:
         for match in term.match_fields:
             if match.key == "metadata.name" and match.operator == "In" and match.values:
                 return match.values[0]
@@ -177,61 +225,81 @@ def first_pods(node: Node, like: NodeView, cluster: ClusterView) -> Iterator[Pod
     The static pods are copied from the existing node `like`. DaemonSet pods and static pods reach a
     node before any others, because they do not wait for it to be ready.
     """
-    view = NodeView(node)
-    sets = cluster.snapshot.all(DaemonSet)
+    node_view = NodeView(node)
+    daemon_sets = cluster.snapshot.all(DaemonSet)
     admission = Admission(cluster.snapshot, Release())
-    for key, item in sets.items():
-        if DaemonNodes.of(item).include(view):
-            running = next((pod for pod in like.pods if _set_of(pod.pod) == key), None)
-            # Without its owner, a simulated DaemonSet would create the pod a second time.
-            by_set = OwnerReference(
-                kind=item.kind, name=item.name, uid=item.metadata.uid, controller=True
-            )
-            metadata = ObjectMeta(
-                name=f"{item.name}-{node.name}",
-                namespace=item.namespace,
-                labels={
-                    **(running.labels if running else {}),
-                    **item.template.metadata.labels,
-                },
-                annotations=item.template.metadata.annotations,
-                owner_references=(by_set,),
-            )
-            priority = running.pod.spec.priority if running is not None else None
-            spec = replace(item.template.spec, node_name=node.name, priority=priority)
-            pod = admit_pod(Pod(metadata=metadata, spec=spec), admission, "")
-            if RequiredNodeAffinity.of(pod).matches(view):  # a webhook may narrow it
-                yield replace(pod, status=PodStatus())
+    for key, daemon_set in daemon_sets.items():
+        if not DaemonNodes.of(daemon_set).include(node_view):
+            continue
+        sibling = next(
+            (other.pod for other in like.pods if _daemon_set_key(other.pod) == key), None
+        )
+        pod = admit_pod(_new_daemon_pod(daemon_set, node, sibling), admission, "")
+        # An admission webhook may have narrowed the pod's node affinity.
+        if RequiredNodeAffinity.of(pod).matches(node_view):
+            yield replace(pod, status=PodStatus())
+
+    # If the snapshot lacks a DaemonSet, its pod on the existing node stands in for its template.
     for other in like.pods:
         owner = other.pod.metadata.controller
-        if owner is not None and (key := _set_of(other.pod)) and key not in sets:
-            copy = replace(other.pod.as_replacement().metadata, name=f"{owner.name}-{node.name}")
-            yield replace(other.pod.as_replacement().with_spec(node_name=node.name), metadata=copy)
+        if owner is not None and (key := _daemon_set_key(other.pod)) and key not in daemon_sets:
+            pod = other.pod.as_replacement()
+            metadata = replace(pod.metadata, name=f"{owner.name}-{node.name}")
+            yield replace(pod.with_spec(node_name=node.name), metadata=metadata)
+
     for pod in static_pods(node, like):
         yield pod.with_spec(node_name=node.name)
+
+
+def _new_daemon_pod(daemon_set: DaemonSet, node: Node, sibling: Pod | None) -> Pod:
+    """Build a DaemonSet's pod for a new node.
+
+    `sibling` is a pod of the same DaemonSet on another node, if there is one. It supplies what the
+    template lacks: the numeric priority, and the labels that were added at its creation.
+    """
+    # Without its owner, a simulated DaemonSet would create the pod a second time.
+    owner = OwnerReference(
+        kind=daemon_set.kind, name=daemon_set.name, uid=daemon_set.metadata.uid, controller=True
+    )
+    template = daemon_set.template
+    sibling_labels = sibling.metadata.labels if sibling is not None else {}
+    metadata = ObjectMeta(
+        name=f"{daemon_set.name}-{node.name}",
+        namespace=daemon_set.namespace,
+        labels={**sibling_labels, **template.metadata.labels},
+        annotations=template.metadata.annotations,
+        owner_references=(owner,),
+    )
+    priority = sibling.spec.priority if sibling is not None else None
+    spec = replace(template.spec, node_name=node.name, priority=priority)
+    return Pod(metadata=metadata, spec=spec)
 
 
 def static_pods(node: Node, like: NodeView) -> Iterator[Pod]:
     """Yield copies of the static pods of the existing node `like`, for the new `node`.
 
-    The name of each copy ends with the new node's name. Its `spec.nodeName` is not set.
-    Pods whose annotation says that every node runs one count too.
+    The name of each copy ends with the new node's name. Its `spec.nodeName` is not set. Pods with
+    Cluster Autoscaler's annotation `daemonset-pod` are copied too: they run on every node, although
+    no DaemonSet owns them.
     """
     for view in like.pods:
         owner = view.pod.metadata.controller
+        # The API server shows a static pod as a mirror pod, which its Node owns.
         if owner is not None and owner.kind == "Node":
             pod = view.pod.as_replacement()
-            of_node = replace(owner, name=node.name, uid=node.metadata.uid)
+            new_owner = replace(owner, name=node.name, uid=node.metadata.uid)
             name = f"{pod.name.removesuffix(f'-{like.name}')}-{node.name}"
-            metadata = replace(pod.metadata, name=name, owner_references=(of_node,))
+            metadata = replace(pod.metadata, name=name, owner_references=(new_owner,))
             yield replace(pod, metadata=metadata)
-        elif view.pod.metadata.annotations.get(DAEMON_POD) == "true" and not _set_of(view.pod):
+        elif view.pod.metadata.annotations.get(DAEMON_POD) == "true" and not _daemon_set_key(
+            view.pod
+        ):
             pod = view.pod.as_replacement()
             name = f"{pod.name}-{node.name}"
             yield replace(pod, metadata=replace(pod.metadata, name=name, owner_references=()))
 
 
-def _set_of(pod: Pod) -> str:
+def _daemon_set_key(pod: Pod) -> str:
     """Return the key of the pod's DaemonSet; empty if it has none."""
     owner = pod.metadata.controller
     return f"{pod.namespace}/{owner.name}" if owner and workload_kind(owner).one_per_node else ""

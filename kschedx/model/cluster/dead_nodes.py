@@ -1,4 +1,8 @@
-"""The nodes and zones that have stopped reporting."""
+"""The nodes and zones that have stopped reporting, and the workloads that suffer from it.
+
+A node is dead if its Ready condition is Unknown, because its kubelet no longer reports. Its pods
+may still show as Running, but are probably not serving. So `kschedx why` names them too.
+"""
 
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Self
@@ -19,12 +23,21 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 @cached_for_last
 def dead_zones(nodes: Mapping[str, Node]) -> frozenset[str]:
-    """Return the zones of which no node reports, while nodes of other zones do."""
-    # An autoscaler switches off the nodes that it removes.
-    staying = (n for n in nodes.values() if all(t.key not in LEAVING for t in n.spec.taints))
-    zones = {node.labels[ZONE] for node in staying if ZONE in node.labels}
-    alive = {node.labels.get(ZONE) for node in nodes.values() if node.readiness != "Unknown"}
-    return frozenset(zones - alive if zones & alive else ())
+    """Return the zones in which every node is dead. The result is empty if no zone is alive."""
+    # An autoscaler switches off the nodes that it removes, so they are no sign of an outage.
+    zones = {
+        node.labels[ZONE]
+        for node in nodes.values()
+        if ZONE in node.labels and not _is_being_removed(node)
+    }
+    live_zones = {node.labels.get(ZONE) for node in nodes.values() if node.readiness != "Unknown"}
+    if zones.isdisjoint(live_zones):
+        return frozenset()
+    return frozenset(zones - live_zones)
+
+
+def _is_being_removed(node: Node) -> bool:
+    return any(taint.key in LEAVING for taint in node.spec.taints)
 
 
 class DeadNodes(Record):
@@ -34,49 +47,62 @@ class DeadNodes(Record):
     pods: tuple[str, ...]
     """The keys of the started pods that are not yet evicted, as "namespace/name"."""
     workloads: tuple[str, ...]
-    """Their workloads, such as "Deployment prod/web". DaemonSets come last."""
+    """The workloads of `pods`, such as "Deployment prod/web". DaemonSets come last."""
     down: tuple[str, ...]
-    """Those of the workloads that have no Ready pod on another node."""
+    """The `workloads` that have no Ready pod on another node."""
     harms_workload: Hidden[bool] = True
     """False if the nodes have only daemons and static pods, which no other node needs."""
     terminating: tuple[str, ...] = ()
-    """The keys of the deleted pods that these nodes hold, as no kubelet confirms their end."""
+    """The keys of the deleted pods that remain, because no kubelet confirms that they stopped."""
     waiting: tuple[str, ...] = ()
-    """The StatefulSets that do not replace such a pod until it is gone."""
+    """The StatefulSets that cannot replace a pod in `terminating` until that pod is gone."""
 
     @classmethod
     def among(cls, pods: Iterable[Pod], snapshot: Snapshot) -> Self | None:
-        """Return the dead nodes of these pods; None if they have none."""
+        """Describe the dead nodes that hold any of these pods; None if no pod is affected."""
         if all(node.readiness != "Unknown" for node in snapshot.all(Node).values()):
             return None
-        hosted = sorted(on_dead_nodes(pods, snapshot), key=lambda p: (_serves_its_node(p), p.key))
-        lost = [pod for pod in active_pods(hosted) if not pod.pending]
-        held = [pod for pod in hosted if pod.terminating and not _serves_its_node(pod)]
-        if not (lost or held):
+        # Sort daemon pods and static pods last.
+        stranded_pods = sorted(
+            on_dead_nodes(pods, snapshot), key=lambda pod: (_is_daemon_or_static(pod), pod.key)
+        )
+        started_pods = [pod for pod in active_pods(stranded_pods) if not pod.pending]
+        deleted_pods = [
+            pod for pod in stranded_pods if pod.terminating and not _is_daemon_or_static(pod)
+        ]
+        if not (started_pods or deleted_pods):
             return None
-        named = [pod for pod in held if workload_kind(pod.metadata.controller).has_ordinals]
-        nodes = {pod.spec.node_name for pod in (*lost, *held)}
-        namespaces = {pod.namespace for pod in lost}
-        serving = {
+        # A StatefulSet reuses the name of a pod, so it waits until the old pod is gone.
+        stateful_pods = [
+            pod for pod in deleted_pods if workload_kind(pod.metadata.controller).has_ordinals
+        ]
+        node_names = {pod.spec.node_name for pod in (*started_pods, *deleted_pods)}
+
+        namespaces = {pod.namespace for pod in started_pods}
+        ready_elsewhere = {
             top_workload(pod, snapshot)
             for pod in active_pods(snapshot.all(Pod).values())
-            if pod.namespace in namespaces and pod.ready and pod.spec.node_name not in nodes
+            if pod.namespace in namespaces and pod.ready and pod.spec.node_name not in node_names
         }
-        owners = dict.fromkeys(top_workload(pod, snapshot) for pod in lost)
-        movable = {top_workload(pod, snapshot) for pod in lost if not _serves_its_node(pod)}
-        down = (each for each in owners if each in movable and each not in serving)
+        workloads = dict.fromkeys(top_workload(pod, snapshot) for pod in started_pods)
+        movable = {
+            top_workload(pod, snapshot) for pod in started_pods if not _is_daemon_or_static(pod)
+        }
+        down = (name for name in workloads if name in movable and name not in ready_elsewhere)
         return cls(
-            tuple(sorted(nodes)),
-            tuple(pod.key for pod in lost),
-            tuple(map(str, owners)),
-            () if snapshot.lacks_pods else tuple(map(str, down)),
-            bool(movable),
-            tuple(dict.fromkeys(pod.key for pod in (*named, *held))),
-            tuple(dict.fromkeys(str(top_workload(pod, snapshot)) for pod in named)),
+            nodes=tuple(sorted(node_names)),
+            pods=tuple(pod.key for pod in started_pods),
+            workloads=tuple(map(str, workloads)),
+            # If the snapshot has only some pods, a Ready one may be among the others.
+            down=() if snapshot.lacks_pods else tuple(map(str, down)),
+            harms_workload=bool(movable),
+            terminating=tuple(dict.fromkeys(pod.key for pod in (*stateful_pods, *deleted_pods))),
+            waiting=tuple(dict.fromkeys(str(top_workload(pod, snapshot)) for pod in stateful_pods)),
         )
 
 
-def _serves_its_node(pod: Pod) -> bool:
+def _is_daemon_or_static(pod: Pod) -> bool:
+    """Return whether this is a DaemonSet's pod or a static pod. Neither moves to another node."""
     return is_one_per_node(pod) or MIRROR in pod.metadata.annotations
 
 

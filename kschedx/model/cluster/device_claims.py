@@ -1,5 +1,9 @@
 """Creation of a pod's ResourceClaims from templates, and their release when the pod ends.
 
+With dynamic resource allocation, a pod asks for devices such as GPUs through ResourceClaims, which
+a controller creates and cleans up. When a simulation adds or removes a pod, the functions here do
+that controller's work on the snapshot.
+
 Upstream: pkg/controller/resourceclaim/controller.go (v1.35.4), handleClaim, syncClaim.
 Differences: the controller acts instantly. When a pod is gone, its claims are deallocated but not
 deleted.
@@ -21,11 +25,16 @@ if TYPE_CHECKING:
 
 
 def device_claim_name(pod: Pod, entry: PodResourceClaim) -> str | None:
-    """Return the name of the ResourceClaim for an entry of the pod's `spec.resourceClaims`."""
+    """Return the name of the ResourceClaim for an entry of the pod's `spec.resourceClaims`.
+
+    Return None if the entry names a template, and no claim has been created from it.
+    """
     if entry.resource_claim_name is not None:
         return entry.resource_claim_name
-    made = (each for each in pod.status.resource_claim_statuses if each.name == entry.name)
-    return next((each.resource_claim_name for each in made), None)
+    for status in pod.status.resource_claim_statuses:
+        if status.name == entry.name:
+            return status.resource_claim_name
+    return None
 
 
 def with_claims(pod: Pod, snapshot: Snapshot) -> tuple[Pod, tuple[ResourceClaim, ...]]:
@@ -34,28 +43,30 @@ def with_claims(pod: Pod, snapshot: Snapshot) -> tuple[Pod, tuple[ResourceClaim,
     Return the updated pod and the new claims. The updated pod has the claim names in its status. If
     a template does not exist, its claim is not created, and the pod has to wait.
     """
-    made = tuple(_from_templates(pod, snapshot))
-    if not made:
+    created = tuple(_build_missing_claims(pod, snapshot))
+    if not created:
         return pod, ()
-    names = tuple(PodResourceClaimStatus(entry, claim.name) for entry, claim in made)
-    names = (*pod.status.resource_claim_statuses, *names)
-    status = replace(pod.status, resource_claim_statuses=names)
-    return replace(pod, status=status), tuple(claim for _, claim in made)
+    new_statuses = (PodResourceClaimStatus(entry_name, claim.name) for entry_name, claim in created)
+    claim_statuses = (*pod.status.resource_claim_statuses, *new_statuses)
+    status = replace(pod.status, resource_claim_statuses=claim_statuses)
+    return replace(pod, status=status), tuple(claim for _, claim in created)
 
 
-def _from_templates(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, ResourceClaim]]:
+def _build_missing_claims(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, ResourceClaim]]:
+    """Yield (name of an entry in `spec.resourceClaims`, new claim) for each missing claim."""
     owner = OwnerReference("Pod", pod.name, pod.metadata.uid, "v1", controller=True)
-    existing = snapshot.all(RESOURCE_CLAIM.if_loaded)
-    named = {each.name for each in pod.status.resource_claim_statuses}
+    existing_claims = snapshot.all(RESOURCE_CLAIM.if_loaded)
+    entries_with_status = {status.name for status in pod.status.resource_claim_statuses}
     for entry in pod.spec.resource_claims:
-        if entry.name in named:
+        if entry.name in entries_with_status:
             continue
         key = f"{pod.namespace}/{entry.resource_claim_template_name}"
         template = snapshot.get(RESOURCE_CLAIM_TEMPLATE.if_loaded, key)
         if template is None:
             continue
+        # The real controller ends the name with a random suffix.
         name = f"{pod.name}-{entry.name}-new"
-        while f"{pod.namespace}/{name}" in existing:
+        while f"{pod.namespace}/{name}" in existing_claims:
             name += "-2"
         metadata = ObjectMeta(
             name=name,
@@ -70,9 +81,9 @@ def _from_templates(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, Resourc
 def create_device_claims(pods: Iterable[Pod], snapshot: Snapshot) -> Snapshot:
     """Return a snapshot in which these pods' ResourceClaims are created from their templates."""
     for pod in pods:
-        known, claims = with_claims(pod, snapshot)
+        updated_pod, claims = with_claims(pod, snapshot)
         if claims:
-            snapshot = snapshot.with_objects([known, *claims])
+            snapshot = snapshot.with_objects([updated_pod, *claims])
     return snapshot
 
 
@@ -81,14 +92,16 @@ def release_devices(pods: Iterable[Pod], snapshot: Snapshot) -> Snapshot:
 
     A claim that no other pod uses is deallocated, which frees its devices.
     """
-    gone = {(pod.namespace, pod.name, pod.metadata.uid) for pod in pods}
-    changed = []
+    removed_pods = {(pod.namespace, pod.name, pod.metadata.uid) for pod in pods}
+    changed_claims = []
     for claim in snapshot.all(RESOURCE_CLAIM.if_loaded).values():
         users = claim.status.reserved_for
-        left = tuple(each for each in users if (claim.namespace, each.name, each.uid) not in gone)
-        if len(left) < len(users):
-            status = replace(claim.status, reserved_for=left)
-            if not left:
+        remaining_users = tuple(
+            user for user in users if (claim.namespace, user.name, user.uid) not in removed_pods
+        )
+        if len(remaining_users) < len(users):
+            status = replace(claim.status, reserved_for=remaining_users)
+            if not remaining_users:
                 status = replace(status, allocation=None, devices=())
-            changed.append(replace(claim, status=status))
-    return snapshot.with_objects(changed) if changed else snapshot
+            changed_claims.append(replace(claim, status=status))
+    return snapshot.with_objects(changed_claims) if changed_claims else snapshot

@@ -1,10 +1,11 @@
-"""Reads the events of a Pending pod or of its PersistentVolumeClaims.
+"""Reads the Events of pods and other objects, and quotes their messages for the user.
+
+An event such as FailedMount often names the reason why a pod does not start. `Reported` wraps such
+a message: it finds the known error phrases in the text, and shortens the text to a readable quote.
 
 A missing event proves little: events expire after an hour, are rate-limited, and may not have been
-fetched. Base decisions on `Reported.reason` and `Reported.meaning`, because a saved snapshot does
-not keep the full message.
-
-A quoted message of more than 240 characters loses its middle.
+fetched. Base decisions on `Reported.reason` and `Reported.meaning`, because a snapshot that was
+saved to a file keeps only the known phrases of a message.
 """
 
 import re
@@ -32,12 +33,16 @@ from kschedx.model.snapshot.events import predates
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _MAX_QUOTE: Final = 240
-"""A longer message loses its middle, because an error ends with its root cause."""
+"""The length above which a quote loses its middle. The end stays, as it has the root cause."""
 _MAX_HEAD: Final = 80
+"""The number of characters that a shortened quote keeps before the part that is left out."""
 _MAX_GIST: Final = 50
 STALE_SECONDS: Final = 1800
-"""A program that keeps failing repeats its event sooner, although events are rate-limited."""
-_WRAPPING: Final = lazy_compile(
+"""The age above which an event no longer describes the present.
+
+A component that keeps failing repeats its event sooner, even though events are rate-limited.
+"""
+_BOILERPLATE: Final = lazy_compile(
     r"\(combined from similar events\): |rpc error: code = \w+ |desc = "
     r'|Failed to create pod sandbox: |failed to setup network for sandbox "\w*": '
     r"|[Pp]od didn't trigger scale-up[^:]*: "
@@ -50,9 +55,15 @@ _POD_UID: Final = lazy_compile(rf'(?<=\w)\({_UID}\)| \(UID: "{_UID}"\)|_{_UID}_\
 _GO_VALUE: Final = lazy_compile(r"(?<![^\s:,({])[&*\w.\[\]]*[.\]]\w+\{[^{}]*\}")
 """Matches the innermost Go value in an error message, such as `net.IP{0xa, 0x28}`."""
 _LONG_VALUE: Final = lazy_compile(r"\{[^{}]{80,}\}")
-_ECHO: Final = lazy_compile(r'Error: \w+|Back-off (pulling image "\S+"|restarting failed .*)')
+"""Matches a long text in braces."""
+_REDUNDANT_MESSAGE: Final = lazy_compile(
+    r'Error: \w+|Back-off (pulling image "\S+"|restarting failed .*)'
+)
+"""Matches the kubelet's messages that add nothing to the reason in a container's status."""
 _GROWING_GROUP: Final = lazy_compile(r"\{(\S+) \d+->\d+")
+"""Matches a node group in a TriggeredScaleUp event, such as the "{pool-a 3->4" part."""
 _CLAUSE: Final = lazy_compile(r"[^\s:;,.].*?(?=[:;,.] | : |$)")
+"""Matches one clause of a message, up to the next punctuation that a space follows."""
 
 
 class Reported(Record):
@@ -67,11 +78,14 @@ class Reported(Record):
     component: str = ""
     """The component that sent the event, such as "cluster-autoscaler"; empty if unknown."""
     times: int = 1
+    """How often the event has occurred."""
     seen_at: str = ""
     """Timestamp of the last occurrence; empty if unknown."""
     first_seen_at: str = ""
     warning: bool = False
+    """Whether this is an event of the type Warning."""
     source: Origin | None = None
+    """The object and field that the message was read from."""
     event_reason: str = ""
     """The reason of the event that `times` counts, if `reason` is that of a container's status."""
 
@@ -107,13 +121,13 @@ class Reported(Record):
 
     @property
     def nominee(self) -> str:
-        """The NodeClaim or node on which Karpenter's event expects the pod; else empty."""
+        """The NodeClaim or node that Karpenter's Nominated event names; "" for other events."""
         phrase = self.phrase(Meaning.NOMINATED) if self.reason == NOMINATED else None
         return phrase.names[0] if phrase and phrase.names else ""
 
     @property
     def nominated_node(self) -> str:
-        """The node that Karpenter's event names beside the NodeClaim; else the `nominee`."""
+        """The node that a Nominated event names besides its NodeClaim; otherwise `nominee`."""
         phrase = self.phrase(Meaning.NOMINATED)
         return phrase.names[-1] if phrase and self.nominee else ""
 
@@ -131,12 +145,13 @@ class Reported(Record):
 
     @property
     def is_whole(self) -> bool:
-        """Whether `quote` has all that the cluster says, so that nobody needs to look it up."""
-        return self.is_verbatim and len(self._plain) <= _MAX_QUOTE
+        """Whether `quote` shows the whole message, so that the user need not look up the event."""
+        return self.is_verbatim and len(self._cleaned_text) <= _MAX_QUOTE
 
     @property
-    def _plain(self) -> str:
-        text = _without_go_values(_POD_UID.sub("", _WRAPPING.sub("", self.text)))
+    def _cleaned_text(self) -> str:
+        """The message on one line, without boilerplate, UIDs, Go values and double quotes."""
+        text = _without_go_values(_POD_UID.sub("", _BOILERPLATE.sub("", self.text)))
         return " ".join(text.replace('"', "'").split()).rstrip(". ")
 
     @property
@@ -148,47 +163,58 @@ class Reported(Record):
         """
         if self.phrases and not self.is_verbatim:
             return quota_figures(self.text) or self.phrases[0].text.replace('"', "'")
-        text = self._plain
+        text = self._cleaned_text
         if len(text) > _MAX_QUOTE:
-            text = _LONG_VALUE.sub(_shorter_value, text)
+            text = _LONG_VALUE.sub(_elide_data, text)
         if len(text) <= _MAX_QUOTE:
             return text
-        clause = self._clause_in(text)
-        start = clause.start() if clause else 0
-        cut = len(text) + _MAX_HEAD - _MAX_QUOTE
-        start = start if start < cut else 0
-        if cut <= start + _MAX_HEAD:
-            return f"... {text[start:]}"
-        head = text[start : start + _MAX_HEAD].rpartition(" ")[0]
-        tail = text[cut:].partition(" ")[2] or text[cut:]
-        return " ".join(filter(None, ("..." if start else "", head, "...", tail)))
+
+        # Keep a head and a tail. The head starts at the clause with the known phrase, unless that
+        # clause is in the tail anyway.
+        tail_start = len(text) - (_MAX_QUOTE - _MAX_HEAD)
+        clause = self._find_main_clause(text)
+        head_start = clause.start() if clause and clause.start() < tail_start else 0
+        if tail_start <= head_start + _MAX_HEAD:  # Nothing lies between the head and the tail.
+            return f"... {text[head_start:]}"
+        # Drop the words that the cuts go through.
+        head = text[head_start : head_start + _MAX_HEAD].rpartition(" ")[0]
+        tail = text[tail_start:].partition(" ")[2] or text[tail_start:]
+        parts = ("..." if head_start else "", head, "...", tail)
+        return " ".join(filter(None, parts))
 
     @property
-    def _known_words(self) -> str:
-        """The most specific phrase as it stands in a quote; empty if there is none."""
-        known = (each for each in self.phrases if each.meaning is not Meaning.NETWORK_FAILED)
-        return next((each.text.replace('"', "'") for each in known), "")
+    def _main_phrase(self) -> str:
+        """The most specific known phrase other than a general network failure; "" if none."""
+        for phrase in self.phrases:
+            if phrase.meaning is not Meaning.NETWORK_FAILED:
+                return phrase.text.replace('"', "'")  # The same replacement as in a quote.
+        return ""
 
-    def _clause_in(self, text: str) -> re.Match[str] | None:
-        """Return the last clause of the text that has the most specific phrase."""
-        words = self._known_words.lower()
-        clauses = [each for each in _CLAUSE.finditer(text) if words and words in each[0].lower()]
+    def _find_main_clause(self, text: str) -> re.Match[str] | None:
+        """Return the last clause of `text` that contains `_main_phrase`, or None."""
+        phrase = self._main_phrase.lower()
+        if not phrase:
+            return None
+        clauses = [clause for clause in _CLAUSE.finditer(text) if phrase in clause[0].lower()]
         return clauses[-1] if clauses else None
 
     @property
     def gist(self) -> str:
-        """The few words of the message around its most specific phrase; empty if it has none."""
-        found = self._clause_in(self._plain) if self.is_verbatim else None
-        clause = found[0] if found else ""
-        if 0 < len(clause) <= _MAX_GIST and not clause.count("'") % 2 and "[" not in clause:
+        """A few words of the message around its most specific known phrase; "" if it has none."""
+        match = self._find_main_clause(self._cleaned_text) if self.is_verbatim else None
+        clause = match[0] if match else ""
+        # A clause that was cut out of a quotation or a list would read badly.
+        is_self_contained = clause.count("'") % 2 == 0 and "[" not in clause
+        if 0 < len(clause) <= _MAX_GIST and is_self_contained:
             return clause
-        return self._known_words.rstrip(":,")
+        return self._main_phrase.rstrip(":,")
 
     def age(self, calendar: Calendar) -> int | None:
         """Return the seconds since the last occurrence; None if that is unknown."""
         return age_of(self.seen_at, calendar)
 
     def is_stale(self, calendar: Calendar) -> bool:
+        """Return whether the last occurrence is known to be too old to describe the present."""
         return (self.age(calendar) or 0) > STALE_SECONDS
 
     def occurrences(self, calendar: Calendar) -> str:
@@ -198,26 +224,34 @@ class Reported(Record):
         ago = f" {format_roughly(age)} ago" if age else ""
         if self.times == 1:
             return f"{reason}{ago}"
-        return f"{reason} {self.times} times{f', last{ago}' if ago else ''}"
+        last_time = f", last{ago}" if ago else ""
+        return f"{reason} {self.times} times{last_time}"
 
     def summary(self, calendar: Calendar) -> Statement:
-        """Return the reason, the count, the age and the quote."""
+        """Return words such as `FailedMount 5 times, last 20s ago: "..."`, with their source."""
         return Statement(f"{self.occurrences(calendar)}{self.with_words}", self.source)
 
     def statement(self, who: str, calendar: Calendar) -> Statement:
-        """Return a sentence with the reason, the count, the age and the quote."""
-        verb = "has reported" if self.times > 1 else "reported" if self.age(calendar) else "reports"
+        """Return `summary` as a full sentence, whose subject `who` is the reporting component."""
+        if self.times > 1:
+            verb = "has reported"
+        elif self.age(calendar):
+            verb = "reported"
+        else:
+            verb = "reports"
         return Statement(
             f"{who} {verb} {self.occurrences(calendar)}{self.with_words}.", self.source
         )
 
 
-def _shorter_value(value: re.Match[str]) -> str:
-    """Drop a value in braces that is only data, such as a list of paths.
+def _elide_data(match: re.Match[str]) -> str:
+    """Return "{...}" for a text in braces that is only data, such as a list of paths.
 
-    One with an error stays.
+    A text with a colon may contain an error message, and is returned unchanged.
     """
-    return value[0] if ": " in value[0] or "':" in value[0] else "{...}"
+    text = match[0]
+    may_contain_error = ": " in text or "':" in text
+    return text if may_contain_error else "{...}"
 
 
 def _without_go_values(text: str) -> str:
@@ -228,6 +262,7 @@ def _without_go_values(text: str) -> str:
     shorter, count = _GO_VALUE.subn("...", text)
     if not count:
         return text
+    # Values can be nested, so repeat until none is left.
     return re.sub(r"( /)? \w+: \.\.\.$", "", _without_go_values(shorter))
 
 
@@ -236,9 +271,12 @@ def events_of(
 ) -> tuple[Reported, ...]:
     """Return the events of an object, newest first, optionally only those with these reasons.
 
-    Only `with_earlier` adds those from before its creation, which are about a namesake.
+    Events from before the object's creation are about an earlier object of the same name. They are
+    left out unless `with_earlier` is set.
     """
-    events = _by_object(snapshot.all(Event)).get((item.kind_name, item.namespace, item.name), ())
+    events = _group_by_object(snapshot.all(Event)).get(
+        (item.kind_name, item.namespace, item.name), ()
+    )
     return tuple(
         Reported.of_event(event)
         for event in events
@@ -248,16 +286,23 @@ def events_of(
 
 
 def group_failures(snapshot: Snapshot) -> list[Reported]:
-    """Return the Warnings that Cluster Autoscaler has put on its status, the newest first."""
-    about = _by_object(snapshot.all(Event)).items()
-    events = (each for (_, _, name), events in about if name == STATUS_MAP for each in events)
-    return [Reported.of_event(event) for event in events if event.type == "Warning"]
+    """Return the failures of node groups that Cluster Autoscaler reports, the newest first.
+
+    It reports them as Warning events on its status ConfigMap.
+    """
+    failures: list[Reported] = []
+    for (_, _, name), events in _group_by_object(snapshot.all(Event)).items():
+        if name == STATUS_MAP:
+            failures += [Reported.of_event(event) for event in events if event.type == "Warning"]
+    return failures
 
 
 def later_group_failures(trigger: Reported, snapshot: Snapshot) -> Iterator[Reported]:
-    """Yield the failures of the node groups that a pod's TriggeredScaleUp names, since then."""
+    """Yield the later failures of the node groups that a pod's TriggeredScaleUp event names."""
     groups = set(_GROWING_GROUP.findall(trigger.text))
-    for failure in group_failures(snapshot) if groups else ():
+    if not groups:
+        return
+    for failure in group_failures(snapshot):
         if failure.seen_at > trigger.seen_at and names_any(failure, groups):
             yield failure
 
@@ -269,27 +314,29 @@ def names_any(failure: Reported, groups: set[str]) -> bool:
 
 def is_echo(report: Reported) -> bool:
     """Return whether a kubelet's message only repeats the reason in a container's status."""
-    return _ECHO.fullmatch(report.text) is not None
+    return _REDUNDANT_MESSAGE.fullmatch(report.text) is not None
 
 
 def is_refuted(report: Reported, item: Object, snapshot: Snapshot) -> bool:
-    """Return whether a report calls a ConfigMap missing that the input has."""
+    """Return whether a report about `item` calls a ConfigMap missing, although it exists."""
     phrase = report.phrase(Meaning.MISSING_CONFIG_MAP)
     names = phrase.names if phrase else ()
     return any(f"{item.namespace}/{name}" in snapshot.other_config_maps for name in names)
 
 
 def latest_event(snapshot: Snapshot, item: Object, *reasons: str) -> Reported | None:
-    """Return the newest event of a pod or claim that has one of these reasons, or None."""
+    """Return the newest event of an object, or None. With `reasons`, only those reasons count."""
     return next(iter(events_of(snapshot, item, *reasons)), None)
 
 
 @cached_for_last
-def _by_object(events: Mapping[str, Event]) -> dict[tuple[str, str, str], list[Event]]:
-    found: dict[tuple[str, str, str], list[Event]] = {}
-    for event in sorted(
+def _group_by_object(events: Mapping[str, Event]) -> dict[tuple[str, str, str], list[Event]]:
+    """Group events by the (kind, namespace, name) of their object, the newest first."""
+    groups: dict[tuple[str, str, str], list[Event]] = {}
+    newest_first = sorted(
         events.values(), key=lambda event: (event.seen_at, event.name), reverse=True
-    ):
-        about = event.involved_object
-        found.setdefault((about.kind, about.namespace, about.name), []).append(event)
-    return found
+    )
+    for event in newest_first:
+        subject = event.involved_object
+        groups.setdefault((subject.kind, subject.namespace, subject.name), []).append(event)
+    return groups

@@ -1,4 +1,10 @@
-"""The table of the fields whose value names something, and of the names that exist for each."""
+"""Finds fields that refer to something that does not exist, and suggests what was meant.
+
+Many fields of a manifest name something else: a Secret, a PriorityClass, a node label, a port. If a
+change sets `priorityClassName: hihg`, then `NamingField` finds that no such class exists, and
+suggests "high". The table at the end of this file lists these fields, each with a function that
+returns its valid values in the cluster.
+"""
 
 import re
 from collections.abc import Callable, Iterable, Iterator
@@ -25,17 +31,22 @@ from kschedx.model.snapshot.snapshot import Snapshot
 MAY_BE_REFUSED: Final = lazy_compile(
     r"\b(securityContext|schedulingGates|readinessGates|host(Network|PID|IPC|Path))\b"
 )
-"""Matches the fields of a pod that can only keep it from running, and ask for no room."""
-_SECRET: Final = r"(secretName|(secret(Key)?Ref|secret)\.name)$"
-_CONFIG_MAP: Final = r"configMap((Key)?Ref)?\.name$"
-_WITH_NAMING_KEYS: Final = ("nodeSelector", "matchLabels", "selector")
+"""Matches the paths of pod fields that request no resources, but can keep a pod from running."""
+_SECRET_PATH: Final = r"(secretName|(secret(Key)?Ref|secret)\.name)$"
+"""The pattern for the path of a field that names a Secret."""
+_CONFIG_MAP_PATH: Final = r"configMap((Key)?Ref)?\.name$"
+"""The pattern for the path of a field that names a ConfigMap."""
+_LABEL_MAPPINGS: Final = ("nodeSelector", "matchLabels", "selector")
+"""The mappings whose keys are label keys, so that the key may be misspelled too."""
 
 
 class NamingField(Record, dict=True):
-    """A single value in a document, which may name something in the cluster."""
+    """One value in a manifest, which may name something in the cluster."""
 
     document: Any
+    """An object or a pod spec, as plain dicts and lists."""
     path: Path
+    """The steps from the top of `document` to the value."""
     namespace: str
     cluster: Snapshot
 
@@ -44,42 +55,66 @@ class NamingField(Record, dict=True):
         return str(field_at(self.document, self.path))
 
     @cached_property
-    def _names(self) -> set[str] | None:
-        """What the value may name; None if it is no name."""
-        text = format_path(self.path)
-        found = next((names for pattern, names in _TABLE if re.search(pattern, text)), None)
-        return found and set(found(self))
+    def _valid_values(self) -> set[str] | None:
+        """The values that would name something that exists; None if the field is not a name."""
+        path_text = format_path(self.path)
+        for pattern, list_valid_values in _VALID_VALUES_BY_PATH:
+            if re.search(pattern, path_text):
+                return set(list_valid_values(self))
+        return None
 
     @property
     def names_nothing(self) -> bool:
-        return self._names is not None and self.value not in self._names
+        """Whether the field should name something, but its value matches nothing that is known."""
+        return self._valid_values is not None and self.value not in self._valid_values
 
     def correction(self) -> tuple[Path, str] | None:
-        """Return the field and the value that were probably meant. A key may be the mistake."""
+        """Return the path and the value that were probably meant.
+
+        The path differs from `self.path` if the mistake is in a label's key. Return None if the
+        value is valid, or if nothing suggests another value.
+        """
         if not self.names_nothing:
             return None
-        names = self._names or set()
-        if not names and self.path[-2] in _WITH_NAMING_KEYS:
-            labelled = self.all(Node if self.path[-2] == "nodeSelector" else Pod)
-            keys = {
-                k for item in labelled for k, value in item.labels.items() if value == self.value
-            }
-            key = _only_similar(self.path[-1], keys)
-            return ((*self.path[:-1], key), self.value) if key else None
-        has_no_choice = len(names) == 1 and re.search(_WITHOUT_CHOICE, format_path(self.path))
-        meant = min(names) if has_no_choice else _only_similar(self.value, names)
-        if not meant and self.path[-1] == "storageClassName":  # any class that works will do
-            meant = class_in_place_of(self.value, self.cluster)
-        return (self.path, meant) if meant and not self._is_other_need(meant) else None
+        valid_values = self._valid_values or set()
+        if not valid_values and self.path[-2] in _LABEL_MAPPINGS:
+            return self._correct_label_key()
 
-    def _is_other_need(self, name: str) -> bool:
-        """Return whether the pod uses that ConfigMap or Secret too, and so needs both."""
-        text = format_path(self.path)
-        pattern = next((each for each in (_SECRET, _CONFIG_MAP) if re.search(each, text)), None)
+        if len(valid_values) == 1 and re.search(_SINGLE_CHOICE_FIELDS, format_path(self.path)):
+            intended = min(valid_values)
+        else:
+            intended = _find_only_similar(self.value, valid_values)
+        if not intended and self.path[-1] == "storageClassName":  # Any working class will do.
+            intended = class_in_place_of(self.value, self.cluster)
+        if not intended or self._is_used_elsewhere(intended):
+            return None
+        return self.path, intended
+
+    def _correct_label_key(self) -> tuple[Path, str] | None:
+        """For a label key that nothing has, look for a similar key that has the field's value."""
+        kind: type[Object] = Node if self.path[-2] == "nodeSelector" else Pod
+        keys_with_value: set[str] = set()
+        for item in self.all(kind):
+            keys_with_value.update(key for key, value in item.labels.items() if value == self.value)
+        intended_key = _find_only_similar(self.path[-1], keys_with_value)
+        if not intended_key:
+            return None
+        return (*self.path[:-1], intended_key), self.value
+
+    def _is_used_elsewhere(self, name: str) -> bool:
+        """Return whether the document already refers to the ConfigMap or Secret `name` elsewhere.
+
+        The pod then probably needs both objects, so this field was not meant to say `name`.
+        """
+        path_text = format_path(self.path)
+        if re.search(_SECRET_PATH, path_text):
+            pattern = _SECRET_PATH
+        elif re.search(_CONFIG_MAP_PATH, path_text):
+            pattern = _CONFIG_MAP_PATH
+        else:
+            return False
         # Several variables often read one object, so a typo in one of them is no second object.
-        if pattern is None or (
-            text.endswith("KeyRef.name") and likely_intended_name(self.value, [name])
-        ):
+        if path_text.endswith("KeyRef.name") and likely_intended_name(self.value, [name]):
             return False
         leaves = leaves_in(self.document)
         return any(
@@ -87,130 +122,175 @@ class NamingField(Record, dict=True):
         )
 
     def beside(self, key: str, levels: int = 1) -> Any:
-        """Return a field of the mapping that lies so many steps above the value."""
+        """Return the field `key` of the mapping that lies `levels` steps above the value.
+
+        For `tolerations[0].value`, the key "key" gives `tolerations[0].key`.
+        """
         return field_at(self.document, (*self.path[:-levels], key))
 
     def all(self, kind: type[Object]) -> Iterable[Any]:
         """Return the objects of a kind that the document can refer to."""
-        is_namespaced = kind in (Pod, PersistentVolumeClaim, ServiceAccount)
-        cluster = self.cluster
-        found = cluster.in_namespace(kind, self.namespace) if is_namespaced else cluster.all(kind)
-        return found.values()
+        if kind in (Pod, PersistentVolumeClaim, ServiceAccount):
+            return self.cluster.in_namespace(kind, self.namespace).values()
+        return self.cluster.all(kind).values()
 
 
-def _only_similar(name: str, names: Iterable[str]) -> str:
-    """Return the only name of which this is a typo, or else that has a word more or less."""
-    words = {each: set(re.split(r"[-_./]", each)) for each in {name, *names}}
-    own = words.pop(name)
-    similar = [each for each in words if likely_intended_name(name, [each])]
-    similar = similar or [each for each, its in words.items() if own & its and len(own ^ its) == 1]
+def _find_only_similar(name: str, names: Iterable[str]) -> str:
+    """Return the one of `names` that resembles `name`; "" if none or several do.
+
+    Names of which `name` is a typo come first. If there are none, a name is similar if it has one
+    word more or less, such as "db-secret" and "db-secret-prod".
+    """
+    candidates = set(names) - {name}
+    similar = [other for other in candidates if likely_intended_name(name, [other])]
+    if not similar:
+        words = _words_of(name)
+        for other in candidates:
+            other_words = _words_of(other)
+            if words & other_words and len(words ^ other_words) == 1:
+                similar.append(other)
     return similar[0] if len(similar) == 1 else ""
 
 
-def _label_keys(field: NamingField) -> Iterator[str]:
+def _words_of(name: str) -> set[str]:
+    return set(re.split(r"[-_./]", name))
+
+
+def _node_label_keys(field: NamingField) -> Iterator[str]:
     return (key for node in field.all(Node) for key in node.labels)
 
 
-def _label_values(field: NamingField, key: str) -> Iterator[str]:
+def _node_label_values(field: NamingField, key: str) -> Iterator[str]:
     return (node.labels[key] for node in field.all(Node) if key in node.labels)
 
 
 def _pod_label_values(field: NamingField) -> Iterator[str]:
-    return (pod.labels[field.path[-1]] for pod in field.all(Pod) if field.path[-1] in pod.labels)
+    key = field.path[-1]
+    return (pod.labels[key] for pod in field.all(Pod) if key in pod.labels)
 
 
 def _taints(field: NamingField) -> Iterator[Any]:
     return (taint for node in field.all(Node) for taint in node.spec.taints)
 
 
-def _objects(kind: type[Object], *always: str) -> Callable[[NamingField], Iterable[str]]:
-    return lambda field: (*always, *(item.name for item in field.all(kind)))
+def _object_names(kind: type[Object], *built_in: str) -> Callable[[NamingField], Iterable[str]]:
+    """Return a function that lists the names of a kind's objects, and the `built_in` names."""
+    return lambda field: (*built_in, *(item.name for item in field.all(kind)))
 
 
-def _accounts(field: NamingField) -> Iterator[str]:
-    yield from _objects(ServiceAccount, "default")(field)
-    yield from (each.name for each in _known(field) if each.kind == ServiceAccount.kind_name)
+def _service_account_names(field: NamingField) -> Iterator[str]:
+    yield from _object_names(ServiceAccount, "default")(field)
+    yield from (
+        known.name for known in _known_objects(field) if known.kind == ServiceAccount.kind_name
+    )
 
 
-def _known(field: NamingField) -> Iterator[RequiredObject]:
-    """Yield the objects and keys that were read, that Ready pods need, or that a change writes."""
+def _known_objects(field: NamingField) -> Iterator[RequiredObject]:
+    """Yield the ConfigMaps, Secrets and similar objects of the namespace that are known to exist.
+
+    Each key of an object is yielded as a further item. kschedx normally does not read these
+    objects, so it collects evidence: what Ready pods use, what the input files or `--read-keys`
+    show, and what a simulated change has written.
+    """
     cluster = field.cluster
     namespace = field.namespace
-    found = set(required_by_ready_pods(cluster.as_read or cluster, namespace))
+    candidates = set(required_by_ready_pods(cluster.as_read or cluster, namespace))
     for address in (*cluster.unread_objects, *cluster.read_keys, *cluster.rewritten):
-        kind, place, name = address
-        document = cluster.unread_object(*address) if place == namespace else None
+        kind, object_namespace, name = address
+        if object_namespace != namespace:
+            continue
+        document = cluster.unread_object(*address)
         written = cluster.rewritten.get(address)
-        read = cluster.read_keys.get(address)
-        if place == namespace and (document or written or read is not None):
-            keys = *keys_in(document), *(read or ()), *(written.keys if written else ())
-            found.update(RequiredObject(kind, name, key) for key in ("", *keys))
-    for each in found:
-        written = cluster.contents_of(each.kind, namespace, each.name)
-        if written is None or (written.exists and written.keys.get(each.key, True)):
-            yield each
+        read_keys = cluster.read_keys.get(address)
+        if document or written or read_keys is not None:
+            written_keys: Iterable[str] = written.keys if written else ()
+            keys = (*keys_in(document), *(read_keys or ()), *written_keys)
+            # The empty key stands for the object itself.
+            candidates.update(RequiredObject(kind, name, key) for key in ("", *keys))
+
+    # Leave out the objects and keys that a simulated change has removed.
+    for candidate in candidates:
+        written = cluster.contents_of(candidate.kind, namespace, candidate.name)
+        if written is None or (written.exists and written.keys.get(candidate.key, True)):
+            yield candidate
 
 
-def _configurations(kind: str) -> Callable[[NamingField], Iterable[str]]:
-    return lambda field: (each.name for each in _known(field) if each.kind == kind)
+def _known_object_names(kind: str) -> Callable[[NamingField], Iterable[str]]:
+    """Return a function that lists the names of the known Secrets, or the known ConfigMaps."""
+    return lambda field: (known.name for known in _known_objects(field) if known.kind == kind)
 
 
-def _keys(field: NamingField) -> Iterator[str]:
+def _known_keys(field: NamingField) -> Iterator[str]:
+    """Return the known keys of the ConfigMap or Secret from which the field selects a key."""
+    # In a volume, the object's name is three steps above `items[0].key`.
     levels = 3 if "items" in field.path[-3:] else 1
     name = field.beside("name", levels) or field.beside("secretName", levels)
-    return (each.key for each in _known(field) if each.name == name and each.key)
+    return (known.key for known in _known_objects(field) if known.name == name and known.key)
 
 
-def _ports(field: NamingField) -> Iterator[str]:
+def _probe_ports(field: NamingField) -> Iterator[str]:
+    """Return the valid values for a probe's port: any number, or the name of a container port."""
     if field.value.isdecimal():
         return iter([field.value])
-    return (port["name"] for port in field.beside("ports", 3) or () if port.get("name"))
+    container_ports = field.beside("ports", 3) or ()
+    return (port["name"] for port in container_ports if port.get("name"))
 
 
 def _memory_limits(field: NamingField) -> Iterator[str]:
+    """Yield the limit itself if a container can start with it, or else the likely intended one.
+
+    For example, "512m" is less than a byte, and probably means "512Mi".
+    """
     if not is_too_little_memory(field.value):
         yield field.value
-    elif meant := likely_intended_memory(field.value):
-        yield meant.amount
+    elif intended := likely_intended_memory(field.value):
+        yield intended.amount
 
 
 def _memory_requests(field: NamingField) -> Iterator[str]:
-    meant = likely_intended_memory(field.value)
-    yield meant.amount if meant else field.value
+    """Yield the intended request if the unit looks wrong, as in "512m"; else the request."""
+    intended = likely_intended_memory(field.value)
+    yield intended.amount if intended else field.value
 
 
 _IN_NODE_AFFINITY: Final = r"nodeAffinity.*matchExpressions\[\d+\]"
-_TABLE: Final[tuple[tuple[str, Callable[[NamingField], Iterable[str]]], ...]] = (
-    (r"\bnodeSelector\.", lambda field: _label_values(field, field.path[-1])),
-    (rf"{_IN_NODE_AFFINITY}\.key$|\btopologyKey$", _label_keys),
-    (rf"{_IN_NODE_AFFINITY}\.values\[", lambda field: _label_values(field, field.beside("key", 2))),
-    (r"\btolerations\[\d+\]\.key$", lambda field: (each.key for each in _taints(field))),
+_VALID_VALUES_BY_PATH: Final[tuple[tuple[str, Callable[[NamingField], Iterable[str]]], ...]] = (
+    (r"\bnodeSelector\.", lambda field: _node_label_values(field, field.path[-1])),
+    (rf"{_IN_NODE_AFFINITY}\.key$|\btopologyKey$", _node_label_keys),
+    (
+        rf"{_IN_NODE_AFFINITY}\.values\[",
+        lambda field: _node_label_values(field, field.beside("key", 2)),
+    ),
+    (r"\btolerations\[\d+\]\.key$", lambda field: (taint.key for taint in _taints(field))),
     (
         r"\btolerations\[\d+\]\.value$",
-        lambda field: (each.value for each in _taints(field) if each.key == field.beside("key")),
+        lambda field: (taint.value for taint in _taints(field) if taint.key == field.beside("key")),
     ),
     (r"podAffinity.*\.matchLabels\.|^spec\.selector\.(?!match)", _pod_label_values),
-    (_SECRET, _configurations("Secret")),
-    (_CONFIG_MAP, _configurations("ConfigMap")),
-    (r"(KeyRef|(secret|configMap)\.items\[\d+\])\.key$", _keys),
-    (r"\bserviceAccount(Name)?$", _accounts),
-    (r"\bpriorityClassName$", _objects(PriorityClass, *SYSTEM_PRIORITIES)),
-    (r"\bruntimeClassName$", _objects(RuntimeClass)),
-    (r"\bstorageClassName$", _objects(StorageClass, "")),
-    (r"\bclaimName$", _objects(PersistentVolumeClaim)),
-    (r"\bnodeName$", _objects(Node)),
+    (_SECRET_PATH, _known_object_names("Secret")),
+    (_CONFIG_MAP_PATH, _known_object_names("ConfigMap")),
+    (r"(KeyRef|(secret|configMap)\.items\[\d+\])\.key$", _known_keys),
+    (r"\bserviceAccount(Name)?$", _service_account_names),
+    (r"\bpriorityClassName$", _object_names(PriorityClass, *SYSTEM_PRIORITIES)),
+    (r"\bruntimeClassName$", _object_names(RuntimeClass)),
+    (r"\bstorageClassName$", _object_names(StorageClass, "")),
+    (r"\bclaimName$", _object_names(PersistentVolumeClaim)),
+    (r"\bnodeName$", _object_names(Node)),
     (
         r"\bschedulerName$",
         lambda field: (
             pod.spec.scheduler_name for pod in field.cluster.all(Pod).values() if pod.spec.node_name
         ),
     ),
-    (r"Probe\.(httpGet|tcpSocket)\.port$", _ports),
+    (r"Probe\.(httpGet|tcpSocket)\.port$", _probe_ports),
     (r"\bemptyDir\.medium$", lambda _: MEDIA),
-    (r"\bos\.name$", lambda field: _label_values(field, OS_LABEL)),
+    (r"\bos\.name$", lambda field: _node_label_values(field, OS_LABEL)),
     (r"\blimits\.memory$", _memory_limits),
     (r"\brequests\.memory$", _memory_requests),
 )
-"""The pattern of a field's path, and the function that gives the names that exist."""
-_WITHOUT_CHOICE: Final = r"(\.port|\bos\.name|\.memory)$"
-"""If only one name exists for these fields, it was meant, however different it is."""
+"""Rows of (pattern for a field's path, function that lists the field's valid values).
+
+The first pattern that matches applies.
+"""
+_SINGLE_CHOICE_FIELDS: Final = r"(\.port|\bos\.name|\.memory)$"
+"""Matches the fields for which a single valid value is suggested even if it looks different."""

@@ -1,4 +1,8 @@
-"""The health of an object of any kind, as its own status reports it."""
+"""The health of an object of any kind, as its own status and events report it.
+
+A pod often waits for something else that is broken, such as a CSI driver's pod or a node.
+`fault_of` looks at such an object and words what is wrong with it, for example "keeps crashing".
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -22,9 +26,14 @@ from kschedx.model.snapshot.other_objects import FAILED_PHASES, failing_conditio
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _LEASE_SECONDS: Final = 60
-"""A leader renews its Lease every few seconds. This leaves time for an election and clock skew."""
-_CRASH_SECONDS: Final = 600
+"""The least time without a renewal after which a Lease counts as expired.
+
+A leader renews its Lease every few seconds. This leaves time for an election and clock skew.
+"""
+_RECOVERY_SECONDS: Final = 600
 """A container that has run this long has recovered. The kubelet then resets its backoff too."""
+
+# The values of `Fault.state` that other modules test for.
 CRASHED_ONCE: Final = "has crashed"
 IS_PENDING: Final = "is Pending"
 OUT_OF_MEMORY: Final = "runs out of memory"
@@ -32,63 +41,77 @@ LOST_SANDBOX: Final = "cannot start again"
 
 
 class Fault(Record):
-    """What is wrong with an object. Both texts continue a sentence that begins with its name."""
+    """What is wrong with an object.
+
+    `state` and `detail` each continue a sentence that begins with the object's name.
+    """
 
     state: str
     """A few words, such as "keeps crashing"."""
     detail: str
     """What the object reports, such as "has restarted 42 times, last with exit code 1"."""
     source: Origin | None
+    """The object and field that show the fault."""
     container: str = ""
     """The container that crashes, if there is one."""
 
     def statement(self, subject: str) -> Statement:
+        """Return `detail` as a full sentence about `subject`, such as "pod web-0"."""
         return Statement(f"{subject} {self.detail}.", self.source)
 
     def clause(self, subject: str) -> Statement:
+        """Return the text of `statement` without its full stop."""
         return Statement(f"{subject} {self.detail}", self.source)
 
 
 def fault_of(item: Object, cluster: ClusterView) -> Fault | None:
     """Return what is wrong with an object; None if nothing shows a fault."""
     if isinstance(item, Pod):
-        return _of_pod(item, cluster)
+        return _pod_fault(item, cluster)
     if isinstance(item, Lease):
-        return _of_lease(item, cluster)
+        return _lease_fault(item, cluster)
     if isinstance(item, VolumeAttachment):
-        return _of_attachment(item)
-    status = getattr(item, "status", None)
+        return _attachment_fault(item)
     if isinstance(item, Node) and item.readiness == "Unknown":
         source = Origin.of(item, "status.conditions[Ready]")
         return Fault("has stopped reporting", "has stopped reporting", source)
-    for condition in failing_conditions(item):
+    if conditions := failing_conditions(item):
+        condition = conditions[0]
         if isinstance(item, Node) and condition.type == "Ready":
             report = Reported.of_condition(item, condition)
             return Fault("is not Ready", f"is not Ready{report.with_words}", report.source)
         return condition_fault(item, condition)
-    if FAILED_PHASES.search(phase := getattr(status, "phase", "")):
+
+    status = getattr(item, "status", None)
+    phase = getattr(status, "phase", "")
+    if FAILED_PHASES.search(phase):
         state = f"is in the phase {phase}"
         return Fault(state, state, Origin.of(item, "status.phase"))
     if item.metadata.deletion_timestamp:
-        held = join_few_names(item.metadata.finalizers)
-        detail = f"is being deleted, and waits for {held}" if held else "is being deleted"
+        finalizers = join_few_names(item.metadata.finalizers)
+        detail = (
+            f"is being deleted, and waits for {finalizers}" if finalizers else "is being deleted"
+        )
         return Fault("is being deleted", detail, Origin.of(item, "metadata.deletionTimestamp"))
-    if 0 < (seen := seen_generation(item)) < item.metadata.generation:
-        detail = f"has generation {item.metadata.generation}, and its status is of {seen}"
+    observed_generation = seen_generation(item)  # 0 if the status does not state one
+    if 0 < observed_generation < item.metadata.generation:
+        detail = (
+            f"has generation {item.metadata.generation}, and its status is of {observed_generation}"
+        )
         return Fault("is not reconciled", detail, Origin.of(item, "metadata.generation"))
     return None
 
 
 def condition_fault(item: Object, condition: Condition) -> Fault:
-    """Return a condition in the words for the faults of its object, without judging it."""
+    """Word a condition of `item` as a Fault. The caller decides whether the condition is bad."""
     report = Reported.of_condition(item, condition)
-    stated = f"{condition.type}={condition.status}"
+    type_and_status = f"{condition.type}={condition.status}"
     reason = f" and {report.reason}" if report.reason not in ("", condition.type) else ""
-    detail = f"reports {stated}{reason}{report.with_words}"
-    return Fault(f"reports {report.reason or stated}", detail, report.source)
+    detail = f"reports {type_and_status}{reason}{report.with_words}"
+    return Fault(f"reports {report.reason or type_and_status}", detail, report.source)
 
 
-def _of_lease(lease: Lease, cluster: ClusterView) -> Fault | None:
+def _lease_fault(lease: Lease, cluster: ClusterView) -> Fault | None:
     source = Origin.of(lease, "spec.renewTime")
     if lease.spec.renew_time and not lease.spec.holder_identity:
         return Fault("has expired", "has no holder", source)
@@ -98,32 +121,33 @@ def _of_lease(lease: Lease, cluster: ClusterView) -> Fault | None:
     return None
 
 
-def _of_attachment(item: VolumeAttachment) -> Fault | None:
-    errors = {"attach": item.status.attach_error, "detach": item.status.detach_error}
+def _attachment_fault(attachment: VolumeAttachment) -> Fault | None:
+    errors = {"attach": attachment.status.attach_error, "detach": attachment.status.detach_error}
     for verb, error in errors.items():
         if error is not None:
             state = f"fails to {verb}"
-            words = Reported.of("", error.message).with_words
-            detail = f"{state} its volume on {item.spec.node_name}{words}"
-            return Fault(state, detail, Origin.of(item, f"status.{verb}Error"))
+            quote = Reported.of("", error.message).with_words
+            detail = f"{state} its volume on {attachment.spec.node_name}{quote}"
+            return Fault(state, detail, Origin.of(attachment, f"status.{verb}Error"))
     return None
 
 
 def container_origin(pod: Pod, status: ContainerStatus) -> Origin:
-    """Return the place of a container's status in its pod."""
+    """Return a reference to a container's status in its pod, as the source of a statement."""
     is_init = status in pod.status.init_container_statuses
     field = "initContainerStatuses" if is_init else "containerStatuses"
     return Origin.of(pod, f"status.{field}[{status.name}]")
 
 
-def _of_pod(pod: Pod, cluster: ClusterView) -> Fault | None:
+def _pod_fault(pod: Pod, cluster: ClusterView) -> Fault | None:
     if pod.ready or pod.status.phase == SUCCEEDED:
         return None
-    if event := _lost_sandbox(pod, cluster.snapshot):
+    # This comes first, because the exit codes of such a pod's containers are older.
+    if event := _find_sandbox_failure(pod, cluster.snapshot):
         detail = f"has the Warning {event.occurrences(cluster.calendar)}{event.with_words}"
         return Fault(LOST_SANDBOX, detail, event.source)
     for status in (*pod.status.init_container_statuses, *pod.status.container_statuses):
-        if fault := _of_container(pod, status, cluster):
+        if fault := _container_fault(pod, status, cluster):
             return fault
     if pod.terminal or pod.pending:
         state = "has failed" if pod.terminal else IS_PENDING
@@ -138,78 +162,104 @@ def _of_pod(pod: Pod, cluster: ClusterView) -> Fault | None:
     return Fault("is not Ready", "runs, but is not Ready", Origin.of(pod, "status"))
 
 
-def _lost_sandbox(pod: Pod, snapshot: Snapshot) -> Reported | None:
-    """Return the event of a pod that ran, and now gets no sandbox. Its exit codes are older."""
-    states = [each.state for each in pod.status.container_statuses]
-    stopped = states and all(state.waiting or state.terminated for state in states)
-    if pod.pending or pod.terminal or not stopped:
+def _find_sandbox_failure(pod: Pod, snapshot: Snapshot) -> Reported | None:
+    """Return the sandbox error of a pod that ran before and cannot restart; otherwise None."""
+    states = [status.state for status in pod.status.container_statuses]
+    all_stopped = states and all(state.waiting or state.terminated for state in states)
+    if pod.pending or pod.terminal or not all_stopped:
         return None
-    last = latest_event(snapshot, pod, *SANDBOX_EVENTS, "BackOff", "Failed")
-    return last if last is not None and last.reason in SANDBOX_EVENTS else None
+    # A newer BackOff or Failed event is about a container, so the sandbox works again.
+    event = latest_event(snapshot, pod, *SANDBOX_EVENTS, "BackOff", "Failed")
+    return event if event is not None and event.reason in SANDBOX_EVENTS else None
 
 
-def _of_container(pod: Pod, status: ContainerStatus, cluster: ClusterView) -> Fault | None:
+def _container_fault(pod: Pod, status: ContainerStatus, cluster: ClusterView) -> Fault | None:
+    """Return the fault of a container that cannot pull its image or crashes; otherwise None."""
     waiting = status.state.waiting
-    ended = status.state.terminated or status.last_state.terminated
     reason = waiting.reason if waiting else ""
     source = container_origin(pod, status)
     containers = (*pod.spec.init_containers, *pod.spec.containers)
-    spec = next((each for each in containers if each.name == status.name), None)
+    spec = next((container for container in containers if container.name == status.name), None)
     if reason in IMAGE_ERRORS:
         image = spec.image if spec and spec.image else "its image"
         return Fault("cannot pull its image", f"cannot pull {image}", source)
-    age = age_of(ended.finished_at, cluster.calendar) if ended else None
-    if reason != "CrashLoopBackOff" and not _has_just_crashed(pod, status, ended, age):
+
+    last_exit = status.state.terminated or status.last_state.terminated
+    age = age_of(last_exit.finished_at, cluster.calendar) if last_exit else None
+    in_crash_loop = reason == "CrashLoopBackOff"
+    if not in_crash_loop and not _has_just_crashed(pod, status, last_exit, age):
         return None
-    repeats = status.restart_count > 1 or reason == "CrashLoopBackOff"
-    state = "has failed" if pod.terminal else "keeps crashing" if repeats else CRASHED_ONCE
-    detail = "is in CrashLoopBackOff" if reason == "CrashLoopBackOff" else state
+
+    state = _describe_crash(pod, status, in_crash_loop=in_crash_loop)
+    detail = "is in CrashLoopBackOff" if in_crash_loop else state
     if status.restart_count:
         detail = f"has restarted {format_count(status.restart_count, 'time')}"
     ago = f" {format_roughly(age)} ago" if age else ""
-    if ended is not None and ended.reason == "OOMKilled":
+    if last_exit is not None and last_exit.reason == "OOMKilled":
         limit = spec.resources.limits.get(MEMORY) if spec else None
-        detail += f", and was OOMKilled{ago}{f' at its limit of {limit}' if limit else ''}"
+        at_limit = f" at its limit of {limit}" if limit else ""
+        detail += f", and was OOMKilled{ago}{at_limit}"
         return Fault(OUT_OF_MEMORY, detail, source, status.name)
-    if ended is not None:
-        last = f"last{ago} " if status.restart_count else ""
-        words = Reported.of(ended.reason, ended.message).with_words
-        detail += f", {last}with exit code {ended.exit_code}{words}"
+    if last_exit is not None:
+        last_time = f"last{ago} " if status.restart_count else ""
+        quote = Reported.of(last_exit.reason, last_exit.message).with_words
+        detail += f", {last_time}with exit code {last_exit.exit_code}{quote}"
     return Fault(state, detail, source, status.name)
 
 
+def _describe_crash(pod: Pod, status: ContainerStatus, *, in_crash_loop: bool) -> str:
+    """Return the `Fault.state` for a container that has crashed."""
+    if pod.terminal:
+        return "has failed"
+    if in_crash_loop or status.restart_count > 1:
+        return "keeps crashing"
+    return CRASHED_ONCE
+
+
 def _has_just_crashed(
-    pod: Pod, status: ContainerStatus, ended: Terminated | None, age: int | None
+    pod: Pod, status: ContainerStatus, last_exit: Terminated | None, age: int | None
 ) -> bool:
-    """Return whether a container's last failure is its present state, and not its history."""
-    if ended is None or not ended.exit_code or status.ready:
+    """Return whether a container's last exit was a failure from which it has not recovered.
+
+    `age` is the number of seconds since that exit, or None if that is unknown.
+    """
+    if last_exit is None or not last_exit.exit_code or status.ready:
         return False
     if status.state.terminated is not None:
         return bool(status.restart_count) or pod.terminal
-    return status.restart_count > 1 if age is None else age <= _CRASH_SECONDS
+    if age is None:
+        return status.restart_count > 1
+    return age <= _RECOVERY_SECONDS
 
 
 def missing_machines(
     cluster: ClusterView, *, starting: bool = False
 ) -> Iterator[tuple[str, Statement]]:
-    """Yield each machine that is reported to run without a Node: its name, and a clause.
+    """Yield (name, clause for the user) for machines that seem to run but have no Node object.
 
-    The name is empty for the instances that Cluster Autoscaler only counts. Those of a scale-up in
+    The evidence is a kubelet's fresh Lease, or Cluster Autoscaler's count of unregistered instances
+    in a node group. For such a count the name is "". Instances that are new in a scale-up still in
     progress count only with `starting`.
     """
     snapshot = cluster.snapshot
     for lease in snapshot.all(Lease).values():
-        is_gone = lease.namespace == NODE_LEASES and lease.name not in cluster.nodes
-        if is_gone and lease.spec.renew_time and not _of_lease(lease, cluster):
+        lacks_node = lease.namespace == NODE_LEASES and lease.name not in cluster.nodes
+        if lacks_node and lease.spec.renew_time and not _lease_fault(lease, cluster):
             text = f"the kubelet of {lease.name} renews its Lease, but no such Node was read"
             yield lease.name, Statement(text, Origin.of(lease, "spec.renewTime"))
-    item = status_map(snapshot)
-    status = read_status(item.data) if item else None
-    for group in status.node_groups if item and status else ():
+
+    config_map = status_map(snapshot)
+    status = read_status(config_map.data) if config_map else None
+    if config_map is None or status is None:
+        return
+    for group in status.node_groups:
         counts = group.health.node_counts
-        is_growing = group.scale_up.status == "InProgress" and not starting
-        count = counts.long_unregistered + (0 if is_growing else counts.unregistered)
-        if item and count:
-            instances = f"{format_count(count, 'instance')} of node group {group.name}"
-            text = f"Cluster Autoscaler counts {instances} that {inflect(count, 'has', 'have')}"
-            yield "", Statement(f"{text} not registered", Origin.of(item, "data.status"))
+        count = counts.long_unregistered
+        if starting or group.scale_up.status != "InProgress":
+            count += counts.unregistered
+        if count:
+            text = (
+                f"Cluster Autoscaler counts {format_count(count, 'instance')} of node group "
+                f"{group.name} that {inflect(count, 'has', 'have')} not registered"
+            )
+            yield "", Statement(text, Origin.of(config_map, "data.status"))

@@ -1,4 +1,9 @@
-"""Finds a pod's group for the gang scheduling that is built into kube-scheduler."""
+"""Finds a pod's group for the gang scheduling that is built into kube-scheduler.
+
+A pod can stay Pending because its group does not exist, or has too few pods. A pod names its group
+in one of two ways: `spec.schedulingGroup` names a PodGroup, and `spec.workloadRef` names a group
+inside a Workload object.
+"""
 
 from kschedx.base.record import Record
 from kschedx.model.api.pod import Pod
@@ -24,35 +29,45 @@ class KubeGang(Record):
 
 def gang_of(pod: Pod, snapshot: Snapshot) -> KubeGang | None:
     """Return the pod's gang; None if it is in no group, or in one with the policy `basic`."""
-    group = pod.spec.scheduling_group
-    workload = pod.spec.workload_ref
+    group_ref = pod.spec.scheduling_group
+    workload_ref = pod.spec.workload_ref
     policy: GroupPolicy | None = None
     condition = ""
-    if group is not None:
-        declared = group.pod_group_name or ""
-        name = f"PodGroup {declared}"
-        read = snapshot.read(KubePodGroup, pod.namespace)
-        if found := snapshot.get(KubePodGroup, f"{pod.namespace}/{declared}"):
-            failed = (each for each in found.status.conditions if each.status == "False")
-            policy = found.spec.scheduling_policy
-            condition = next((each.message or each.reason for each in failed), "")
-    elif workload is not None:
-        declared = workload.name
-        name = f"group {workload.pod_group} of Workload {declared}"
-        read = snapshot.read(KubeWorkload, pod.namespace)
-        holder = snapshot.get(KubeWorkload, f"{pod.namespace}/{declared}")
-        groups = holder.spec.pod_groups if holder is not None else ()
-        policy = next((each.policy for each in groups if each.name == workload.pod_group), None)
+    if group_ref is not None:
+        object_name = group_ref.pod_group_name or ""
+        name = f"PodGroup {object_name}"
+        kind_was_read = snapshot.read(KubePodGroup, pod.namespace)
+        if pod_group := snapshot.get(KubePodGroup, f"{pod.namespace}/{object_name}"):
+            policy = pod_group.spec.scheduling_policy
+            condition = _failure_message(pod_group)
+    elif workload_ref is not None:
+        object_name = workload_ref.name
+        name = f"group {workload_ref.pod_group} of Workload {object_name}"
+        kind_was_read = snapshot.read(KubeWorkload, pod.namespace)
+        workload = snapshot.get(KubeWorkload, f"{pod.namespace}/{object_name}")
+        groups = workload.spec.pod_groups if workload is not None else ()
+        policy = next(
+            (group.policy for group in groups if group.name == workload_ref.pod_group), None
+        )
     else:
         return None
+
     if policy is not None:
         if policy.gang is None:
             return None
-        count = policy.gang.min_count
-        return KubeGang(name, exists=True, min_count=count, condition=condition)
-    # Older snapshots lack the name, and a live cluster's groups are read only for existing pods.
-    known = read and declared and pod.metadata.uid
-    return KubeGang(name if declared else "a group", False if known else None)
+        return KubeGang(name, exists=True, min_count=policy.gang.min_count, condition=condition)
+    # The group was not found, which does not always prove that it is missing. Older snapshot files
+    # lack the group's name, and a live cluster's groups are read only for pods that exist there.
+    is_known_missing = kind_was_read and object_name and pod.metadata.uid
+    return KubeGang(name if object_name else "a group", exists=False if is_known_missing else None)
+
+
+def _failure_message(pod_group: KubePodGroup) -> str:
+    """Return the message or reason of the group's first False condition; "" if it has none."""
+    for condition in pod_group.status.conditions:
+        if condition.status == "False":
+            return condition.message or condition.reason
+    return ""
 
 
 def count_members(pod: Pod, snapshot: Snapshot) -> int:

@@ -1,4 +1,9 @@
-"""The changes of a queued workload that Kueue's webhook refuses."""
+"""The changes to a queued workload that Kueue's validating webhook refuses.
+
+Kueue reserves quota for pods of a certain shape: their requests, node selector and so on. For some
+kinds of workloads it therefore makes those fields immutable, and a `kubectl apply` that changes
+them fails.
+"""
 
 from collections.abc import Iterator
 
@@ -12,20 +17,33 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 
 def refused_by_kueue(before: Object, after: Object, snapshot: Snapshot) -> Iterator[InvalidField]:
-    """Yield the changes of a workload in a queue that Kueue's webhook refuses."""
-    row = integration_of(before.kind_name)
-    if not (row.keeps_pods and isinstance(before, Workload) and isinstance(after, Workload)):
+    """Yield the fields that Kueue's webhook refuses to change from `before` to `after`.
+
+    The caller must know that the workload is in a queue.
+    """
+    integration = integration_of(before.kind_name)
+    if not integration.keeps_pods:  # Kueue lets the pods of this kind change.
         return
-    frameworks = (kueue_settings(snapshot) or KueueSettings()).integrations.frameworks
-    if frameworks and row.framework not in frameworks:
+    if not (isinstance(before, Workload) and isinstance(after, Workload)):
         return
-    why = "is immutable while Kueue manages it"
-    remedy = RECREATE_IT
-    if row.keeps_size and 0 != before.replicas != after.replicas != 0:
-        yield InvalidField("spec.replicas", f"{why}, except to or from 0", remedy)
-    for path, *templates in zip(
-        before.template_paths, before.templates, after.templates, strict=False
-    ):
-        old, new = (pod_shape(template.spec) for template in templates)
-        for name in (name for name in old if old[name] != new[name]):
-            yield InvalidField(".".join(("spec", *path, "spec", name)), why, remedy)
+    # Kueue manages only the kinds that its configuration enables. If no list is known, assume that
+    # this kind is enabled.
+    enabled_frameworks = (kueue_settings(snapshot) or KueueSettings()).integrations.frameworks
+    if enabled_frameworks and integration.framework not in enabled_frameworks:
+        return
+
+    reason = "is immutable while Kueue manages it"
+    if integration.keeps_size and _is_resized_while_running(before, after):
+        yield InvalidField("spec.replicas", f"{reason}, except to or from 0", RECREATE_IT)
+    templates = zip(before.template_paths, before.templates, after.templates, strict=False)
+    for path, old_template, new_template in templates:
+        old_shape = pod_shape(old_template.spec)
+        new_shape = pod_shape(new_template.spec)
+        for field in old_shape:
+            if old_shape[field] != new_shape[field]:
+                yield InvalidField(".".join(("spec", *path, "spec", field)), reason, RECREATE_IT)
+
+
+def _is_resized_while_running(before: Workload, after: Workload) -> bool:
+    """Return whether the number of replicas changes, other than to or from 0."""
+    return before.replicas != after.replicas and 0 not in (before.replicas, after.replicas)

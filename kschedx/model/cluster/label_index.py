@@ -16,16 +16,19 @@ RequiredLabel = tuple[str, frozenset[str]]
 """A label requirement, as (label key, allowed values)."""
 
 
-def narrowest(pins: Iterable[RequiredLabel]) -> RequiredLabel | None:
+def narrowest(requirements: Iterable[RequiredLabel]) -> RequiredLabel | None:
     """Return the label requirement with the fewest values, or None if there are none."""
-    return min(pins, key=lambda pin: (len(pin[1]), pin[0]), default=None)
+    # Among requirements with equally many values, the first label key in the alphabet wins.
+    return min(requirements, key=lambda label: (len(label[1]), label[0]), default=None)
 
 
 def required_label_of(selector: Selector) -> RequiredLabel | None:
     """Return the selector's `=` or `in` requirement with the fewest values, or None."""
-    pins = [(key, frozenset((value,))) for key, value in selector.exact]
-    pins += [(r.key, r.values) for r in selector.requirements or () if r.operator == IN]
-    return narrowest(pins)
+    requirements = [(key, frozenset((value,))) for key, value in selector.exact]
+    requirements += [
+        (rule.key, rule.values) for rule in selector.requirements or () if rule.operator == IN
+    ]
+    return narrowest(requirements)
 
 
 class LabelIndex(Generic[T]):
@@ -37,17 +40,19 @@ class LabelIndex(Generic[T]):
 
     def __init__(self, items: Iterable[tuple[T, RequiredLabel | None]]) -> None:
         self._items: list[T] = []
-        self._anywhere: list[int] = []
+        self._unrestricted: list[int] = []
+        """The indexes in `_items` of the items that require no label."""
         self._by_label: dict[str, dict[str, list[int]]] = {}
-        for index, (item, pin) in enumerate(items):
+        """The indexes of the other items, by label key and then by label value."""
+        for index, (item, required_label) in enumerate(items):
             self._items.append(item)
-            if pin is None:
-                self._anywhere.append(index)
+            if required_label is None:
+                self._unrestricted.append(index)
                 continue
-            key, values = pin
-            places = self._by_label.setdefault(key, {})
+            key, values = required_label
+            by_value = self._by_label.setdefault(key, {})
             for value in values:
-                places.setdefault(value, []).append(index)
+                by_value.setdefault(value, []).append(index)
 
     def __len__(self) -> int:
         return len(self._items)
@@ -57,12 +62,13 @@ class LabelIndex(Generic[T]):
 
     def candidates(self, labels: Mapping[str, str]) -> Iterator[T]:
         """Yield in order the items that may match. The caller must check the full selector."""
-        met = [self._anywhere] if self._anywhere else []
-        for key, places in self._by_label.items():
+        index_lists = [self._unrestricted] if self._unrestricted else []
+        for key, by_value in self._by_label.items():
             value = labels.get(key)
-            if value is not None and value in places:
-                met.append(places[value])
-        if not met:
+            if value is not None and value in by_value:
+                index_lists.append(by_value[value])
+        if not index_lists:
             return iter(())
-        indexes = met[0] if len(met) == 1 else heapq.merge(*met)
+        # Each list is sorted, so merging them keeps the order of the items.
+        indexes = index_lists[0] if len(index_lists) == 1 else heapq.merge(*index_lists)
         return map(self._items.__getitem__, indexes)

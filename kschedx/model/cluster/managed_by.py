@@ -1,4 +1,9 @@
-"""Finds the release, application or add-on that deploys an object, and what a patch would do."""
+"""Finds the release, application or add-on that deploys an object, and what a patch would do.
+
+A fix by `kubectl patch` does not last if Argo CD, Flux or the next `helm upgrade` puts the old
+value back. So a suggested fix also says where to make the change, for example: "change the values
+of Helm release loki. After only a patch, the next helm upgrade may undo it".
+"""
 
 from typing import Final
 
@@ -39,13 +44,13 @@ class ManagedBy(Record):
     place: str
     """Where to change the object, such as "change the values of Helm release loki"."""
     on_patch: str
-    """The words after `place` that say what becomes of a change by kubectl."""
+    """The text that follows `place`, with its leading punctuation: what happens to a patch."""
     reverts: bool = True
     """Whether a `kubectl patch` of the object may be reverted automatically, as Flux does."""
     is_helm: bool = False
-    """Whether people deploy it with the helm command."""
+    """Whether people deploy the object with the helm command."""
     keeps_other_fields: bool = False
-    """Whether it reverts only the fields that its manifest sets."""
+    """Whether the tool reverts only the fields that its manifest sets."""
 
 
 _ADD_ON: Final = ManagedBy(
@@ -71,65 +76,81 @@ def managed_by(item: Object, snapshot: Snapshot, *, only: str = "") -> ManagedBy
     from kschedx.model.snapshot.admission.field_owners import deployer_of, field_owners
     from kschedx.model.snapshot.admission.object_options import ObjectOptions
 
-    owners = deployer_of(item, snapshot)
-    tool = owners.deploy_tool
+    deployer = deployer_of(item, snapshot)
+    tool = deployer.deploy_tool
     if item.metadata.labels.get(ADD_ON_MODE) == "Reconcile":
         return _ADD_ON
-    if owners.eks_add_on:
+    if deployer.eks_add_on:
         return _EKS_ADD_ON
     options = ObjectOptions(snapshot, item, manifest=item)
+    # An option on the object can tell the tool to ignore the object, or only to create it.
     if tool is UNKNOWN or options.has(*tool.ignore, tool.create_only):
         return None
     rule = DRIFT_RULES[tool.code]
-    (namespace, name) = _application(item, tool)
-    shown = name if namespace in ("", item.namespace) else f"{namespace}/{name}"
-    source = f"{rule.noun} {shown}" if name else f"its {rule.noun}"
+    namespace, name = _find_application(item, tool)
+    display_name = name if namespace in ("", item.namespace) else f"{namespace}/{name}"
+    source = f"{rule.noun} {display_name}" if name else f"its {rule.noun}"
     place = rule.place.format(source)
-    merges = rule.keeps_new_fields or (tool is FLUX and options.has(FLUX_MERGE))
-    if only == "add" and merges:
+
+    # Some tools leave a field alone if their manifest does not set it.
+    keeps_other_fields = rule.keeps_new_fields or (tool is FLUX and options.has(FLUX_MERGE))
+    if only == "add" and keeps_other_fields:
         return ManagedBy(source, place, ON_NEW_FIELD, reverts=False)
-    if tool is HELM:
+    if tool is HELM:  # Helm has no controller, so a patch lasts until the next upgrade.
         server_side = field_owners(item, snapshot).server_side
         on_patch = ON_REMOVAL if only == "remove" else ON_CONFLICT[server_side]
         return ManagedBy(source, place, on_patch, reverts=False, is_helm=True)
-    if _is_down(rule, snapshot):
+    if _is_controller_down(rule, snapshot):
         on_patch = f" first. {tool.name} is down, so patch it too"
         return ManagedBy(source, place, on_patch, reverts=False)
-    undoes = _undoes_patches(rule, namespace, name, snapshot)
-    on_patch = {True: rule.undoes, False: rule.keeps, None: rule.unknown}[undoes]
+    undoes_patches = _undoes_patches(rule, namespace, name, snapshot)
+    on_patch = {True: rule.undoes, False: rule.keeps, None: rule.unknown}[undoes_patches]
     return ManagedBy(
-        source, place, on_patch, reverts=undoes is not False, keeps_other_fields=merges
+        source,
+        place,
+        on_patch,
+        reverts=undoes_patches is not False,
+        keeps_other_fields=keeps_other_fields,
     )
 
 
-def _marks(item: Object) -> dict[str, str]:
-    return {**item.metadata.labels, **item.metadata.annotations}
+def _find_application(item: Object, tool: DeployTool) -> tuple[str, str]:
+    """Return (namespace, name) of the release or application that deploys the object.
 
-
-def _application(item: Object, tool: DeployTool) -> tuple[str, str]:
-    """Return the namespace and the name of the object's application. Each is empty if unknown."""
-    marks = _marks(item)
+    They are read from the labels and annotations that `tool` has set. Each is "" if unknown.
+    """
+    marks = {**item.metadata.labels, **item.metadata.annotations}
     name = marks.get(tool.mark, "")
     if tool is not ARGO_CD:
-        return marks.get(RELEASE_NAMESPACE if tool is HELM else f"{tool.mark}space", ""), name
-    if not name or deploy_tool_of(item, ()) is not ARGO_CD:  # before 3.0, its mark was a label
+        # Flux has a label that ends with "/name", and one that ends with "/namespace".
+        namespace_key = RELEASE_NAMESPACE if tool is HELM else f"{tool.mark}space"
+        return marks.get(namespace_key, ""), name
+    # Before 3.0, Argo CD marked its objects with a label instead of the tracking ID.
+    if not name or deploy_tool_of(item, ()) is not ARGO_CD:
         name = marks.get(ARGO_CD_INSTANCE) or marks.get(INSTANCE, "")
-    namespace, _, name = name.partition(":")[0].rpartition("_")
+    # A tracking ID begins with "application:" or "namespace_application:".
+    application = name.partition(":")[0]
+    namespace, _, name = application.rpartition("_")
     return namespace, name
 
 
 def _undoes_patches(rule: DriftRule, namespace: str, name: str, snapshot: Snapshot) -> bool | None:
-    found = [
-        other.undoes_patches
-        for other in snapshot.all(OtherObject).values()
-        if other.name == f"{rule.kind}/{name}" and namespace in ("", other.namespace)
+    """Return whether the application `name` undoes patches by itself; None if that is unknown.
+
+    The application's own object decides, if the snapshot has exactly one that matches. Otherwise
+    the tool's default applies.
+    """
+    settings = [
+        application.undoes_patches
+        for application in snapshot.all(OtherObject).values()
+        if application.name == f"{rule.kind}/{name}" and namespace in ("", application.namespace)
     ]
-    return found[0] if len(found) == 1 else rule.by_default
+    return settings[0] if len(settings) == 1 else rule.by_default
 
 
-def _is_down(rule: DriftRule, snapshot: Snapshot) -> bool:
+def _is_controller_down(rule: DriftRule, snapshot: Snapshot) -> bool:
     """Return whether the tool's controller has pods in this cluster, and none is Ready."""
-    workloads = *snapshot.all(Deployment).values(), *snapshot.all(StatefulSet).values()
-    own = (item for item in workloads if item.name.endswith(rule.controller))
-    pods = [pod for item in own for pod in pods_of(snapshot, item)]
+    workloads = (*snapshot.all(Deployment).values(), *snapshot.all(StatefulSet).values())
+    controllers = (workload for workload in workloads if workload.name.endswith(rule.controller))
+    pods = [pod for controller in controllers for pod in pods_of(snapshot, controller)]
     return bool(pods) and not any(pod.ready for pod in pods)

@@ -1,7 +1,11 @@
-"""The facts that the input evidently lacks, and without which no simulation may pass.
+"""Finds gaps in the input that keep kschedx from promising that a new pod will run.
 
-A plugin of the scheduler reports an unread kind that it needs. These are the other facts: where
-they are missing, nothing would object to a new pod.
+Suppose that the user may not list ResourceQuotas. Then no quota rejects the pod in a simulation,
+although a real one might. The answer must say so instead of reporting success. Scheduler plugins
+report the unread kinds that they need themselves, and this module covers the other gaps.
+
+In this file, `snapshot.as_read` is the cluster before any simulated change, and `snapshot.unread`
+names the kinds that could not be read. A "clause" is a part of a sentence for the user.
 """
 
 from collections.abc import Iterator
@@ -28,7 +32,7 @@ class MissingFact(NamedTuple):
 
     clause: str
     kind: str = ""
-    """The kind whose objects would tell; empty if there is no such kind."""
+    """The kind of the objects that would settle the question; empty if there is no such kind."""
 
 
 def unseen_pods(snapshot: Snapshot) -> str:
@@ -40,56 +44,78 @@ def unseen_pods(snapshot: Snapshot) -> str:
 
 
 def assumed_no_quota(snapshot: Snapshot) -> Iterator[str]:
-    """Yield a clause if a file does not tell whether it lacks quotas or the cluster does."""
+    """Yield a caveat if the input has no ResourceQuotas, and it is unknown whether any exist.
+
+    Quotas that could not be read are not meant here: `missing_fact` reports those.
+    """
     if not (snapshot.read(ResourceQuota) or ResourceQuota.kind_name in snapshot.unread):
         yield "the input has no ResourceQuota, so the check assumes that the cluster has none"
 
 
 def missing_fact(pod: Pod, source: Object, snapshot: Snapshot) -> MissingFact | None:
-    """Return why a new pod may fail although it runs in a simulation; else None.
+    """Return why a new pod may fail although it runs in a simulation; None if nothing is missing.
 
-    `source` is its workload, or the manifest of a bare pod.
+    `source` is the pod's workload, or the manifest of a bare pod.
     """
-    if unseen := unseen_pods(snapshot):
-        return MissingFact(unseen)
-    unread = (snapshot.as_read or snapshot).unread
-    for kind, effect in _needed_kinds(pod, source, snapshot) if unread else ():
-        if kind.kind_name in unread:
-            clause = f"the {kind.kind_name} objects could not be read, and {effect}"
-            return MissingFact(clause, kind.kind_name)
-    for kind, effect in _new_needs(pod, source, snapshot):
+    if clause := unseen_pods(snapshot):
+        return MissingFact(clause)
+
+    if unreadable_kinds := (snapshot.as_read or snapshot).unread:
+        for kind, effect in _kinds_affecting_admission(pod, source, snapshot):
+            if kind.kind_name in unreadable_kinds:
+                clause = f"the {kind.kind_name} objects could not be read, and {effect}"
+                return MissingFact(clause, kind.kind_name)
+
+    if first_need := next(_kinds_lacking_for_update(pod, source, snapshot), None):
+        kind, effect = first_need
         return MissingFact(f"no {kind.kind_name} objects were read, {effect}", kind.kind_name)
+
+    # A mutating webhook may change the pod in a way that no existing pod shows.
     doubt = examples_in(snapshot).doubt_about(pod, example_workload_of(pod, snapshot), snapshot)
     return MissingFact(doubt) if doubt else None
 
 
-def _new_needs(pod: Pod, source: Object, snapshot: Snapshot) -> Iterator[tuple[type[Object], str]]:
-    """Yield the unread kinds that a new version depends on, each with a clause on how."""
+def _kinds_lacking_for_update(
+    pod: Pod, source: Object, snapshot: Snapshot
+) -> Iterator[tuple[type[Object], str]]:
+    """Yield the kinds that the input lacks, and that matter for an update of a workload.
+
+    Each kind comes with a clause on why it matters. Nothing is yielded for a new workload.
+    """
     stored = (snapshot.as_read or snapshot).get(type(source), key_of(source))
     if not isinstance(stored, PodOwner):
         return
-    old = stored.template.spec
+    old_spec = stored.template.spec
+
     name = pod.spec.runtime_class_name
-    is_new = name and name != old.runtime_class_name and not snapshot.get(RuntimeClass, name)
-    if is_new and not snapshot.read(RuntimeClass):
+    is_new_class = (
+        name and name != old_spec.runtime_class_name and not snapshot.get(RuntimeClass, name)
+    )
+    if is_new_class and not snapshot.read(RuntimeClass):
         yield RuntimeClass, f"so {name} is unknown"
-    dropped = sorted(_requested_by_all(old) - _requested_by_all(pod.spec))
-    if dropped and not snapshot.read(ResourceQuota):
-        yield ResourceQuota, f"and one may require a {dropped[0]} request"
+
+    # A quota on cpu or memory rejects a pod unless every container states that resource.
+    dropped_requests = sorted(_requested_by_all(old_spec) - _requested_by_all(pod.spec))
+    if dropped_requests and not snapshot.read(ResourceQuota):
+        yield ResourceQuota, f"and one may require a {dropped_requests[0]} request"
+
     quotas = snapshot.in_namespace(ResourceQuota, pod.namespace).values()
-    if not snapshot.read(ReplicaSet) and any(
-        "count/replicasets.apps" in q.spec.hard for q in quotas
-    ):
+    if snapshot.read(ReplicaSet):
+        return
+    if any("count/replicasets.apps" in quota.spec.hard for quota in quotas):
         yield ReplicaSet, "and a ResourceQuota counts them"
 
 
 def _requested_by_all(spec: PodSpec) -> set[str]:
-    """Return the resources that each container requests, and that a quota can require."""
-    stated = (each.resources.limits | each.resources.requests for each in containers_of(spec))
-    return {CPU, MEMORY}.intersection(*stated)
+    """Return those of cpu and memory that every container states as a request or a limit."""
+    stated_resources = (
+        container.resources.limits | container.resources.requests
+        for container in containers_of(spec)
+    )
+    return {CPU, MEMORY}.intersection(*stated_resources)
 
 
-def _needed_kinds(
+def _kinds_affecting_admission(
     pod: Pod, source: Object, snapshot: Snapshot
 ) -> Iterator[tuple[type[Object], str]]:
     """Yield the kinds whose objects may refuse or change the pod, each with a clause on how."""

@@ -1,4 +1,9 @@
-"""The objects that a pod names, and without which the API server refuses it."""
+"""The objects that a pod names, and without which the API server refuses to create it.
+
+These are its PriorityClass, its RuntimeClass and its ServiceAccount. If one is missing, a workload
+has no pods at all, not even Pending ones. Each of the three refusals has a code, such as
+"priority-class-missing".
+"""
 
 from collections.abc import Mapping
 from typing import Final
@@ -24,7 +29,11 @@ NAMED: Final[Mapping[str, type[Object]]] = {
 
 
 def names_in(spec: PodSpec, source: Object, snapshot: Snapshot) -> Mapping[str, str | None]:
-    """Return the name that a pod has for each code of `NAMED`; None if it is not known."""
+    """Return the names of a pod's three objects, by the refusal codes of `NAMED`.
+
+    `source` is the pod's workload, or the pod itself. The name of a class is "" if the pod names
+    none. The name of the ServiceAccount is None if the input does not show it.
+    """
     account = account_of(source, snapshot) or _saved_account(source, snapshot)
     names = spec.priority_class_name, spec.runtime_class_name or "", account
     return dict(zip(NAMED, names, strict=True))
@@ -34,26 +43,38 @@ def exists(kind: type[Object], name: str, namespace: str, snapshot: Snapshot) ->
     """Return whether an object that a pod names exists; None if that is not known."""
     if snapshot.get(kind, BY_TYPE[kind].key(name, namespace)) is not None:
         return True
+    # A simulated change may have written or deleted the object. Kubernetes recreates the
+    # ServiceAccount "default".
     if contents := snapshot.contents_of(kind.kind_name, namespace, name):
         return contents.exists or name == "default"
-    # Each namespace has the account "default", so a dump without it has none of its accounts.
-    default = snapshot.get(ServiceAccount, f"{namespace}/default")
-    is_listed = kind is not ServiceAccount or bool(default and default.metadata.uid)
+    # Every namespace has the account "default". If the input has no stored one, then the accounts
+    # of this namespace were not listed, and an absent account may still exist.
+    default_account = snapshot.get(ServiceAccount, f"{namespace}/default")
+    is_listed = kind is not ServiceAccount or bool(default_account and default_account.metadata.uid)
     return False if is_listed and snapshot.read(kind) else None
 
 
 def _saved_account(item: Object, snapshot: Snapshot) -> str | None:
-    """A snapshot file has the account of a workload, and how its previous revision differs."""
-    holder = item
+    """Return the ServiceAccount that a snapshot file records for an object; None if unknown.
+
+    The file has an annotation on a workload that lists the objects that its pods use, and the
+    differences from the previous revision. So the previous revision, such as an old ReplicaSet, has
+    the workload's account if those differences are recorded and do not include the account.
+    """
+    annotated = item
     if isinstance(item, Revision) and (owner := owner_of(item.metadata)):
         kind = WORKLOADS_BY_NAME.get(owner.kind)
         workload = snapshot.get(kind, f"{owner.namespace}/{owner.name}") if kind else None
         if workload is not None and item is previous_revision(workload, snapshot):
-            holder = workload
-    facts = decode_annotation(holder, TEMPLATE_FACTS, TemplateFacts) or TemplateFacts()
-    if holder is not item and (
-        not facts.changes or any(change.path == "serviceAccountName" for change in facts.changes)
-    ):
-        return None
-    uses = (used.partition("/")[2] for used in facts.uses if used.startswith("ServiceAccount/"))
-    return next(uses, None)
+            annotated = workload
+    facts = decode_annotation(annotated, TEMPLATE_FACTS, TemplateFacts) or TemplateFacts()
+
+    is_previous_revision = annotated is not item
+    if is_previous_revision:
+        account_changed = any(change.path == "serviceAccountName" for change in facts.changes)
+        if account_changed or not facts.changes:
+            return None
+    for used in facts.uses:
+        if used.startswith("ServiceAccount/"):
+            return used.removeprefix("ServiceAccount/")
+    return None

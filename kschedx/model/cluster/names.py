@@ -1,4 +1,8 @@
-"""Short names for pods, workloads and topology keys, for use in messages."""
+"""Short names for nodes, pods, workloads and topology keys, for use in messages.
+
+Most functions take the `namespace` that the user asked about, and omit it: "Deployment web" instead
+of "Deployment prod/web".
+"""
 
 from collections import Counter
 from collections.abc import Collection
@@ -8,15 +12,14 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.other_object import OtherObject
 from kschedx.model.api.pod import Pod
-from kschedx.model.cluster.ownership import (
-    Owner,
-)
+from kschedx.model.cluster.ownership import Owner
 from kschedx.model.cluster.placement import is_zone_label
 from kschedx.model.cluster.pod_workload import top_workload, workload_kind_and_name
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _KINDS: Final = {"Job.batch.volcano.sh": "Volcano Job"}
-_DOMAINS: Final = {
+"""Readable names for the kinds whose full name includes an API group."""
+_TOPOLOGY_WORDS: Final = {
     "kubernetes.io/hostname": "node",
     "topology.kubernetes.io/zone": "zone",
     "failure-domain.beta.kubernetes.io/zone": "zone",
@@ -27,11 +30,17 @@ _DOMAINS: Final = {
 
 def topology_word(topology_key: str) -> str:
     """Return the usual word for a topology key, such as "zone". Any other key stays as it is."""
-    return _DOMAINS.get(topology_key, "zone" if is_zone_label(topology_key) else topology_key)
+    return _TOPOLOGY_WORDS.get(
+        topology_key, "zone" if is_zone_label(topology_key) else topology_key
+    )
 
 
 def short_node_names(names: Collection[str]) -> dict[str, str]:
-    """Return the host name of each node whose DNS suffix other nodes share, by its full name."""
+    """Return short names for nodes, by full name, such as "n1" for "n1.eu.compute.internal".
+
+    A name is shortened only if another node has the same DNS suffix, and the rest is unique and not
+    just a number. Other nodes are left out of the result.
+    """
     parts = {name: name.partition(".") for name in names}
     hosts = Counter(host for host, _, _ in parts.values())
     suffixes = Counter(suffix for _, _, suffix in parts.values() if suffix)
@@ -63,14 +72,17 @@ def workload_name(pod: Pod, snapshot: Snapshot, namespace: str = "") -> str:
 
 
 def top_workload_name(pod: Pod, snapshot: Snapshot, namespace: str = "") -> str:
-    """Return `top_workload` in words, as `workload_name` does."""
+    """Like `workload_name`, but the pod of a CronJob's Job gives the CronJob."""
     top = top_workload(pod, snapshot)
     name = relative_name(f"{top.namespace}/{top.name}", namespace)
     return f"{_KINDS.get(top.kind, top.kind)} {name}"
 
 
 def object_name(item: Object, namespace: str = "") -> str:
-    """Return the kind and name of an object, such as "Ledger shop/books", without `namespace`."""
+    """Return the kind and name of an object, such as "Deployment prod/web" or "node n1".
+
+    The object's namespace is omitted if it equals `namespace`.
+    """
     kind = item.identity[1] if isinstance(item, OtherObject) else item.kind_name
     if isinstance(item, Pod | Node):
         kind = kind.lower()
@@ -78,17 +90,29 @@ def object_name(item: Object, namespace: str = "") -> str:
 
 
 def object_key(item: Object, namespace: str = "") -> str:
-    """Return the name of an object as people know it, such as "shop/books", without `namespace`."""
-    name = item.identity[2] if isinstance(item, OtherObject) else item.name
-    hidden = (namespace, "", "default" if isinstance(item, OtherObject) else "")
-    return name if item.namespace in hidden else f"{item.namespace}/{name}"
+    """Return "namespace/name" for an object, or only its name if it is in `namespace` or in none.
+
+    An OtherObject, which holds an object of a custom kind, also omits the namespace "default".
+    """
+    if isinstance(item, OtherObject):
+        _, _, name = item.identity
+        omitted_namespaces = [namespace, "", "default"]
+    else:
+        name = item.name
+        omitted_namespaces = [namespace, ""]
+    return name if item.namespace in omitted_namespaces else f"{item.namespace}/{name}"
 
 
 def describe_outranking(other: Pod, pod: Pod) -> str:
-    """Return a predicate that says so if another pod's class outranks a pod; otherwise empty."""
-    if other.priority <= pod.priority or not (name := other.spec.priority_class_name):
+    """Say that the PriorityClass of the pod `other` outranks `pod`; "" if it does not.
+
+    The text continues a sentence about `other`: "has PriorityClass high (1000), which outranks...".
+    """
+    other_class = other.spec.priority_class_name
+    if other.priority <= pod.priority or not other_class:
         return ""
-    has = f"PriorityClass {name} ({other.priority})"
-    if own := pod.spec.priority_class_name:
-        return f"has {has}, which outranks this workload's {own} ({pod.priority})"
-    return f"has {has}, which outranks every workload without a class, such as this one"
+    if pod_class := pod.spec.priority_class_name:
+        outranked = f"this workload's {pod_class} ({pod.priority})"
+    else:
+        outranked = "every workload without a class, such as this one"
+    return f"has PriorityClass {other_class} ({other.priority}), which outranks {outranked}"

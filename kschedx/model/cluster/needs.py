@@ -1,4 +1,9 @@
-"""What a pod can wait for, who provides it, and how long that normally takes."""
+"""What a pod can wait for, who should provide it, and how long that normally takes.
+
+A `Need` is something that a pod waits for, such as a volume. Its actor is the component that should
+provide it, such as the provisioner. The table `DUTIES` has the wording and the normal delay for
+each kind of need. If a pod has waited longer than that, the actor is suspected of being broken.
+"""
 
 import enum
 from collections.abc import Mapping
@@ -9,18 +14,30 @@ from kschedx.base.record import Record
 from kschedx.model.cluster.clock import CONTROLLER_SECONDS
 
 SCHEDULER_SECONDS: Final = 30
-"""A scheduler tries about 100 pods a second, and records the result of each attempt at once."""
+"""The time in which a working scheduler has tried a new pod.
+
+A scheduler tries about 100 pods a second, and records the result of each attempt at once.
+"""
 KUBELET_SECONDS: Final = 60
-"""A kubelet reports a new pod within seconds, and retries a failed mount several times a minute."""
+"""The time in which a working kubelet has reported on a new pod.
+
+A kubelet reports a new pod within seconds, and retries a failed mount several times a minute.
+"""
 RETRY_SECONDS: Final = 300
 """The longest pause of the scheduler and the kubelet between two attempts.
 
 Most images are pulled in that time, and most volumes are created.
 """
 AGENT_SECONDS: Final = 600
-"""The agents of a new node start one after another, and each pulls its image."""
+"""The time in which a new node's agents, such as its network or device plugin, have started.
+
+They start one after another, and each has to pull its image.
+"""
 GIVE_UP_SECONDS: Final = 900
-"""Autoscalers give up on a node that has not joined, and the scheduler on a held pod."""
+"""The time after which autoscalers give up on a node that has not joined.
+
+The scheduler also gives up on a pod that it holds after this time.
+"""
 
 
 class NeedKind(enum.StrEnum):
@@ -47,113 +64,150 @@ class NeedKind(enum.StrEnum):
 
 
 class Duty(NamedTuple):
-    """The actor that provides one kind of need. In the texts, {} stands for the need's name."""
+    """Who provides one kind of need, with the texts for messages about it.
+
+    In the texts, {} stands for the need's name.
+    """
 
     wanted: str
-    """A clause on what the pod waits for."""
+    """A clause on what the pod waits for, such as "it needs a volume"."""
     actor: str
+    """The component that provides the need, such as "the provisioner {}"."""
     task: str
-    """What the actor does, after "should"."""
+    """What the actor should do, such as "create the volume"."""
     result: str
-    """A clause on what follows once the actor works."""
+    """A clause on what follows once the actor works, such as "the volume is created"."""
     words: str = ""
-    """The words with which such actors are usually named."""
+    """Words that are common in the names of such actors, separated by spaces.
+
+    They help to find the actor among the cluster's workloads.
+    """
     seconds: int | None = None
     """The time after which the actor should have acted; None if it may take any time."""
     per_node: bool = False
+    """Whether the actor runs on each node, as a DaemonSet does."""
 
 
-_CONTROLLER: Final = "controller operator manager"
-_DRIVER: Final = partial(Duty, words=f"provisioner csi {_CONTROLLER}", seconds=RETRY_SECONDS)
-_SCHEDULER: Final = partial(
+_CONTROLLER_WORDS: Final = "controller operator manager"
+
+# Constructors of a Duty, with the defaults for one type of actor.
+_DRIVER_DUTY: Final = partial(
+    Duty, words=f"provisioner csi {_CONTROLLER_WORDS}", seconds=RETRY_SECONDS
+)
+_SCHEDULER_DUTY: Final = partial(
     Duty, actor="the scheduler {}", result="the scheduler tries the pod", words="scheduler"
 )
-_OPERATOR: Final = partial(
-    Duty, actor="the controller of {}", words=_CONTROLLER, seconds=CONTROLLER_SECONDS
+_OPERATOR_DUTY: Final = partial(
+    Duty, actor="the controller of {}", words=_CONTROLLER_WORDS, seconds=CONTROLLER_SECONDS
 )
-_AGENT: Final = partial(Duty, seconds=AGENT_SECONDS, per_node=True)
+_AGENT_DUTY: Final = partial(Duty, seconds=AGENT_SECONDS, per_node=True)
+
 DUTIES: Final[Mapping[NeedKind, Duty]] = {
-    NeedKind.DECISION: _SCHEDULER(
+    NeedKind.DECISION: _SCHEDULER_DUTY(
         "it waits for the scheduler {}", task="try the pod", seconds=SCHEDULER_SECONDS
     ),
-    NeedKind.EVICTION: _SCHEDULER(
+    NeedKind.EVICTION: _SCHEDULER_DUTY(
         "it needs a preemption", task="start the preemption", seconds=RETRY_SECONDS
     ),
     NeedKind.NODE: Duty(
-        "it needs a new node", "{}", "add a node", "{} adds a node", "autoscaler", RETRY_SECONDS
+        "it needs a new node",
+        actor="{}",
+        task="add a node",
+        result="{} adds a node",
+        words="autoscaler",
+        seconds=RETRY_SECONDS,
     ),
-    NeedKind.PODS: _OPERATOR(
+    NeedKind.PODS: _OPERATOR_DUTY(
         "it waits for its controller", task="take the next step", result="the controller goes on"
     ),
-    NeedKind.ADMISSION: _OPERATOR(
+    NeedKind.ADMISSION: _OPERATOR_DUTY(
         "it waits for Kueue", task="take the next step", result="Kueue goes on"
     ),
     NeedKind.WEBHOOK: Duty(
-        "a webhook does not answer", "Service {}", "answer for that webhook", "the webhook answers"
+        "a webhook does not answer",
+        actor="Service {}",
+        task="answer for that webhook",
+        result="the webhook answers",
     ),
-    NeedKind.GATE: _OPERATOR(
+    NeedKind.GATE: _OPERATOR_DUTY(
         "it has the scheduling gate {}",
         task="remove the gate",
         result="the gate can be removed",
-        words=f"{_CONTROLLER} scheduler",
+        words=f"{_CONTROLLER_WORDS} scheduler",
         seconds=None,
     ),
-    NeedKind.FINALIZER: _OPERATOR(
+    NeedKind.FINALIZER: _OPERATOR_DUTY(
         "it waits for the finalizer {}",
         task="remove the finalizer",
         result="the finalizer is removed",
         seconds=RETRY_SECONDS,
     ),
-    NeedKind.VOLUME: _DRIVER(
-        "it needs a volume", "the provisioner {}", "create the volume", "the volume is created"
+    NeedKind.VOLUME: _DRIVER_DUTY(
+        "it needs a volume",
+        actor="the provisioner {}",
+        task="create the volume",
+        result="the volume is created",
     ),
-    NeedKind.ATTACHMENT: _DRIVER(
-        "its volume is not attached", "the driver {}", "attach the volume", "the volume is attached"
+    NeedKind.ATTACHMENT: _DRIVER_DUTY(
+        "its volume is not attached",
+        actor="the driver {}",
+        task="attach the volume",
+        result="the volume is attached",
     ),
     NeedKind.MOUNT: Duty(
         "it needs the storage driver {}",
-        "the driver {}",
-        "provide that driver",
-        "the node can mount the volume",
-        "csi",
+        actor="the driver {}",
+        task="provide that driver",
+        result="the node can mount the volume",
+        words="csi",
         per_node=True,
     ),
-    NeedKind.NETWORK: _AGENT(
+    NeedKind.NETWORK: _AGENT_DUTY(
         "it needs a network",
-        "the network plugin",
-        "provide the network",
-        "pods get a network",
-        "cni",
+        actor="the network plugin",
+        task="provide the network",
+        result="pods get a network",
+        words="cni",
     ),
-    NeedKind.TAINT: _AGENT(
-        "it waits for the end of the taint {}", "an agent", "remove the taint", "the taint ends"
+    NeedKind.TAINT: _AGENT_DUTY(
+        "it waits for the end of the taint {}",
+        actor="an agent",
+        task="remove the taint",
+        result="the taint ends",
     ),
-    NeedKind.LABEL: _AGENT(
-        "it needs the node label {}", "an agent", "set the label", "the node gets the label"
+    NeedKind.LABEL: _AGENT_DUTY(
+        "it needs the node label {}",
+        actor="an agent",
+        task="set the label",
+        result="the node gets the label",
     ),
-    NeedKind.RESOURCE: _AGENT(
-        "it needs {}", "a device plugin", "publish {}", "the node offers {}", "plugin"
+    NeedKind.RESOURCE: _AGENT_DUTY(
+        "it needs {}",
+        actor="a device plugin",
+        task="publish {}",
+        result="the node offers {}",
+        words="plugin",
     ),
-    NeedKind.DEVICES: _AGENT(
+    NeedKind.DEVICES: _AGENT_DUTY(
         "it needs devices of {}",
-        "the driver {}",
-        "publish the devices",
-        "the node offers its devices",
-        "dra",
+        actor="the driver {}",
+        task="publish the devices",
+        result="the node offers its devices",
+        words="dra",
     ),
     NeedKind.OBJECT: Duty(
         "{} does not exist",
-        "its creator",
-        "create {}",
-        "{} is created",
-        "bootstrap cert certgen certs controller create gen generate generator keygen operator "
-        "secret secrets setup",
+        actor="its creator",
+        task="create {}",
+        result="{} is created",
+        words="bootstrap cert certgen certs controller create gen generate generator keygen "
+        "operator secret secrets setup",
     ),
     NeedKind.SERVICE: Duty(
         "its init container {} waits",
-        "another pod",
-        "run before {} can finish",
-        "init container {} can finish",
+        actor="another pod",
+        task="run before {} can finish",
+        result="init container {} can finish",
     ),
 }
 
@@ -163,13 +217,13 @@ class Need(Record):
 
     kind: NeedKind
     name: str = ""
-    """The key, driver or scheduler. For an object it is the kind and the name: "Secret tls"."""
+    """What is waited for, such as a taint's key, a driver's name, or "Secret tls"."""
     nodes: tuple[str, ...] = ()
-    """The nodes that lack it, if each node needs its own."""
+    """The nodes that lack what is needed, if each node must have its own, such as a label."""
     waited: int | None = None
-    """The seconds for which it has been missing at least; None if that is unknown."""
+    """A lower bound on the seconds that the need has been unmet; None if that is unknown."""
     certain: bool = True
-    """Whether `nodes` are meant to have it, so that an agent which avoids them is at fault."""
+    """Whether `nodes` are meant to meet the need, so that an agent that avoids them is at fault."""
     object_kind: str = ""
     """The kind of a missing object, or "key" for a key in a Secret or a ConfigMap."""
     object_name: str = ""
@@ -197,5 +251,5 @@ class Need(Record):
 
     @property
     def overdue(self) -> bool:
-        """Whether its actor should have provided it by now."""
+        """Whether the actor should have met the need by now."""
         return self.duty.seconds is not None and (self.waited or 0) > self.duty.seconds

@@ -1,4 +1,9 @@
-"""Creates a simulated node, and what drivers publish for it, by copying an existing node."""
+"""Creates a simulated node, and what drivers publish for it, by copying an existing node.
+
+To answer "would the pod fit if I added a node?", kschedx copies a node of the cluster. The copy
+must not inherit what is specific to the original, such as its hostname label, its cordon or its
+temporary taints. The parameter `like` always stands for the original node.
+"""
 
 from __future__ import annotations
 
@@ -23,8 +28,9 @@ if TYPE_CHECKING:
 
 
 _NOT_READY: Final = f"{TAINT_PREFIX}not-ready"
-_PLACES: Final = (ZONE, REGION, BETA_ZONE, BETA_REGION)
-_PLACE_KEY: Final = lazy_compile(r"zone|region|rack|location|datacenter", re.IGNORECASE)
+_LOCATION_LABELS: Final = (ZONE, REGION, BETA_ZONE, BETA_REGION)
+_LOCATION_KEY: Final = lazy_compile(r"zone|region|rack|location|datacenter", re.IGNORECASE)
+"""Matches the keys of labels that say where a node is, which a new node would share."""
 _MIN_IDENTIFIER_LENGTH: Final = 8
 """A shorter node name or machine ID could occur inside a label value by chance."""
 
@@ -49,25 +55,35 @@ def is_per_node_label(key: str, node: Node, snapshot: Snapshot) -> bool:
     if key.endswith(PER_NODE_SUFFIXES):
         return True
     value = node.labels.get(key)
-    if not value or _PLACE_KEY.search(key) or value in map(node.labels.get, _PLACES):
+    # A zone is no per-node label even if this is the zone's only node.
+    if not value or _LOCATION_KEY.search(key) or value in map(node.labels.get, _LOCATION_LABELS):
         return False
-    nodes = snapshot.all(Node)
-    if not _names_node(value, node):
-        drivers = snapshot.get(CSINode, node.name)
-        keys = (k for each in drivers.spec.drivers for k in each.topology_keys) if drivers else ()
-        if value == "true" or key not in keys:
+    if not _identifies_node(value, node):
+        is_flag = value == "true"
+        if is_flag or not _is_csi_topology_key(key, node, snapshot):
             return False
-    return _by_label(key).of(nodes).get(value, set()) <= {node.name}
+    node_names_by_value = _grouping_by_label(key).of(snapshot.all(Node))
+    return node_names_by_value.get(value, set()) <= {node.name}
+
+
+def _is_csi_topology_key(key: str, node: Node, snapshot: Snapshot) -> bool:
+    csi_node = snapshot.get(CSINode, node.name)
+    if csi_node is None:
+        return False
+    return any(key in driver.topology_keys for driver in csi_node.spec.drivers)
 
 
 @lru_cache(maxsize=32)
-def _by_label(key: str) -> Grouping[str | None, Node]:
+def _grouping_by_label(key: str) -> Grouping[str | None, Node]:
+    """Return a cached index that groups nodes by their value of the label `key`."""
     return Grouping(lambda node: (node.labels.get(key),))
 
 
-def _names_node(value: str, node: Node) -> bool:
+def _identifies_node(value: str, node: Node) -> bool:
     """Return whether a label value is or contains the node's name or its machine's ID."""
-    names = (node.name, node.name.partition(".")[0], node.spec.provider_id.rpartition("/")[2])
+    host_name = node.name.partition(".")[0]
+    machine_id = node.spec.provider_id.rpartition("/")[2]
+    names = (node.name, host_name, machine_id)
     return any(
         value == name or (len(name) >= _MIN_IDENTIFIER_LENGTH and name in value) for name in names
     )
@@ -93,11 +109,16 @@ def clone_node(node: Node, name: str, per_node: Collection[str] = ()) -> Node:
 
 
 def with_lasting_fault(new: Node, like: Node, snapshot: Snapshot) -> Node:
-    """Return a copy of `like` as not ready, if the network plugin works on no node at all."""
+    """Make `new`, a copy of the node `like`, not Ready if the network plugin is broken.
+
+    If `like` lacks a network and no node is Ready, a new node would not become Ready either.
+    Otherwise `new` is returned unchanged.
+    """
     nodes = snapshot.all(Node).values()
     if not like.lacks_network or any(node.readiness == "True" for node in nodes):
         return new
-    taints = (*new.spec.taints, *(taint for taint in like.spec.taints if taint.key == _NOT_READY))
+    not_ready_taints = [taint for taint in like.spec.taints if taint.key == _NOT_READY]
+    taints = (*new.spec.taints, *not_ready_taints)
     status = replace(new.status, conditions=like.status.conditions)
     return replace(new, spec=replace(new.spec, taints=taints), status=status)
 
@@ -110,21 +131,32 @@ def drivers_objects(name: str, like: str, snapshot: Snapshot) -> Iterator[CSINod
     """
     if name == like:
         return
-    volumes = snapshot.get(CSINode, like)
-    if volumes is not None:
-        yield replace(volumes, metadata=replace(volumes.metadata, name=name, uid=""))
-    for item in snapshot.all(RESOURCE_SLICE.if_loaded).values():
-        if item.spec.node_name == like:
-            pool = replace(item.spec.pool, name=f"{item.spec.pool.name}-{name}")
-            spec = replace(item.spec, node_name=name, pool=pool)
-            metadata = replace(item.metadata, name=f"{item.name}-{name}", uid="")
-            yield replace(item, metadata=metadata, spec=spec)
+    csi_node = snapshot.get(CSINode, like)
+    if csi_node is not None:
+        yield replace(csi_node, metadata=replace(csi_node.metadata, name=name, uid=""))
+    for resource_slice in snapshot.all(RESOURCE_SLICE.if_loaded).values():
+        if resource_slice.spec.node_name == like:
+            pool = replace(resource_slice.spec.pool, name=f"{resource_slice.spec.pool.name}-{name}")
+            spec = replace(resource_slice.spec, node_name=name, pool=pool)
+            metadata = replace(
+                resource_slice.metadata, name=f"{resource_slice.name}-{name}", uid=""
+            )
+            yield replace(resource_slice, metadata=metadata, spec=spec)
 
 
 def resources_of_devices(node: str, snapshot: Snapshot) -> dict[str, int]:
-    """Return the most that the node's devices can provide of each resource of a DeviceClass."""
+    """Return an upper bound on each extended resource that the node's DRA devices can provide.
+
+    A pod can request the devices of a DeviceClass as an extended resource. The selectors of the
+    classes are not evaluated here, so each resource gets the number of all devices on the node.
+    """
     slices = snapshot.all(RESOURCE_SLICE.if_loaded).values()
-    classes = snapshot.all(DEVICE_CLASS.if_loaded).values()
-    count = sum(len(item.spec.devices) for item in slices if item.spec.node_name == node)
-    names = (n for c in classes for n in (c.spec.extended_resource_name, IMPLICIT_PREFIX + c.name))
-    return {name: count for name in names if name and count}
+    device_count = sum(len(item.spec.devices) for item in slices if item.spec.node_name == node)
+    if not device_count:
+        return {}
+    resources: dict[str, int] = {}
+    for device_class in snapshot.all(DEVICE_CLASS.if_loaded).values():
+        if device_class.spec.extended_resource_name:
+            resources[device_class.spec.extended_resource_name] = device_count
+        resources[IMPLICIT_PREFIX + device_class.name] = device_count
+    return resources

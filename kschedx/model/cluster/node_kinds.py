@@ -1,4 +1,9 @@
-"""Detects special nodes that users cannot freely change, such as Fargate or Autopilot nodes."""
+"""Detects special nodes that users cannot freely change, such as Fargate or Autopilot nodes.
+
+Advice must suit the cluster. "Add a node" is of no use on GKE Autopilot, and "uncordon the node" is
+bad advice for a control-plane node. The labels and names that identify such nodes are listed in
+`ecosystem/node_kinds.py`, which is imported here as `known`.
+"""
 
 import re
 from typing import Final
@@ -14,11 +19,12 @@ from kschedx.model.ecosystem.taints import CONTROL_PLANE
 from kschedx.model.snapshot.snapshot import Snapshot
 
 INCIDENTAL_LABELS: Final = ("/os", "/arch", "/zone", "/region", "/instance-type")
+"""Endings of label keys that describe a node's platform or location, and not its purpose."""
 
 
 def is_control_plane(node: Node) -> bool:
     """Return whether the node has the label or the taint of the control plane."""
-    if node.labels.get("kubernetes.io/role") == "master":  # an older label, which kubectl reads too
+    if node.labels.get("kubernetes.io/role") == "master":  # An older label that kubectl reads too.
         return True
     return not node.labels.keys().isdisjoint(CONTROL_PLANE) or any(
         taint.key in CONTROL_PLANE for taint in node.spec.taints
@@ -26,6 +32,7 @@ def is_control_plane(node: Node) -> bool:
 
 
 def _seems_control_plane(node: Node) -> bool:
+    """Like `is_control_plane`, but also go by the name of a node that has no role and no pool."""
     if is_control_plane(node):
         return True
     has_role = any(key.startswith(known.ROLE_PREFIX) for key in node.labels)
@@ -51,24 +58,44 @@ def closed_control_plane(pod: Pod, cluster: ClusterView) -> set[str]:
     The result is empty if the cluster has no workers, or if the pod selects the control plane: by
     its role, or by a label that only these nodes have. A zone or a platform does not count.
     """
-    closed = {name for name in cluster.cordoned if is_dedicated_control_plane(name, cluster)}
-    required = pod.spec.required_nodes
-    terms = required.node_selector_terms if required else ()
-    rules = (r for term in terms for r in term.match_expressions if r.operator in (IN, EXISTS))
-    wanted = {k: (v,) for k, v in pod.spec.node_selector.items()} | {r.key: r.values for r in rules}
-    for key, values in wanted.items() if closed else ():
-        having = (node for node in cluster.nodes.values() if key in node.labels)
-        selected = {node.name for node in having if not values or node.labels[key] in values}
-        is_reserved = bool(selected) and selected <= closed and not key.endswith(INCIDENTAL_LABELS)
-        if is_reserved or key in CONTROL_PLANE:
+    cordoned = {name for name in cluster.cordoned if is_dedicated_control_plane(name, cluster)}
+    if not cordoned:
+        return cordoned
+    for key, values in _selected_labels(pod).items():
+        labelled_nodes = (node for node in cluster.nodes.values() if key in node.labels)
+        selected = {
+            node.name for node in labelled_nodes if not values or node.labels[key] in values
+        }
+        selects_only_them = bool(selected) and selected <= cordoned
+        if key in CONTROL_PLANE or (selects_only_them and not key.endswith(INCIDENTAL_LABELS)):
             return set()
-    return closed
+    return cordoned
+
+
+def _selected_labels(pod: Pod) -> dict[str, tuple[str, ...]]:
+    """Return the node labels that the pod's nodeSelector and required node affinity ask for.
+
+    The result has the accepted values by label key. They are empty if any value will do.
+    """
+    labels: dict[str, tuple[str, ...]] = {
+        key: (value,) for key, value in pod.spec.node_selector.items()
+    }
+    required = pod.spec.required_nodes
+    if required is None:
+        return labels
+    for term in required.node_selector_terms:
+        for expression in term.match_expressions:
+            if expression.operator in (IN, EXISTS):
+                labels[expression.key] = expression.values
+    return labels
 
 
 def is_serverless(node: Node) -> bool:
     """Return whether the node is serverless, such as a Fargate or virtual-kubelet node."""
     taints = {(taint.key, taint.value) for taint in node.spec.taints}
-    return any(key == known.VIRTUAL_TAINT for key, _ in taints) or any(
+    if any(key == known.VIRTUAL_TAINT for key, _ in taints):
+        return True
+    return any(
         node.labels.get(key) == value or (key, value) in taints for key, value in known.NO_MACHINE
     )
 
@@ -91,11 +118,11 @@ def is_openshift(snapshot: Snapshot) -> bool:
 def is_one_computer(cluster: ClusterView) -> bool:
     """Return whether the whole cluster, with its control plane, runs on one computer."""
     nodes = cluster.nodes.values()
-    if len(nodes) == 1 and any(
-        is_control_plane(view.node) or known.SELF_CONTAINED_LABEL in known.kind_labels(view.node)
-        for view in nodes
-    ):
-        return True
+    if len(nodes) == 1:
+        node = next(iter(nodes)).node
+        # The only node of MicroK8s or k3s also runs the control plane.
+        if is_control_plane(node) or known.SELF_CONTAINED_LABEL in known.kind_labels(node):
+            return True
     return bool(nodes) and all(is_local(view.node) for view in nodes)
 
 
@@ -116,6 +143,8 @@ def has_addresses_for(pods: int, node: NodeView) -> bool:
 
     If not, raising the kubelet's maxPods does not help.
     """
+    # Some clouds and network plugins give each node a fixed number of addresses. They are
+    # recognized by the node's labels, and by the DaemonSets whose pods run on it.
     owners = (pod.pod.metadata.controller for pod in node.pods)
     return not (
         pods > known.MAX_PODS_IN_DEFAULT_RANGE

@@ -1,4 +1,10 @@
-"""The immutable view of a node and its pods, which scheduling rules read."""
+"""The immutable view of a node and its pods, which scheduling rules read.
+
+A `NodeView` adds to a Node what the scheduler needs to know, such as the total requests and the
+host ports of its pods. Each value is computed on first use. To simulate that a pod comes or goes,
+`with_pod` and `without` return a new view. Amounts of cpu are in millicores, and all others in
+whole units such as bytes.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +38,10 @@ class NodeView:
     @cached_property
     def allocatable(self) -> Amounts:
         """The node's allocatable resources. A resource that is not listed counts as 0."""
-        return {name: scheduler_amount(name, q) for name, q in self.node.status.allocatable.items()}
+        return {
+            name: scheduler_amount(name, quantity)
+            for name, quantity in self.node.status.allocatable.items()
+        }
 
     @cached_property
     def image_names(self) -> frozenset[str]:
@@ -51,15 +60,16 @@ class NodeView:
 
     def has_room_for(self, pod: PodView) -> bool:
         """Return whether the node has a pod slot, and the pod's requests, to spare."""
-        has = self.allocatable
-        used = self.requested
+        allocatable = self.allocatable
+        requested = self.requested
         for name, need in pod.requests.items():
-            if need > 0 and need > has.get(name, 0) - used.get(name, 0):
+            if need > 0 and need > allocatable.get(name, 0) - requested.get(name, 0):
                 return False
-        return len(self.pods) < has.get(PODS, 0)
+        return len(self.pods) < allocatable.get(PODS, 0)
 
     @cached_property
     def requested(self) -> Amounts:
+        """The total requests of the node's pods."""
         total: dict[str, int] = {}
         for pod in self.pods:
             for name, value in pod.requests.items():
@@ -72,21 +82,25 @@ class NodeView:
 
     @cached_property
     def nonzero_requested(self) -> tuple[int, int]:
-        """Total (millicores, memory bytes) of the node's pods, as scoring counts them."""
+        """Total (millicores, memory bytes) of the node's pods, as scoring counts them.
+
+        Scoring assumes a default for a container that requests nothing.
+        """
         cpu = memory = 0
         for pod in self.pods:
-            more_cpu, more_memory = pod.nonzero
-            cpu += more_cpu
-            memory += more_memory
+            pod_cpu, pod_memory = pod.nonzero
+            cpu += pod_cpu
+            memory += pod_memory
         return cpu, memory
 
     @cached_property
     def load(self) -> str:
-        """A key for grouping nodes by their resources."""
+        """A key that is equal for nodes with the same allocatable and requested resources."""
         return repr((self.allocatable, self.requested, self.nonzero_requested))
 
     @cached_property
     def lowest_priority(self) -> float:
+        """The lowest priority among the node's pods; infinity if it has no pods."""
         return min((pod.priority for pod in self.pods), default=math.inf)
 
     @cached_property
@@ -96,7 +110,10 @@ class NodeView:
 
     @cached_property
     def least_important_starts(self) -> list[float]:
-        """When these pods started, earliest first. Each simulated preemption asks every node."""
+        """The start times of the `least_important` pods, in seconds since 1970, earliest first.
+
+        They are cached because each simulated preemption compares the nodes by them.
+        """
         return sorted([start_seconds(pod.pod.status.start_time) for pod in self.least_important])
 
     @cached_property
@@ -128,76 +145,88 @@ class NodeView:
         )
 
     def select(self, selector: Selector) -> list[PodView]:
-        pods = self.pods if self.pod_labels.issuperset(selector.exact) else ()
-        return [pod for pod in pods if selector.matches(pod.labels)]
+        """Return the node's pods that match a label selector, in any namespace."""
+        # A shortcut: no pod can match if one of the required labels is on none of them.
+        if not self.pod_labels.issuperset(selector.exact):
+            return []
+        return [pod for pod in self.pods if selector.matches(pod.labels)]
 
     @cached_property
     def pod_labels(self) -> frozenset[tuple[str, str]]:
+        """Every (key, value) label that any pod on the node has."""
         return frozenset([label for pod in self.pods for label in pod.labels.items()])
 
     def with_pod(self, pod: PodView) -> NodeView:
+        """Return a view of this node with one more pod."""
         return self._with_pods((*self.pods, pod), (pod,), ())
 
     def without(self, pods: Iterable[PodView]) -> NodeView:
-        here = {pod.key for pod in self.pods}
-        gone = tuple([pod for pod in pods if pod.key in here])
-        if not gone:
+        """Return a view of this node without these pods. Pods that are not on it are ignored."""
+        keys_on_node = {pod.key for pod in self.pods}
+        removed = tuple([pod for pod in pods if pod.key in keys_on_node])
+        if not removed:
             return self
-        keys = {pod.key for pod in gone}
-        return self._with_pods(tuple(p for p in self.pods if p.key not in keys), (), gone)
+        removed_keys = {pod.key for pod in removed}
+        remaining = tuple(pod for pod in self.pods if pod.key not in removed_keys)
+        return self._with_pods(remaining, (), removed)
 
     def without_lower(self, priority: int) -> tuple[NodeView, tuple[PodView, ...]]:
-        """Return the node view without its pods of a lower priority, and these pods.
+        """Return a view without the pods below this priority, and the pods that were removed.
 
-        The result is kept, because every pending pod of this priority asks for it.
+        Preemption starts from this state. The result is cached, because every pending pod of this
+        priority asks for it.
         """
-        if priority not in self._without_lower:
+        if priority not in self._without_lower_cache:
             lower = tuple([pod for pod in self.pods if pod.priority < priority])
-            self._without_lower[priority] = self.without(lower), lower
-        return self._without_lower[priority]
+            self._without_lower_cache[priority] = self.without(lower), lower
+        return self._without_lower_cache[priority]
 
     @cached_property
-    def _without_lower(self) -> dict[int, tuple[NodeView, tuple[PodView, ...]]]:
+    def _without_lower_cache(self) -> dict[int, tuple[NodeView, tuple[PodView, ...]]]:
         return {}
 
     def _ports_after(
-        self, added: tuple[PodView, ...], gone: tuple[PodView, ...]
+        self, added: tuple[PodView, ...], removed: tuple[PodView, ...]
     ) -> frozenset[HostPort]:
-        # As upstream's set of ports does: a port that two pods hold is free once either is gone.
+        """Return the host ports in use after these pods are added and removed."""
+        # As upstream, keep a plain set: a port that two pods use is free once either is removed.
         ports = self.host_ports
-        for pod in gone:
-            ports = ports.difference(pod.host_ports) if pod.host_ports else ports
+        for pod in removed:
+            if pod.host_ports:
+                ports = ports.difference(pod.host_ports)
         for pod in added:
-            ports = ports.union(pod.host_ports) if pod.host_ports else ports
+            if pod.host_ports:
+                ports = ports.union(pod.host_ports)
         return ports
 
     def _with_pods(
-        self, pods: tuple[PodView, ...], added: tuple[PodView, ...], gone: tuple[PodView, ...]
+        self, pods: tuple[PodView, ...], added: tuple[PodView, ...], removed: tuple[PodView, ...]
     ) -> NodeView:
         """Return a view of this node that holds exactly `pods`.
 
-        `added` and `gone` are the differences from the current pods. They are used to update the
+        `added` and `removed` are the differences from the current pods. They are used to update the
         cached totals without recomputing them.
         """
         view = NodeView(self.node, pods)
-        old = self.__dict__
-        new = view.__dict__
-        for name in old.keys() & ("allocatable", "image_names"):
-            new[name] = old[name]
-        if "host_ports" in old or any(pod.host_ports for pod in gone):
-            new["host_ports"] = self._ports_after(added, gone)
-        if "requested" in old:
-            total = dict(old["requested"])
-            for sign, changed in ((1, added), (-1, gone)):
-                for pod in changed:
+        # A cached property keeps its value in `__dict__`. Carry over the values that exist there.
+        old_cache = self.__dict__
+        new_cache = view.__dict__
+        for name in old_cache.keys() & ("allocatable", "image_names"):
+            new_cache[name] = old_cache[name]
+        if "host_ports" in old_cache or any(pod.host_ports for pod in removed):
+            new_cache["host_ports"] = self._ports_after(added, removed)
+        if "requested" in old_cache:
+            total = dict(old_cache["requested"])
+            for sign, changed_pods in ((1, added), (-1, removed)):
+                for pod in changed_pods:
                     for name, value in pod.requests.items():
                         total[name] = total.get(name, 0) + sign * value
-            new["requested"] = total
-        if "nonzero_requested" in old:
-            cpu, memory = old["nonzero_requested"]
-            for sign, changed in ((1, added), (-1, gone)):
-                for pod in changed:
+            new_cache["requested"] = total
+        if "nonzero_requested" in old_cache:
+            cpu, memory = old_cache["nonzero_requested"]
+            for sign, changed_pods in ((1, added), (-1, removed)):
+                for pod in changed_pods:
                     cpu += sign * pod.nonzero[0]
                     memory += sign * pod.nonzero[1]
-            new["nonzero_requested"] = (cpu, memory)
+            new_cache["nonzero_requested"] = (cpu, memory)
         return view

@@ -1,4 +1,8 @@
-"""An immutable view of a pod, with the derived values that scheduling rules read."""
+"""An immutable view of a pod, with the derived values that scheduling rules read.
+
+The rules ask for the same facts about a pod again and again, such as its total requests or its
+parsed affinity. A `PodView` wraps the API object and computes each fact once.
+"""
 
 from collections.abc import Callable, Hashable, Mapping
 from typing import Final, Self
@@ -12,11 +16,11 @@ from kschedx.model.cluster.accounting import (
     Amounts,
     counted_requests,
     in_units,
-    nonzero_requests,
     pod_limits,
 )
 from kschedx.model.cluster.affinity import NO_TERMS, AffinityTerms, affinity_terms
 from kschedx.model.cluster.host_ports import HostPort, host_ports_of
+from kschedx.model.cluster.nonzero_requests import nonzero_requests
 
 
 class PodView(Record, dict=True, eq=False):
@@ -24,13 +28,16 @@ class PodView(Record, dict=True, eq=False):
 
     pod: Pod
     accounting: Accounting
+    """The rules by which requests are summed, which depend on the Kubernetes version."""
     namespace: str
     name: str
     key: str
+    """The pod's "namespace/name"."""
     labels: Mapping[str, str]
     priority: int
     terminating: bool
     has_affinity: bool
+    """Whether the pod has inter-pod affinity or anti-affinity. Node affinity does not count."""
     requests: Amounts
     """Resources that the pod uses on its node: cpu in millicores, others in whole units."""
 
@@ -93,7 +100,10 @@ class PodView(Record, dict=True, eq=False):
 
     @cached_property
     def spread_selectors(self) -> tuple[Selector, ...]:
-        """A selector for the pods that each required spread constraint may count."""
+        """For each DoNotSchedule spread constraint, a selector for the pods that it may count.
+
+        If any selector is invalid, the result is a single selector that matches every pod.
+        """
         selectors = []
         for constraint in self.pod.spec.topology_spread_constraints:
             if constraint.when_unsatisfiable != "DoNotSchedule":
@@ -102,8 +112,10 @@ class PodView(Record, dict=True, eq=False):
                 selector = parse(constraint.label_selector)
             except SelectorError:
                 return (EVERYTHING,)
+            # matchLabelKeys narrows the selector to pods that share this pod's values of the keys.
             keys = (key for key in constraint.match_label_keys if key in self.labels)
-            selectors.append(from_labels({key: self.labels[key] for key in keys}).combine(selector))
+            same_values = from_labels({key: self.labels[key] for key in keys})
+            selectors.append(same_values.combine(selector))
         return tuple(selectors)
 
     @property
@@ -113,15 +125,19 @@ class PodView(Record, dict=True, eq=False):
     @property
     def has_required_anti_affinity(self) -> bool:
         affinity = self.pod.spec.affinity
-        apart = affinity.pod_anti_affinity if affinity is not None else None
-        return apart is not None and bool(apart.required)
+        anti_affinity = affinity.pod_anti_affinity if affinity is not None else None
+        return anti_affinity is not None and bool(anti_affinity.required)
 
 
 spec_text: Final[Callable[[PodSpec], str]] = cached_by_identity(repr, 4096)
-"""Returns a pod's spec as a key. The new pods of a workload share one spec."""
+"""Returns the `repr` of a pod spec, for use as a dictionary key.
+
+The text is cached by the identity of the spec, because the new pods of a workload share one spec.
+"""
 
 
 def replica_key(pod: Pod) -> Hashable:
-    """Return a key that is equal for pods with the same needs, rules and labels."""
-    name = pod.name if pod.spec.volumes else ""  # a claim may have the pod's name
+    """Return a key that is equal for interchangeable pods: same namespace, spec and labels."""
+    # Pods with volumes are not interchangeable, because a claim may be named after its pod.
+    name = pod.name if pod.spec.volumes else ""
     return pod.namespace, spec_text(pod.spec), frozenset(pod.labels.items()), name
