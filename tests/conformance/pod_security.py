@@ -13,7 +13,7 @@ from kschedx.model.api.workloads.job import Job
 from kschedx.model.cluster.pod_creation import SecurityRefusal, creation_refusals
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.files.decode import read_document
-from kschedx.model.snapshot.files.manifests import ManifestBuilder
+from kschedx.model.snapshot.files.manifest_builder import ManifestBuilder
 from kschedx.model.snapshot.files.sources import Document
 
 

@@ -1,4 +1,10 @@
-"""Finds the files that a change since --base-ref touches, and that no rendered part reads."""
+"""Finds the files that have changed since --base-ref, but that no check has covered.
+
+`kschedx check` must not pass a change that it has not seen, such as an edit of a Jsonnet file, or
+of a file of values that nothing refers to. This module takes the changed files that may be
+deployed, and removes those that a *build* (a run of kustomize or Helm, or a set of plain manifests)
+accounts for. The rest are reported as not checked.
+"""
 
 from collections.abc import Iterator, Sequence
 from posixpath import relpath
@@ -15,70 +21,84 @@ from kschedx.model.repository.problems import ExcludedError
 from kschedx.model.repository.rendering import Output, Renderer, Rendering
 from kschedx.model.repository.repository import Rendered, Repository
 from kschedx.model.repository.tree import content_of, is_below, parent_folder, within
-from kschedx.model.snapshot.files.manifests import Unread, is_manifest
+from kschedx.model.snapshot.files.manifest_builder import Unread
+from kschedx.model.snapshot.files.manifests import is_manifest
 from kschedx.model.snapshot.files.sources import MANIFEST_SUFFIXES
 from kschedx.model.snapshot.files.unrendered import CHART_FILE, declares_builds, hidden_folder_in
 from kschedx.model.snapshot.snapshot import Source
 
-_MAY_BE_DEPLOYED: Final = (
+_DEPLOYABLE_SUFFIXES: Final = (
     *MANIFEST_SUFFIXES,
     *(".cue", ".gotmpl", ".j2", ".jsonnet", ".libsonnet", ".tf", ".tfvars", ".tmpl", ".tpl"),
 )
-_OF_OTHER_TOOLS: Final = lazy_compile(
+"""The suffixes of manifests, and of the files from which other tools may generate manifests."""
+_OTHER_TOOL_FILES: Final = lazy_compile(
     r"(.*/)?(\.[^/]*|\.(github|gitlab|circleci|devcontainer|taskfiles|vscode)/.*"
     r"|(azure-pipelines|docker-compose|mkdocs|package|package-lock|renovate"
     r"|Taskfile|tsconfig)\.\w+)"
 )
-_OF_EVERY_CHART: Final = (VALUES_FILE, "values.schema.json", "requirements.yaml")
+"""Matches hidden files and the settings of CI servers and other tools, which are not deployed."""
+_STANDARD_CHART_FILES: Final = (VALUES_FILE, "values.schema.json", "requirements.yaml")
+"""The files beside Chart.yaml that Helm always reads."""
 _READS_FILE: Final = lazy_compile(rb'\.Files\b(?:\.\w+\s+(?:\(printf?\s+)?"([^"%*?{[]*))?')
-"""Pattern of a use of .Files, with the fixed start of the path if it has one."""
-_ABOUT_CHART: Final = lazy_compile(r"(\.md|\.lock|LICENSE|OWNERS|Makefile)$")
+"""Matches a use of .Files in a template. The group is the fixed prefix of the path, if any."""
+_CHART_DOCUMENTATION: Final = lazy_compile(r"(\.md|\.lock|LICENSE|OWNERS|Makefile)$")
+"""Matches the files that document or maintain a chart, and that templates are unlikely to read."""
 _MAX_TRIALS: Final = 20
-"""A chart is rendered without each changed file. More files than these are left out together."""
+"""How many changed files of a chart are tested one by one. More are tested in one rendering."""
 
 
 def unaccounted_files(
     repository: Repository, roots: Sequence[Rendered], renderer: Renderer
 ) -> Iterator[Unread]:
-    """Yield each changed file that may be deployed, but for which no part has an answer."""
+    """Yield each changed file that may be deployed, but that no build checks or reports."""
     if repository.base is None:
         return
-    renderings = [version for each in roots for version in (each.new, each.old) if version]
-    # A part that is not rendered may deploy any file, also one that the user has not named.
-    hiding = next((name for each in roots for name in _hiding_builds(each.new)), None)
-    ran = (build for each in renderings for n, build in each.builds.items() if n in each.outputs)
-    readable = {path for b in ran if isinstance(b, HelmBuild) for path in _readable_files(b)}
+    renderings = [version for root in roots for version in (root.new, root.old) if version]
+    # A build that failed may declare further builds, and those may deploy any file, even one
+    # outside the folders that the user has named.
+    failed_parent = next((name for root in roots for name in _failed_parents(root.new)), None)
+    chart_data = _data_files_of_rendered_charts(renderings)
 
-    def is_wanted(path: str) -> bool:
-        may_be_deployed = path.endswith(_MAY_BE_DEPLOYED) or path in readable
-        if not may_be_deployed or _OF_OTHER_TOOLS.fullmatch(path):
+    def is_relevant(path: str) -> bool:
+        may_be_deployed = path.endswith(_DEPLOYABLE_SUFFIXES) or path in chart_data
+        if not may_be_deployed or _OTHER_TOOL_FILES.fullmatch(path):
             return False
         is_named = any(is_below(path, folder) for folder in repository.named)
-        return (is_named or hiding is not None) and not repository.is_excluded(path)
+        return (is_named or failed_parent is not None) and not repository.is_excluded(path)
 
-    changed = set(repository.base.changed_files(is_wanted))
+    changed = set(repository.base.changed_files(is_relevant))
     for rendering in renderings:
         for name, build in rendering.builds.items():
-            changed -= _accounted_for(
-                build, rendering.outputs.get(name, Output()), changed, renderer
-            )
+            output = rendering.outputs.get(name, Output())
+            changed -= _files_covered_by(build, output, changed, renderer)
     why = "it has changed, but no part that was rendered reads it"
-    if hiding is not None:
-        why += f", and {shown_name(repository, hiding)} was not rendered"
-    reported = {document.name for document in repository.others}
+    if failed_parent is not None:
+        why += f", and {shown_name(repository, failed_parent)} was not rendered"
+    already_reported = {document.name for document in repository.others}
     for path in sorted(changed):
-        shown = repository.shown(path)
-        if shown not in reported:
+        shown_path = repository.shown(path)
+        if shown_path not in already_reported:
             reason = _why_hidden(repository, path) or why
-            yield Unread("file", "", shown, Source(shown, 1, 1), reason)
+            yield Unread("file", "", shown_path, Source(shown_path, 1, 1), reason)
+
+
+def _data_files_of_rendered_charts(renderings: Sequence[Rendering]) -> set[str]:
+    """Return the files that the charts which have been rendered may read through .Files."""
+    paths: set[str] = set()
+    for rendering in renderings:
+        for name, build in rendering.builds.items():
+            if name in rendering.outputs and isinstance(build, HelmBuild):
+                paths |= _chart_data_files(build)
+    return paths
 
 
 def _why_hidden(repository: Repository, path: str) -> str:
-    """Return how to have a changed file checked, if a hidden folder keeps it from being read."""
-    around = [named for named in repository.named if is_below(path, named)]
-    if not around or not is_manifest(content_of(repository.tree, path)):
+    """Return a reason for the user if a manifest was skipped for its hidden folder; else empty."""
+    named_parents = [named for named in repository.named if is_below(path, named)]
+    if not named_parents or not is_manifest(content_of(repository.tree, path)):
         return ""
-    nearest = max(around, key=len)
+    nearest = max(named_parents, key=len)
     hidden = hidden_folder_in(parent_folder(relpath(path, nearest)))
     if not hidden:
         return ""
@@ -86,8 +106,8 @@ def _why_hidden(repository: Repository, path: str) -> str:
     return printable(f"it has changed, but the hidden folder {folder} is read only if you name it")
 
 
-def _hiding_builds(rendering: Rendering) -> Iterator[Name]:
-    """Yield the builds that gave no objects, and whose files declare further builds."""
+def _failed_parents(rendering: Rendering) -> Iterator[Name]:
+    """Yield the builds that have failed, and whose files declare further builds."""
     for name, build in rendering.builds.items():
         error = rendering.outputs.get(name, Output()).error
         if isinstance(build, Unreachable):
@@ -98,44 +118,57 @@ def _hiding_builds(rendering: Rendering) -> Iterator[Name]:
             yield name
 
 
-def _accounted_for(build: Build, output: Output, changed: set[str], renderer: Renderer) -> set[str]:
-    """Return the changed files that a build deploys, or for which it is reported as not checked."""
+def _files_covered_by(
+    build: Build, output: Output, changed: set[str], renderer: Renderer
+) -> set[str]:
+    """Return the changed files that a build covers: it deploys them, or is reported as failed."""
     if isinstance(build, Unreachable):
         return changed.intersection(build.files)
-    own = changed.intersection(build.origins)
-    if not own or output.error:
-        return own
+    changed_inputs = changed.intersection(build.origins)
+    if not changed_inputs or output.error:
+        return changed_inputs
     if isinstance(build, PlainFiles) and build.is_as_written:
         return {file.origin for file in build.files.values() if is_manifest(file.content)}
-    read = {path for path in own if path in build.used or _is_of_every_chart(build, path)}
+    covered = {
+        path
+        for path in changed_inputs
+        if path in build.used or _is_standard_chart_file(build, path)
+    }
     if isinstance(build, HelmBuild):
-        others = sorted((own - read).intersection(_readable_files(build)))
-        groups = [others] if len(others) > _MAX_TRIALS else [[path] for path in others]
-        trials = renderer.outputs([_without(build, group) for group in groups])
-        for group, trial in zip(groups, trials, strict=True):
-            if trial != output:
-                read.update(group)
-    return read
+        # Whether a template reads a file through .Files can depend on the values. To find out,
+        # render the chart without the file, and see whether the output changes.
+        uncertain = sorted((changed_inputs - covered).intersection(_chart_data_files(build)))
+        groups = [uncertain] if len(uncertain) > _MAX_TRIALS else [[path] for path in uncertain]
+        trial_outputs = renderer.outputs([_without_files(build, group) for group in groups])
+        for group, trial_output in zip(groups, trial_outputs, strict=True):
+            if trial_output != output:
+                covered.update(group)
+    return covered
 
 
-def _is_of_every_chart(build: Build, path: str) -> bool:
+def _is_standard_chart_file(build: Build, path: str) -> bool:
     is_beside_chart = within(parent_folder(path), CHART_FILE) in build.origins
-    return is_beside_chart and path.rpartition("/")[2] in _OF_EVERY_CHART
+    return is_beside_chart and path.rpartition("/")[2] in _STANDARD_CHART_FILES
 
 
-def _readable_files(build: HelmBuild) -> set[str]:
-    """Return the files that a chart's templates may read through .Files, with some values."""
+def _chart_data_files(build: HelmBuild) -> set[str]:
+    """Return the paths in the repository that a chart's templates may read through .Files."""
     files = build.chart.files
-    starts = tuple(
-        path.partition("templates/")[0] + start.decode(errors="replace")
+    prefixes: list[str] = []
+    for path, file in files.items():
+        if "templates/" in path:
+            chart_folder = path.partition("templates/")[0]  # not empty in a subchart
+            for prefix in _READS_FILE.findall(file.content):
+                prefixes.append(chart_folder + prefix.decode(errors="replace"))
+    any_prefix = tuple(prefixes)
+    return {
+        file.origin
         for path, file in files.items()
-        if "templates/" in path
-        for start in _READS_FILE.findall(file.content)
-    )
-    paths = (path for path in files if path.startswith(starts) and not _ABOUT_CHART.search(path))
-    return {files[path].origin for path in paths} - {""}
+        if file.origin and path.startswith(any_prefix) and not _CHART_DOCUMENTATION.search(path)
+    }
 
 
-def _without(build: HelmBuild, origins: Sequence[str]) -> HelmBuild:
+def _without_files(build: HelmBuild, origins: Sequence[str]) -> HelmBuild:
+    """Return the build with the files at these paths of the repository removed from its chart."""
     files = {path: file for path, file in build.chart.files.items() if file.origin not in origins}
     return replace(build, chart=replace(build.chart, files=files)).with_files()

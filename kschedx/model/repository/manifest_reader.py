@@ -33,10 +33,10 @@ from kschedx.model.repository.unknown_values import (
     values_files_near,
 )
 from kschedx.model.snapshot.files.manifest import Manifest, ManifestKey
+from kschedx.model.snapshot.files.manifest_builder import Unread
 from kschedx.model.snapshot.files.manifests import (
     Deployer,
     Manifests,
-    Unread,
     error_in,
     has_pods,
     manifests_of,

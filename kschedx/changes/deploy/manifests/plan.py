@@ -42,7 +42,8 @@ from kschedx.model.snapshot.admission.object_options import ObjectOptions
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.admission.unread_fields import unknown_fields_of, with_unknown_fields
 from kschedx.model.snapshot.files.hooks import Hook, HookRules
-from kschedx.model.snapshot.files.manifests import Manifests, Unread
+from kschedx.model.snapshot.files.manifest_builder import Unread
+from kschedx.model.snapshot.files.manifests import Manifests
 from kschedx.model.snapshot.files.other_resources import OtherResource
 from kschedx.model.snapshot.files.unrendered import Unrendered
 from kschedx.model.snapshot.kinds import APPLIED, BY_TYPE, OPERATED, ROLLED_OUT

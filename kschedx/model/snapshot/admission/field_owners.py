@@ -1,7 +1,12 @@
 """Detection of the tool that applied a stored workload, and of the fields that it set.
 
-A live cluster shows this in labels, annotations and managedFields. A file from `kschedx snapshot`
-has a single annotation instead, with the paths of the saved fields.
+To predict the next apply, kschedx must know who owns each field: an apply removes the fields that
+the previous apply set and the new manifest omits. A live cluster shows the owners in labels,
+annotations and managedFields. A file from `kschedx snapshot` has the single annotation
+`FIELD_OWNERS` instead, with the paths of the saved fields.
+
+Throughout, `item` is a typed object, which has only the fields that kschedx reads, and `original`
+is the same object as plain JSON values with all its fields, or None if those are not known.
 """
 
 from collections.abc import Iterable, Iterator
@@ -27,6 +32,7 @@ from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation, with_an
 
 LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
 FIELD_OWNERS: Final = "kschedx.io/field-owners"
+"""The annotation in which a snapshot file stores an object's `FieldOwners` as JSON."""
 CLIENT_SIDE: Final = "kubectl-client-side-apply"
 """The field manager of `kubectl apply` without --server-side."""
 
@@ -45,20 +51,23 @@ class FieldOwners(Struct, frozen=True):
     others: Fields = {}  # noqa: RUF012 - msgspec copies it
     """The fields that other managers, such as an autoscaler, have set since the last apply."""
     kept: bool = False
-    """Whether the object is protected from pruning, in a snapshot without `options`."""
+    """Whether the object is protected from pruning. Only older snapshots use this flag."""
     pruned_last: bool = False
-    """Whether its pruning is delayed, in a snapshot without `options`."""
+    """Whether the object is pruned after the others. Only older snapshots use this flag."""
     eks_add_on: bool = False
     """Whether EKS manages the object as part of an add-on."""
     options: tuple[str, ...] | None = None
-    """The codes of the deploy tools' options that a saved object had; None if unknown."""
+    """The codes of the deploy tools' options, such as Prune=false, that the object had.
+
+    None if they were not saved. Then `kept` and `pruned_last` stand in for them.
+    """
 
     @property
     def deploy_tool(self) -> DeployTool:
-        return next((each for each in DEPLOY_TOOLS if each.code == self.by), UNKNOWN)
+        return next((tool for tool in DEPLOY_TOOLS if tool.code == self.by), UNKNOWN)
 
 
-class _Entry(Struct, frozen=True):
+class _ManagerEntry(Struct, frozen=True):
     """An entry in metadata.managedFields."""
 
     manager: str = ""
@@ -68,6 +77,7 @@ class _Entry(Struct, frozen=True):
 
     @property
     def spec(self) -> Fields:
+        """The fields below `spec` that the entry's manager owns."""
         spec: Fields = union([self.fields_v1]).get("f:spec", {})
         return spec
 
@@ -78,11 +88,14 @@ def field_owners(item: Object, snapshot: Snapshot) -> FieldOwners:
 
 
 def deployer_of(item: Object, snapshot: Snapshot) -> FieldOwners:
-    """Return the tool that deploys an object, without the fields that it owns."""
-    return _deployer(item, snapshot.original(item))
+    """Return a `FieldOwners` that identifies the object's deploy tool.
+
+    This is cheaper than `field_owners`, because it does not work out who owns which field.
+    """
+    return _detect_deploy_tool(item, snapshot.original(item))
 
 
-def _deployer(item: Object, original: dict[str, Any] | None) -> FieldOwners:
+def _detect_deploy_tool(item: Object, original: dict[str, Any] | None) -> FieldOwners:
     if original is None and FIELD_OWNERS in item.metadata.annotations:
         return saved_owners(item)
     managers = {entry.manager for entry in _entries(original or {}) if entry.spec}
@@ -91,11 +104,11 @@ def _deployer(item: Object, original: dict[str, Any] | None) -> FieldOwners:
 
 
 def fields_by_manager(original: dict[str, Any]) -> dict[str, Fields]:
-    """Return the fields that each manager has set, in the whole object."""
-    found: dict[str, Fields] = {}
+    """Return the fields that each manager has set, in the whole object and not only in its spec."""
+    by_manager: dict[str, Fields] = {}
     for entry in _entries(original):
-        found[entry.manager] = union([found.get(entry.manager, {}), entry.fields_v1])
-    return found
+        by_manager[entry.manager] = union([by_manager.get(entry.manager, {}), entry.fields_v1])
+    return by_manager
 
 
 def applier_of(original: dict[str, Any] | None) -> str:
@@ -105,95 +118,140 @@ def applier_of(original: dict[str, Any] | None) -> str:
 
 
 def owners_in(item: Object, original: dict[str, Any] | None) -> FieldOwners:
-    """Return the owners of an object's fields. `original` has all of these, if they are known."""
-    owners = _deployer(item, original)
+    """Return the owners of the fields in an object's spec.
+
+    The fields of the last apply come from the first of these sources that exists: the managedFields
+    entry of a server-side apply, kubectl's last-applied annotation, or the managedFields entries of
+    a tool such as Helm.
+    """
+    owners = _detect_deploy_tool(item, original)
     if original is None and FIELD_OWNERS in item.metadata.annotations:
-        return owners
+        return owners  # The snapshot file has the complete answer.
+    tool = owners.deploy_tool
     entries = [(entry, spec) for entry in _entries(original or {}) if (spec := entry.spec)]
-    deploy_tool = owners.deploy_tool
-    its_own = [each for each in entries if each[0].manager == deploy_tool.manager]
-    is_client_side = not (deploy_tool.keeps_releases or _kubectl_went_server_side(entries))
-    last = _last_applied(item) if is_client_side else None
-    # Others apply server-side too, but only a few fields. The last-applied annotation says more.
-    applying = [
-        (entry, spec)
-        for entry, spec in its_own or (entries if last is None else ())
-        if entry.operation == "Apply" and ("f:template" in spec or not isinstance(item, APPLIED))
-    ]
-    # A server-side apply takes over the fields in that annotation without a conflict.
-    has_annotation = not deploy_tool.keeps_releases and LAST_APPLIED in item.metadata.annotations
-    foreign = [each for each in entries if not (has_annotation and each[0].manager == CLIENT_SIDE)]
-    if applying and not (deploy_tool.keeps_releases and _updated_last(original, deploy_tool)):
-        entry, owned = max(applying, key=lambda each: "f:selector" in each[1])
-        others = union(spec for other, spec in foreign if other is not entry)
+    tool_entries = [(entry, spec) for entry, spec in entries if entry.manager == tool.manager]
+    is_client_side = not (tool.keeps_releases or _kubectl_went_server_side(entries))
+    last_applied = _last_applied_fields(item) if is_client_side else None
+
+    # Other managers apply server-side too, but only a few fields. So their entries are considered
+    # only if there is no last-applied annotation, which says more.
+    if tool_entries or last_applied is not None:
+        applies = _server_side_applies(item, tool_entries)
+    else:
+        applies = _server_side_applies(item, entries)
+
+    # A server-side apply takes over the fields in the last-applied annotation without a conflict,
+    # so the client-side manager does not count as another owner.
+    rivals = entries
+    if not tool.keeps_releases and LAST_APPLIED in item.metadata.annotations:
+        rivals = [(entry, spec) for entry, spec in entries if entry.manager != CLIENT_SIDE]
+
+    if applies and not (tool.keeps_releases and _last_write_was_update(original, tool)):
+        # Of several applies, prefer the one that owns the selector.
+        main_entry, owned = max(applies, key=lambda pair: "f:selector" in pair[1])
+        others = union(spec for entry, spec in rivals if entry is not main_entry)
         return replace(owners, server_side=True, own=owned, others=others)
-    if last is not None:
+    if last_applied is not None:
         # The manager that writes the annotation has the selector, which cannot change.
-        others = union(spec for _, spec in foreign if "f:selector" not in spec)
-        return replace(owners, server_side=False, own=last, others=others)
-    if its_own and deploy_tool.keeps_releases:
-        owned = union(spec for _, spec in its_own)
-        others = union(spec for entry, spec in entries if entry.manager != deploy_tool.manager)
+        others = union(spec for _, spec in rivals if "f:selector" not in spec)
+        return replace(owners, server_side=False, own=last_applied, others=others)
+    if tool_entries and tool.keeps_releases:
+        owned = union(spec for _, spec in tool_entries)
+        others = union(spec for entry, spec in entries if entry.manager != tool.manager)
         return replace(owners, server_side=False, own=owned, with_defaults=True, others=others)
     return owners
 
 
-def _kubectl_went_server_side(entries: Iterable[tuple[_Entry, Fields]]) -> bool:
-    """Return whether kubectl's last apply was server-side. It keeps the last-applied annotation."""
-    applies = [
-        (entry.time or "", entry.manager == CLIENT_SIDE)
+def _server_side_applies(
+    item: Object, entries: Iterable[tuple[_ManagerEntry, Fields]]
+) -> list[tuple[_ManagerEntry, Fields]]:
+    """Return the entries of server-side applies. For a workload, they must own template fields."""
+    is_workload = isinstance(item, APPLIED)
+    return [
+        (entry, spec)
         for entry, spec in entries
-        if entry.manager == CLIENT_SIDE
-        or ((entry.manager, entry.operation) == ("kubectl", "Apply") and "f:selector" in spec)
+        if entry.operation == "Apply" and ("f:template" in spec or not is_workload)
     ]
-    return bool(applies) and not max(applies)[1]
 
 
-def _updated_last(original: dict[str, Any] | None, tool: DeployTool) -> bool:
-    """Return whether the tool's last write was client-side. Helm repeats the last method.
+def _kubectl_went_server_side(entries: Iterable[tuple[_ManagerEntry, Fields]]) -> bool:
+    """Return whether kubectl's last apply was server-side.
 
-    The entry of an earlier server-side apply stays beside that of the update.
+    The last-applied annotation cannot tell, because a server-side apply by kubectl keeps it.
     """
-    of_tool = (entry for entry in _entries(original or {}) if entry.manager == tool.manager)
-    return max(((e.time or "", e.operation) for e in of_tool), default=("", ""))[1] == "Update"
+    applies: list[tuple[str, bool]] = []
+    for entry, spec in entries:
+        is_client_side = entry.manager == CLIENT_SIDE
+        is_server_side = entry.manager == "kubectl" and entry.operation == "Apply"
+        if is_client_side or (is_server_side and "f:selector" in spec):
+            applies.append((entry.time or "", is_client_side))
+    if not applies:
+        return False
+    _, last_was_client_side = max(applies)
+    return not last_was_client_side
 
 
-def _entries(original: dict[str, Any]) -> Iterator[_Entry]:
+def _last_write_was_update(original: dict[str, Any] | None, tool: DeployTool) -> bool:
+    """Return whether the tool's last write was client-side, which managedFields calls "Update".
+
+    Helm repeats the method of its last write. The times must be compared, because the entry of an
+    earlier server-side apply stays beside the entry of the update.
+    """
+    tool_entries = (entry for entry in _entries(original or {}) if entry.manager == tool.manager)
+    writes = ((entry.time or "", entry.operation) for entry in tool_entries)
+    _, last_operation = max(writes, default=("", ""))
+    return last_operation == "Update"
+
+
+def _entries(original: dict[str, Any]) -> Iterator[_ManagerEntry]:
+    """Yield the entries of metadata.managedFields, skipping malformed ones."""
     entries = (original.get("metadata") or {}).get("managedFields")
-    for entry in entries if isinstance(entries, list) else ():
+    if not isinstance(entries, list):
+        return
+    for entry in entries:
         try:
-            yield msgspec.convert(entry, _Entry)
+            yield msgspec.convert(entry, _ManagerEntry)
         except msgspec.ValidationError:
             continue
 
 
-def _last_applied(item: Object) -> Fields | None:
-    last = decode_annotation(item, LAST_APPLIED, dict)
-    if last is None:
+def _last_applied_fields(item: Object) -> Fields | None:
+    """Return the spec fields in kubectl's last-applied annotation; None if it cannot be read."""
+    manifest = decode_annotation(item, LAST_APPLIED, dict)
+    if manifest is None:
         return None
-    kind = BY_NAME.get(item.kind_name)
-    head = (kind.api_version, kind.kind) if kind else (last.get("apiVersion"), last.get("kind"))
-    return union([fields_of(last.get("spec"), schema_of(*map(str, head)).of("spec"))])
+    if kind := BY_NAME.get(item.kind_name):
+        schema = schema_of(kind.api_version, kind.kind)
+    else:
+        schema = schema_of(str(manifest.get("apiVersion")), str(manifest.get("kind")))
+    return union([fields_of(manifest.get("spec"), schema.of("spec"))])
 
 
 def saved_owners(item: Object) -> FieldOwners:
-    """Return what a saved snapshot has recorded of an object."""
+    """Return the owners in the object's `FIELD_OWNERS` annotation; empty ones if it has none."""
     owners = decode_annotation(item, FIELD_OWNERS, FieldOwners) or FieldOwners()
+    # The union of a single set brings its keys into canonical form.
     owned = None if owners.own is None else union([owners.own])
     return replace(owners, by=owners.deploy_tool.code, own=owned, others=union([owners.others]))
 
 
 def with_field_owners(saved: Snapshot, source: Snapshot) -> Snapshot:
-    """Annotate the applied objects in `saved` with their field owners, as found in `source`."""
-    return saved.with_objects(
-        annotated
-        for kind in (*APPLIED, *MERGED)
-        for key, item in saved.all(kind).items()
-        if (annotated := _annotate(item, source.all(kind)[key], source)) is not item
-    )
+    """Annotate the applied objects in `saved` with their field owners.
+
+    `saved` is the reduced snapshot that will be written to a file. `source` is the snapshot that it
+    was made from, which still shows the owners.
+    """
+    annotated: list[Object] = []
+    for kind in (*APPLIED, *MERGED):
+        for key, item in saved.all(kind).items():
+            with_owners = _annotate(item, source.all(kind)[key], source)
+            if with_owners is not item:
+                annotated.append(with_owners)
+    return saved.with_objects(annotated)
 
 
 def _annotate(saved: Object, item: Object, source: Snapshot) -> Object:
+    """Return `saved` with the field owners of `item`, its version in `source`, if any are known."""
     try:
         owners = field_owners(item, source)
     except RecursionError:
@@ -204,15 +262,19 @@ def _annotate(saved: Object, item: Object, source: Snapshot) -> Object:
     if owners == FieldOwners():
         return saved
     spec = as_document(saved).get("spec")
-    if isinstance(item, MERGED):  # of these, only the names in the spec matter
+    if isinstance(item, MERGED):  # For claims and Services, only the spec's top level matters.
         spec = dict.fromkeys(spec or ())
+    # Keep only the paths of fields that the file has.
     owned = None if owners.own is None else within(owners.own, spec)
     owners = replace(owners, own=owned, others=within(owners.others, spec))
     return with_annotation(saved, FIELD_OWNERS, owners)
 
 
 def with_deploy_tool(redacted: Object, item: Object, source: Snapshot) -> Object:
-    """Annotate a redacted workload with the tool that applied its original, and nothing else."""
+    """Annotate a redacted workload with its deploy tool, but not with any field paths.
+
+    `item` is the workload before redaction, in the snapshot `source`.
+    """
     try:
         owners = deployer_of(item, source)
     except RecursionError:

@@ -1,7 +1,10 @@
 """Pod Security admission: the settings that the levels baseline and restricted forbid.
 
-kschedx's types lack most of these settings. So a whole template is reduced to its traits: the codes
-of the rules that match it, without any of its values.
+This answers "will the namespace refuse the pods of this workload?". kschedx's typed objects lack
+most security settings, so a pod template is reduced to its *traits*: the rules that it breaks and
+where, such as ("privileged", "/containers/0"). Traits contain no values, so a snapshot file can
+store them. A `SecurityLevel` then tells which of the traits are violations in a namespace.
+
 Upstream: pod-security-admission/policy/check_*.go, api/helpers.go PolicyToEvaluate (v0.37.0).
 Differences: only a namespace's labels count. The API server's defaults and exemptions cannot be
 read.
@@ -24,18 +27,25 @@ from kschedx.model.snapshot.snapshot import Snapshot, with_annotation
 
 T = TypeVar("T", bound=Object)
 Traits = frozenset[tuple[str, str]]
-"""Pairs of a rule's code and its matching place: "" for the pod, or such as "/containers/0"."""
+"""Pairs of a rule's code and a place that breaks the rule.
+
+The place is "" for the pod itself, or a container's path such as "/containers/0".
+"""
 
 ENFORCE: Final = "pod-security.kubernetes.io/enforce"
 TRAITS: Final = "kschedx.io/security"
 """The annotation with the traits of a manifest, or of a workload in a snapshot file."""
-_TEMPLATES: Final = {
+_TEMPLATE_PATHS: Final = {
     CronJob: "spec.jobTemplate.spec.template",
     ControllerRevision: "data.spec.template",
 }
+"""The paths of pod templates, for the kinds in which the path is not spec.template."""
 _END: Final = 1000
-_ALL = range(_END)
-_NONE = range(0)
+"""A minor version that is later than any real one."""
+_ALWAYS = range(_END)
+_NEVER = range(0)
+_Values = list[tuple[str, str]]
+"""Pairs of a field's path and its value as text, such as ("hostPID", "true")."""
 
 
 class SecurityRule(Record):
@@ -46,27 +56,41 @@ class SecurityRule(Record):
     reason: str
     """The API server's words for a violation."""
     field: str
-    """A pattern for paths in the pod's spec, without indexes. A container's begin with "c."."""
+    """A regular expression for the paths of the fields to check, relative to the pod's spec.
+
+    Paths have no list indexes. The fields of a container begin with "c.", as in "c.ports.hostPort",
+    and the pod's annotations begin with "annotations.".
+    """
     allowed: str = "false"
-    """A pattern for the values that these fields may have."""
-    baseline: range = _ALL
+    """A regular expression for the values that these fields may have. "" allows no value."""
+    baseline: range = _ALWAYS
     """The minor versions of the level baseline that have the rule."""
-    restricted: range = _ALL
+    restricted: range = _ALWAYS
+    """The minor versions of the level restricted that have the rule."""
     unless: tuple[str, int] = ("", _END)
-    """A trait that exempts a pod, and the first version in which it does."""
+    """The code of a trait that exempts a pod, and the first minor version in which it does."""
     is_required: bool = False
-    """Whether each container must have an allowed value. Otherwise any other value is forbidden."""
+    """Whether each container must have an allowed value, its own or the pod's.
+
+    If False, the field may be left out, and only a value that is not allowed breaks the rule.
+    """
 
 
-_OWN = r"c\.securityContext\."
-_ANY = r"(c\.)?securityContext\."
-_WINDOWS = ("windows", 25)
-_OWN_USERS = ("user-namespace", 35)
+# Patterns for `SecurityRule.field`. _ANY_CONTEXT matches the pod's or a container's.
+_CONTAINER_CONTEXT = r"c\.securityContext\."
+_ANY_CONTEXT = r"(c\.)?securityContext\."
+_SECCOMP_TYPE = _ANY_CONTEXT + r"seccompProfile\.type"
+_ADDED_CAPABILITIES = _CONTAINER_CONTEXT + r"capabilities\.add"
+
+# Exemptions for `SecurityRule.unless`.
+_WINDOWS_POD = ("windows", 25)
+_USER_NAMESPACE = ("user-namespace", 35)
+
 _SINCE_19 = range(19, _END)
 _SINCE_22 = range(22, _END)
+
+# Patterns for `SecurityRule.allowed`.
 _PROFILES: Final = "RuntimeDefault|Localhost"
-_SECCOMP = _ANY + r"seccompProfile\.type"
-_ADDED = _OWN + r"capabilities\.add"
 _SELINUX: Final = "container(_init|_kvm)?_t"
 _CAPABILITIES: Final = (
     "AUDIT_WRITE|CHOWN|DAC_OVERRIDE|FOWNER|FSETID|KILL|MKNOD|NET_BIND_SERVICE|SETFCAP|SETGID|SETPCAP"
@@ -82,12 +106,16 @@ _SYSCTLS: Final = {
     37: "tcp_[rw]mem",
     _END: "tcp_slow_start_after_idle|tcp_notsent_lowat",
 }
-"""The sysctls of net.ipv4 that are allowed before each version, besides those of earlier rows."""
+"""The allowed sysctls below net.ipv4, by the minor version that first allows more than these.
+
+Each row adds to the rows above it: 1.27 and 1.28 allow the sysctls of the first two rows.
+"""
 SAFE_SYSCTLS: Final = rf"kernel\.shm_rmid_forced|net\.ipv4\.({'|'.join(_SYSCTLS.values())})"
-"""A pattern for those that a kubelet of the newest release allows by default."""
+"""A pattern for the sysctls that a kubelet of the newest release allows by default."""
 
 
 def _sysctl_rules() -> Iterator[SecurityRule]:
+    """Yield one rule for each row of `_SYSCTLS`, which applies to all versions before its key."""
     allowed = r"kernel\.shm_rmid_forced"
     for end, names in _SYSCTLS.items():
         allowed += rf"|net\.ipv4\.({names})"
@@ -96,72 +124,93 @@ def _sysctl_rules() -> Iterator[SecurityRule]:
         yield SecurityRule(f"sysctl-{end}", "forbidden sysctls", field, allowed, versions, versions)
 
 
-_R: Final = SecurityRule
-_ARMOR = "forbidden AppArmor profile"
+# Values of `SecurityRule.reason` that several rules share.
+_APPARMOR = "forbidden AppArmor profile"
 _ESCALATES = "allowPrivilegeEscalation != false"
 _UNRESTRICTED = "unrestricted capabilities"
 _ROOT = "runAsNonRoot != true"
 # fmt: off
 RULES: Final = (
-    _R("windows", "", r"os\.name", "linux", _NONE, _NONE),
-    _R("user-namespace", "", "hostUsers", "true", _NONE, _NONE),
-    _R("own-seccomp", "",
-       r"annotations\.seccomp\.security\.alpha\.kubernetes\.io/pod", "(runtime|docker)/default",
-       _NONE, _NONE),
-    _R("context", "", _ANY + ".*", "", _NONE, _NONE),
-    _R("capabilities", "", _OWN + r"capabilities\..*", "", _NONE, _NONE),
-    _R("apparmor", _ARMOR, _ANY + r"appArmorProfile\.type", _PROFILES),
-    _R("apparmor-annotation", _ARMOR,
-       r"annotations\.container\.apparmor\.security\.beta\.kubernetes\.io/.*",
-       "runtime/default|localhost/.*"),
-    _R("adds-non-default", "non-default capabilities", _ADDED, _CAPABILITIES, restricted=range(22)),
-    _R("host-namespace", "host namespaces", "host(Network|PID|IPC)"),
-    _R("host-path", "hostPath volumes", r"volumes\.hostPath\.path", restricted=_NONE),
-    _R("host-port", "hostPort", r"c\.ports\.hostPort", "0"),
-    _R("probe-host", "probe or lifecycle host",
-       r"c\.(\w+Probe|lifecycle\.\w+)\.(httpGet|tcpSocket)\.host", "",
-       range(34, _END), range(34, _END)),
-    _R("privileged", "privileged", _OWN + "privileged"),
-    _R("proc-mount", "procMount", _OWN + "procMount", "Default", restricted=range(35),
-       unless=_OWN_USERS),
-    _R("selinux-user", "seLinuxOptions", _ANY + r"seLinuxOptions\.(user|role)", ""),
-    _R("selinux-31", "seLinuxOptions", _ANY + r"seLinuxOptions\.type", _SELINUX, range(31),
-       range(31)),
-    _R("selinux", "seLinuxOptions", _ANY + r"seLinuxOptions\.type",
-       f"{_SELINUX}|container_engine_t"),
-    _R("seccomp-annotation", "seccompProfile",
-       r"annotations\.seccomp\.security\.alpha\.kubernetes\.io/pod|c\.seccomp",
-       "(runtime|docker)/default|localhost/.*", range(19), range(19)),
-    _R("seccomp", "seccompProfile", _SECCOMP, _PROFILES, _SINCE_19, _NONE),
+    # No level forbids these five. They only record facts for exemptions and for proposing fixes.
+    SecurityRule("windows", "", r"os\.name", allowed="linux", baseline=_NEVER, restricted=_NEVER),
+    SecurityRule("user-namespace", "", "hostUsers",
+        allowed="true", baseline=_NEVER, restricted=_NEVER),
+    SecurityRule("own-seccomp", "", r"annotations\.seccomp\.security\.alpha\.kubernetes\.io/pod",
+        allowed="(runtime|docker)/default", baseline=_NEVER, restricted=_NEVER),
+    SecurityRule("context", "", _ANY_CONTEXT + ".*",
+        allowed="", baseline=_NEVER, restricted=_NEVER),
+    SecurityRule("capabilities", "", _CONTAINER_CONTEXT + r"capabilities\..*",
+        allowed="", baseline=_NEVER, restricted=_NEVER),
+
+    # The level baseline. The level restricted has these rules too, unless a stricter rule below
+    # takes their place.
+    SecurityRule("apparmor", _APPARMOR, _ANY_CONTEXT + r"appArmorProfile\.type", allowed=_PROFILES),
+    SecurityRule("apparmor-annotation", _APPARMOR,
+        r"annotations\.container\.apparmor\.security\.beta\.kubernetes\.io/.*",
+        allowed="runtime/default|localhost/.*"),
+    SecurityRule("adds-non-default", "non-default capabilities", _ADDED_CAPABILITIES,
+        allowed=_CAPABILITIES, restricted=range(22)),
+    SecurityRule("host-namespace", "host namespaces", "host(Network|PID|IPC)"),
+    SecurityRule("host-path", "hostPath volumes", r"volumes\.hostPath\.path", restricted=_NEVER),
+    SecurityRule("host-port", "hostPort", r"c\.ports\.hostPort", allowed="0"),
+    SecurityRule("probe-host", "probe or lifecycle host",
+        r"c\.(\w+Probe|lifecycle\.\w+)\.(httpGet|tcpSocket)\.host",
+        allowed="", baseline=range(34, _END), restricted=range(34, _END)),
+    SecurityRule("privileged", "privileged", _CONTAINER_CONTEXT + "privileged"),
+    SecurityRule("proc-mount", "procMount", _CONTAINER_CONTEXT + "procMount",
+        allowed="Default", restricted=range(35), unless=_USER_NAMESPACE),
+    SecurityRule("selinux-user", "seLinuxOptions", _ANY_CONTEXT + r"seLinuxOptions\.(user|role)",
+        allowed=""),
+    SecurityRule("selinux-31", "seLinuxOptions", _ANY_CONTEXT + r"seLinuxOptions\.type",
+        allowed=_SELINUX, baseline=range(31), restricted=range(31)),
+    SecurityRule("selinux", "seLinuxOptions", _ANY_CONTEXT + r"seLinuxOptions\.type",
+        allowed=f"{_SELINUX}|container_engine_t"),
+    SecurityRule("seccomp-annotation", "seccompProfile",
+        r"annotations\.seccomp\.security\.alpha\.kubernetes\.io/pod|c\.seccomp",
+        allowed="(runtime|docker)/default|localhost/.*", baseline=range(19), restricted=range(19)),
+    SecurityRule("seccomp", "seccompProfile", _SECCOMP_TYPE,
+        allowed=_PROFILES, baseline=_SINCE_19, restricted=_NEVER),
     *_sysctl_rules(),
-    _R("host-process", "hostProcess", _ANY + r"windowsOptions\.hostProcess"),
-    _R("escalates", _ESCALATES, _OWN + "allowPrivilegeEscalation", "false", _NONE,
-       range(8, _END), _WINDOWS),
-    _R("escalation-unset", _ESCALATES, _OWN + "allowPrivilegeEscalation", ".*", _NONE,
-       range(8, _END), _WINDOWS,
-       is_required=True),
-    _R("adds", _UNRESTRICTED, _ADDED, "NET_BIND_SERVICE", _NONE, _SINCE_22, _WINDOWS),
-    _R("drop-unset", _UNRESTRICTED, _OWN + r"capabilities\.drop", "ALL", _NONE, _SINCE_22, _WINDOWS,
-       is_required=True),
-    _R("proc-mount", "procMount", _OWN + "procMount", "Default", _NONE, range(35, _END)),
-    _R("volume-type", "restricted volume types", rf"volumes\.(?!({_VOLUMES})\b).*", "", _NONE),
-    _R("root", _ROOT, _ANY + "runAsNonRoot", "true", _NONE, unless=_OWN_USERS),
-    _R("root-unset", _ROOT, _ANY + "runAsNonRoot", ".*", _NONE, unless=_OWN_USERS,
-       is_required=True),
-    _R("user-0", "runAsUser=0", _ANY + "runAsUser", "(?!0$).*", _NONE, range(23, _END), _OWN_USERS),
-    _R("seccomp", "seccompProfile", _SECCOMP, _PROFILES, _NONE, _SINCE_19, _WINDOWS),
-    _R("seccomp-unset", "seccompProfile", _SECCOMP, ".*", _NONE, _SINCE_19, _WINDOWS,
-       is_required=True),
+    SecurityRule("host-process", "hostProcess", _ANY_CONTEXT + r"windowsOptions\.hostProcess"),
+
+    # Only the level restricted.
+    SecurityRule("escalates", _ESCALATES, _CONTAINER_CONTEXT + "allowPrivilegeEscalation",
+        allowed="false", baseline=_NEVER, restricted=range(8, _END), unless=_WINDOWS_POD),
+    SecurityRule("escalation-unset", _ESCALATES, _CONTAINER_CONTEXT + "allowPrivilegeEscalation",
+        allowed=".*", baseline=_NEVER, restricted=range(8, _END), unless=_WINDOWS_POD,
+        is_required=True),
+    SecurityRule("adds", _UNRESTRICTED, _ADDED_CAPABILITIES,
+        allowed="NET_BIND_SERVICE", baseline=_NEVER, restricted=_SINCE_22, unless=_WINDOWS_POD),
+    SecurityRule("drop-unset", _UNRESTRICTED, _CONTAINER_CONTEXT + r"capabilities\.drop",
+        allowed="ALL", baseline=_NEVER, restricted=_SINCE_22, unless=_WINDOWS_POD,
+        is_required=True),
+    SecurityRule("proc-mount", "procMount", _CONTAINER_CONTEXT + "procMount",
+        allowed="Default", baseline=_NEVER, restricted=range(35, _END)),
+    SecurityRule("volume-type", "restricted volume types", rf"volumes\.(?!({_VOLUMES})\b).*",
+        allowed="", baseline=_NEVER),
+    SecurityRule("root", _ROOT, _ANY_CONTEXT + "runAsNonRoot",
+        allowed="true", baseline=_NEVER, unless=_USER_NAMESPACE),
+    SecurityRule("root-unset", _ROOT, _ANY_CONTEXT + "runAsNonRoot",
+        allowed=".*", baseline=_NEVER, unless=_USER_NAMESPACE, is_required=True),
+    SecurityRule("user-0", "runAsUser=0", _ANY_CONTEXT + "runAsUser",
+        allowed="(?!0$).*", baseline=_NEVER, restricted=range(23, _END), unless=_USER_NAMESPACE),
+    SecurityRule("seccomp", "seccompProfile", _SECCOMP_TYPE,
+        allowed=_PROFILES, baseline=_NEVER, restricted=_SINCE_19, unless=_WINDOWS_POD),
+    SecurityRule("seccomp-unset", "seccompProfile", _SECCOMP_TYPE,
+        allowed=".*", baseline=_NEVER, restricted=_SINCE_19, unless=_WINDOWS_POD, is_required=True),
 )
-"""The rules in the order of the API server's message. Those without a reason only note a trait."""
+"""All rules, in the order in which the API server's message lists violations."""
 # fmt: on
+_RULE_CODES: Final = frozenset(rule.code for rule in RULES)
 
 
 class SecurityLevel(Record):
-    """The level that a namespace enforces, and its minor version."""
+    """The Pod Security level that a namespace enforces."""
 
     name: str
+    """Either "baseline" or "restricted"."""
     minor: int
+    """The minor version of Kubernetes whose definition of the level applies."""
 
     @classmethod
     def of(cls, namespace: str, snapshot: Snapshot, server: Release) -> Self | None:
@@ -170,76 +219,109 @@ class SecurityLevel(Record):
         labels = item.metadata.labels if item is not None else {}
         if labels.get(ENFORCE) not in ("baseline", "restricted"):
             return None
+        # A second label may pin the version. Otherwise the server's own version applies.
         pinned = re.fullmatch(r"v1\.(\d{1,9})", labels.get(f"{ENFORCE}-version", ""))
-        return cls(labels[ENFORCE], min(int(pinned[1]) if pinned else _END, server.minor))
+        wanted_minor = int(pinned[1]) if pinned else _END
+        return cls(labels[ENFORCE], min(wanted_minor, server.minor))
 
     def violated_by(self, traits: Traits) -> list[SecurityRule]:
+        """Return the rules of this level that a pod with these traits breaks."""
         codes = {code for code, _ in traits}
-        return [
-            rule
-            for rule in RULES
-            if rule.code in codes and self.minor in getattr(rule, self.name)
-            if rule.unless[0] not in codes or self.minor < rule.unless[1]
-        ]
+        violated = []
+        for rule in RULES:
+            # The level's name is also the name of the rule's field with the versions.
+            if rule.code not in codes or self.minor not in getattr(rule, self.name):
+                continue
+            exempting_code, exempt_since = rule.unless
+            is_exempt = exempting_code in codes and self.minor >= exempt_since
+            if not is_exempt:
+                violated.append(rule)
+        return violated
 
 
 def template_in(item: Object, whole: Any) -> Any:
-    """Return the pod template in a pod, workload or revision with all its fields."""
-    path = _TEMPLATES.get(type(item), "spec.template")
+    """Return the pod template of a workload or revision; None if it has none.
+
+    `whole` is the object `item` as plain JSON values, with all its fields. A pod counts as its own
+    template.
+    """
+    path = _TEMPLATE_PATHS.get(type(item), "spec.template")
     return whole if isinstance(item, Pod) else value_at(whole, path)
 
 
 def traits_in(item: Object, whole: Any) -> Traits | None:
-    """Return the traits of a whole pod, workload or revision; None without a template."""
+    """Return the traits of a pod, workload or revision; None if it has no pod template.
+
+    `whole` is the object `item` as plain JSON values, with all its fields.
+    """
     template = template_in(item, whole)
     spec = value_at(template, "spec")
     if not isinstance(value_at(spec, "containers"), list):
         return None
-    annotations = value_at(template, "metadata.annotations")
-    values = {"": [*_values(spec, ""), *_values(annotations, "annotations")]}
-    annotated = dict(_values(annotations, "annotations"))
-    lists = (name for name in ("containers", "initContainers") if isinstance(spec.get(name), list))
-    for place, container in (
-        (f"/{name}/{n}", entry) for name in lists for n, entry in enumerate(spec[name])
-    ):
-        container_values = values[place] = list(_values(container, "c"))
-        name = value_at(container, "name")
-        noted = f"annotations.container.seccomp.security.alpha.kubernetes.io/{name}"
-        if noted in annotated:
-            container_values.append(("c.seccomp", annotated[noted]))
-        if spec.get("hostNetwork") is True:  # each port of the pod is then one of the host
-            container_values += [
-                ("c.ports.hostPort", text)
-                for path, text in container_values
-                if path == "c.ports.containerPort"
-            ]
-    read = {at: [pair for pair in pairs if _fields_of(pair[0])] for at, pairs in values.items()}
-    return frozenset((rule.code, name) for rule in RULES for name in _matched(rule, read))
+    annotations = list(_flatten(value_at(template, "metadata.annotations"), "annotations"))
+    annotation_by_path = dict(annotations)
+    values_by_place = {"": _only_checked_values([*_flatten(spec, ""), *annotations])}
+    for list_name in ("containers", "initContainers"):
+        if not isinstance(spec.get(list_name), list):
+            continue
+        for index, container in enumerate(spec[list_name]):
+            values = _container_values(container, spec, annotation_by_path)
+            values_by_place[f"/{list_name}/{index}"] = _only_checked_values(values)
+    return frozenset(
+        (rule.code, place) for rule in RULES for place in _places_breaking(rule, values_by_place)
+    )
+
+
+def _container_values(container: Any, spec: Any, annotation_by_path: dict[str, str]) -> _Values:
+    """Return the values of a container's fields, and those that its pod implies for it."""
+    values = list(_flatten(container, "c"))
+    name = value_at(container, "name")
+    seccomp_path = f"annotations.container.seccomp.security.alpha.kubernetes.io/{name}"
+    if seccomp_path in annotation_by_path:
+        values.append(("c.seccomp", annotation_by_path[seccomp_path]))
+    if spec.get("hostNetwork") is True:  # Each container port is then a host port too.
+        ports = [text for path, text in values if path == "c.ports.containerPort"]
+        values += [("c.ports.hostPort", port) for port in ports]
+    return values
+
+
+def _only_checked_values(values: _Values) -> _Values:
+    """Return only the values of the fields that some rule checks."""
+    return [(path, text) for path, text in values if _patterns_matching(path)]
 
 
 @lru_cache(maxsize=1024)
-def _fields_of(path: str) -> set[str]:
-    """Return the patterns of the rules that a path matches."""
+def _patterns_matching(path: str) -> set[str]:
+    """Return the `field` patterns of all the rules that check the field at `path`."""
     return {rule.field for rule in RULES if re.fullmatch(rule.field, path, re.DOTALL)}
 
 
-def _matched(rule: SecurityRule, values: dict[str, list[tuple[str, str]]]) -> Iterator[str]:
-    verdicts = {
-        name: [
+def _places_breaking(rule: SecurityRule, values_by_place: dict[str, _Values]) -> Iterator[str]:
+    """Yield each place that breaks a rule: "" for the pod itself, or a container's path."""
+    # For each place, whether each of the values that the rule checks is allowed.
+    allowed_by_place: dict[str, list[bool]] = {}
+    for place, values in values_by_place.items():
+        allowed_by_place[place] = [
             bool(re.fullmatch(rule.allowed, text, re.DOTALL))
-            for path, text in container_values
-            if rule.field in _fields_of(path)
+            for path, text in values
+            if rule.field in _patterns_matching(path)
         ]
-        for name, container_values in values.items()
-    }
-    for name, results in verdicts.items():
-        if (name and not any(results + verdicts[""])) if rule.is_required else not all(results):
-            yield name
+    allowed_in_pod = allowed_by_place[""]
+    for place, allowed in allowed_by_place.items():
+        if rule.is_required:
+            # Only containers need the setting, and they inherit it from the pod.
+            if place and not any(allowed + allowed_in_pod):
+                yield place
+        elif not all(allowed):
+            yield place
 
 
-def _values(value: Any, start: str) -> Iterator[tuple[str, str]]:
-    """Yield the path and the text of each value that is set, such as ("hostPID", "true")."""
-    pending = [(start, value)]
+def _flatten(value: Any, prefix: str) -> Iterator[tuple[str, str]]:
+    """Yield the path and the text of each scalar that is set, such as ("hostPID", "true").
+
+    Paths begin with `prefix`. All items of a list have the list's own path.
+    """
+    pending = [(prefix, value)]
     while pending:
         path, part = pending.pop()
         if isinstance(part, dict):
@@ -252,16 +334,21 @@ def _values(value: Any, start: str) -> Iterator[tuple[str, str]]:
 
 def traits_of(item: Object, snapshot: Snapshot) -> Traits | None:
     """Return the traits of the pods that an object creates; None if they are not known."""
-    if (noted := item.metadata.annotations.get(TRAITS)) is None:
+    annotation = item.metadata.annotations.get(TRAITS)
+    if annotation is None:
         return traits_in(item, snapshot.original(item))
-    pairs = re.findall(r"([\w-]+)=(/(?:initC|c)ontainers/\d{1,4}|)(?:,|$)", noted)
-    return frozenset(pair for pair in pairs if any(rule.code == pair[0] for rule in RULES))
+    # The annotation looks like "host-namespace=,privileged=/containers/0".
+    pairs = re.findall(r"([\w-]+)=(/(?:initC|c)ontainers/\d{1,4}|)(?:,|$)", annotation)
+    return frozenset((code, place) for code, place in pairs if code in _RULE_CODES)
 
 
 def stated_traits(traits: Traits) -> Traits:
-    """Return the traits that a stated value causes, which a part of a template can prove."""
-    of_missing_values = {rule.code for rule in RULES if rule.is_required}
-    return frozenset(trait for trait in traits if trait[0] not in of_missing_values)
+    """Return the traits that come from a forbidden value, and not from a missing setting.
+
+    Only these are certain if just a part of the template is known.
+    """
+    required_codes = {rule.code for rule in RULES if rule.is_required}
+    return frozenset((code, place) for code, place in traits if code not in required_codes)
 
 
 def with_traits(item: T, traits: Iterable[tuple[str, str]] | None) -> T:
@@ -272,6 +359,12 @@ def with_traits(item: T, traits: Iterable[tuple[str, str]] | None) -> T:
 
 
 def violations_in(message: str) -> str:
-    """Return the reasons in a refusal, without their details: "hostPort, seccompProfile"."""
-    found = re.search(r'violates PodSecurity "[^"]*": (.*)', message)
-    return re.sub(r" \([^)]*\)?", "", found[1]).replace('"', "'")[:200] if found else ""
+    """Return the reasons in an error of Pod Security admission, as in "hostPort, seccompProfile".
+
+    The details in parentheses are left out. The result is empty for any other message.
+    """
+    match = re.search(r'violates PodSecurity "[^"]*": (.*)', message)
+    if match is None:
+        return ""
+    reasons = re.sub(r" \([^)]*\)?", "", match[1])
+    return reasons.replace('"', "'")[:200]

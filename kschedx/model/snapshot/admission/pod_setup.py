@@ -1,6 +1,9 @@
-"""PodSetup: what a kubelet needs to set up the mounts, variables and host name of a pod.
+"""What a kubelet needs to set up the mounts, environment variables and host name of a pod.
 
-Only a manifest or a whole object has it. A snapshot does not keep it.
+A pod can get a node and still not start, for example because a subPathExpr uses a variable that is
+not set, or because its host name is too long. `PodSetup` has the facts that are needed to predict
+this. They come from a manifest or from an object that was read with all its fields; a file from
+`kschedx snapshot` does not keep them.
 """
 
 import re
@@ -19,9 +22,9 @@ from kschedx.model.snapshot.admission.requirements import (
 from kschedx.model.snapshot.custom_resources import value_at
 
 _VARIABLE: Final = r"\$\$|\$\(([^)]*)\)"
-"""A reference such as $(POD_NAME), or an escaped dollar sign."""
-_OF_SERVICES: Final = r".*_(SERVICE_HOST|PORT)(_.*)?"
-"""The variables that a kubelet adds for Services."""
+"""Matches a reference such as $(POD_NAME) and captures the name, or matches the escape $$."""
+_SERVICE_VARIABLE: Final = r".*_(SERVICE_HOST|PORT)(_.*)?"
+"""Matches the names of the variables that a kubelet adds for Services."""
 _SUFFIX_LENGTHS: Final = {
     "CronJob": (15, 15),
     "DaemonSet": (6, 6),
@@ -29,8 +32,12 @@ _SUFFIX_LENGTHS: Final = {
     "Pod": (0, 0),
     "StatefulSet": (2, 4),
 }
-"""The fewest and the most characters that follow the name of a workload in those of its pods."""
-_ANY_SUFFIX: Final = (2, 17)
+"""The fewest and the most characters that a pod's name adds to its workload's name, by kind.
+
+For example, a DaemonSet adds a dash and five random characters.
+"""
+_DEFAULT_SUFFIX_LENGTHS: Final = (2, 17)
+"""The range that is assumed for all other kinds."""
 
 
 class Mount(Struct, frozen=True):
@@ -39,15 +46,15 @@ class Mount(Struct, frozen=True):
     container: str
     volume: str
     field: str
-    """volumeMounts or volumeDevices."""
+    """The container's field that lists the mount: volumeMounts or volumeDevices."""
     unset_variable: str = ""
-    """A variable of its subPathExpr that has no value in the container's `env`."""
+    """The first variable in the mount's subPathExpr that has no value in the container's `env`."""
     may_be_set: bool = False
-    """Whether that variable may come from somewhere else."""
+    """Whether `unset_variable` may get a value from somewhere else, such as envFrom."""
 
 
 class PodSetup(Struct, frozen=True):
-    """A part of a pod spec. It has names, and no path or value of a variable."""
+    """The mounts, variables and host name of a pod spec, without paths or values of variables."""
 
     mounts: tuple[Mount, ...] = ()
     media: tuple[tuple[str, str], ...] = ()
@@ -55,45 +62,70 @@ class PodSetup(Struct, frozen=True):
     variables: tuple[RequiredObject, ...] = ()
     """The keys of ConfigMaps that become variables."""
     host_name_lengths: tuple[int, ...] = ()
-    """The shortest and the longest HOST.SUBDOMAIN, if the host name is fully qualified."""
+    """The shortest and the longest possible length of HOST.SUBDOMAIN.
+
+    Empty unless the pod's host name is fully qualified (setHostnameAsFQDN with a subdomain).
+    """
 
 
 def pod_setup_in(item: Object, spec: Value, mounted: Collection[str] | None) -> PodSetup:
-    """Return that of a pod spec. If the spec is only a part, `mounted` has its earlier volumes."""
+    """Return the `PodSetup` for `spec`, the pod spec of the pod or workload `item`.
+
+    `mounted` is None if the spec is complete. If only a part of it is known, `mounted` names the
+    volumes that count as mounted although that part may have no mount for them.
+    """
     mounts = tuple(_mounts(spec, is_whole=mounted is None))
-    used = {*(mounted or ()), *(each.volume for each in mounts)}
-    media = (
-        (str(v.get("name")), value_at(v, "emptyDir.medium")) for v in items_at(spec, "volumes")
-    )
-    return PodSetup(
-        mounts,
-        tuple((name, str(medium)) for name, medium in media if medium and name in used),
-        variables_in(spec),
-        _host_name_lengths(item, spec),
-    )
+    mounted_volumes = {*(mounted or ()), *(mount.volume for mount in mounts)}
+    media = []
+    for volume in items_at(spec, "volumes"):
+        name = str(volume.get("name"))
+        medium = value_at(volume, "emptyDir.medium")
+        if medium and name in mounted_volumes:
+            media.append((name, str(medium)))
+    return PodSetup(mounts, tuple(media), variables_in(spec), _host_name_lengths(item, spec))
 
 
 def _mounts(spec: Value, *, is_whole: bool) -> Iterator[Mount]:
+    """Yield all mounts of a pod spec. `is_whole` says whether the spec has all its fields."""
     for container, field, mount in mounts_in(spec):
-        names = filter(None, re.findall(_VARIABLE, str(mount.get("subPathExpr") or "")))
-        unset = next((name for name in names if not _has_value(container, name)), "")
-        has_others = not is_whole or container.get("envFrom") or re.fullmatch(_OF_SERVICES, unset)
-        place = str(container.get("name")), str(mount.get("name")), field
-        yield Mount(*place, unset, may_be_set=bool(unset and has_others))
+        expression = str(mount.get("subPathExpr") or "")
+        variables = filter(None, re.findall(_VARIABLE, expression))  # An escape captures "".
+        unset = next((name for name in variables if not _sets_variable(container, name)), "")
+        has_other_source = (
+            not is_whole or container.get("envFrom") or re.fullmatch(_SERVICE_VARIABLE, unset)
+        )
+        yield Mount(
+            container=str(container.get("name")),
+            volume=str(mount.get("name")),
+            field=field,
+            unset_variable=unset,
+            may_be_set=bool(unset and has_other_source),
+        )
 
 
-def _has_value(container: Value, name: str) -> bool:
-    variables = (each for each in items_at(container, "env") if each.get("name") == name)
-    return any(each.get("value") or each.get("valueFrom") for each in variables)
+def _sets_variable(container: Value, name: str) -> bool:
+    entries = (entry for entry in items_at(container, "env") if entry.get("name") == name)
+    return any(entry.get("value") or entry.get("valueFrom") for entry in entries)
 
 
 def _host_name_lengths(item: Object, spec: Value) -> tuple[int, ...]:
-    """Upstream: pkg/kubelet/kubelet_pods.go GeneratePodHostNameAndDomain (v1.35.4)."""
+    """Return the shortest and the longest length of HOST.SUBDOMAIN; empty if the pod uses none.
+
+    Upstream: pkg/kubelet/kubelet_pods.go GeneratePodHostNameAndDomain (v1.35.4).
+    """
     if not spec.get("setHostnameAsFQDN") or spec.get("hostNetwork"):
         return ()
     host: Any = spec.get("hostname")
     subdomain: Any = spec.get("subdomain")
-    if isinstance(item, Workload) and item.has_ordinals:  # its controller sets both
-        host, subdomain = "", getattr(getattr(item, "spec", None), "service_name", subdomain)
-    suffixes = (0, 0) if host else _SUFFIX_LENGTHS.get(item.kind_name, _ANY_SUFFIX)
-    return tuple(len(f"{host or item.name}.{subdomain}") + n for n in suffixes if subdomain)
+    if isinstance(item, Workload) and item.has_ordinals:
+        # The StatefulSet controller overwrites both, with the pod's name and the serviceName.
+        host = ""
+        subdomain = getattr(getattr(item, "spec", None), "service_name", subdomain)
+    if not subdomain:
+        return ()
+    # Without `hostname`, the host is the pod's name: the workload's name plus a suffix.
+    suffix_lengths = (
+        (0, 0) if host else _SUFFIX_LENGTHS.get(item.kind_name, _DEFAULT_SUFFIX_LENGTHS)
+    )
+    base_length = len(f"{host or item.name}.{subdomain}")
+    return tuple(base_length + suffix_length for suffix_length in suffix_lengths)

@@ -1,6 +1,8 @@
 """The ConfigMaps and Secrets without which a kubelet does not start a pod.
 
-Only names and keys are read, and never a value.
+These *requirements* help to predict that new pods will not start, for example because a change
+deletes a Secret that they mount. Only names and keys are read, and never a value. The functions
+`*_in` work on plain JSON values, because kschedx's typed objects lack these references.
 
 Upstream: pkg/api/v1/pod/util.go VisitPodSecretNames, VisitPodConfigmapNames (v1.35.4).
 Differences: a volume that no container mounts is left out, because a kubelet skips it
@@ -21,12 +23,15 @@ REQUIRES: Final = "kschedx.io/requires"
 """The annotation with the requirements of a manifest, or of a workload in a snapshot file."""
 CONFIG_KINDS: Final = ("ConfigMap", "Secret")
 DATA_FIELDS: Final = ("data", "stringData", "binaryData")
-_OF_DRIVERS: Final = (
+"""The fields that hold the keys and values of a ConfigMap or Secret."""
+_DRIVER_SECRET_PATHS: Final = (
     "azureFile",
     "csi.nodePublishSecretRef",
     *(f"{name}.secretRef" for name in ("cephfs", "cinder", "flexVolume", "iscsi", "rbd")),
 )
-_ENVIRONMENT: Final = {"env": "valueFrom.{}KeyRef", "envFrom": "{}Ref"}
+"""The paths in a volume at which storage drivers refer to a Secret with their credentials."""
+_ENV_REFERENCE_PATHS: Final = {"env": "valueFrom.{}KeyRef", "envFrom": "{}Ref"}
+"""The path of the reference in an entry of each list. {} stands for "configMap" or "secret"."""
 
 
 class RequiredObject(Struct, frozen=True):
@@ -35,18 +40,20 @@ class RequiredObject(Struct, frozen=True):
     kind: str
     name: str
     key: str = ""
+    """The key that the pod needs; empty if it only needs the object to exist."""
     is_for_images: bool = False
-    """Whether it only serves to pull images, which may be public or on the node already."""
+    """Whether this is an image pull Secret. The images may be public or on the node already."""
     may_be_replaced: bool = False
-    """Whether an edit of a saved workload may have dropped it."""
+    """Whether an edit of a workload from a snapshot file may have removed the reference."""
 
     @property
     def may_be_needless(self) -> bool:
+        """Whether the pod might start even without the object."""
         return self.is_for_images or self.may_be_replaced
 
     @property
     def whole(self) -> "RequiredObject":
-        """The object without a key."""
+        """A requirement for the same ConfigMap or Secret, but for no particular key."""
         return RequiredObject(self.kind, self.name)
 
     def __str__(self) -> str:
@@ -56,72 +63,89 @@ class RequiredObject(Struct, frozen=True):
 
 def keys_in(document: Any) -> list[str]:
     """Return the keys of a ConfigMap or a Secret."""
-    stated = (value_at(document, name) for name in DATA_FIELDS)
-    return [str(key) for data in stated if isinstance(data, dict) for key in data]
+    sections = (value_at(document, name) for name in DATA_FIELDS)
+    return [str(key) for data in sections if isinstance(data, dict) for key in data]
 
 
 def binary_keys_in(document: Any) -> frozenset[str]:
-    """Return the keys of a ConfigMap that a volume can use, and a variable cannot."""
+    """Return the keys in a ConfigMap's binaryData. A volume can use them, but a variable cannot."""
     return frozenset(keys_in({"data": value_at(document, "binaryData")}))
 
 
 def requirements_in(
     item: Object, whole: Any, mounted: Collection[str] = (), *, with_optional: bool = False
 ) -> tuple[RequiredObject, ...] | None:
-    """Return the requirements of a pod or workload with all its fields; None without a template.
+    """Return the requirements of a pod or workload; None if it has no pod template.
 
-    `mounted` are volumes that count although `whole`, which is then only a part, has no mount.
+    `whole` is the object `item` as plain JSON values. If it has only some of the fields, `mounted`
+    names the volumes that count as mounted although `whole` has no mount for them. `with_optional`
+    includes the references that are marked as optional.
     """
+    # A ServiceAccount has no template, but has imagePullSecrets at its top level.
     spec = whole if isinstance(item, ServiceAccount) else value_at(template_in(item, whole), "spec")
     if not isinstance(spec, dict):
         return None
-    found: list[RequiredObject] = []
-    used = {*mounted, *(str(mount.get("name")) for _, _, mount in mounts_in(spec))}
-    volumes = [each for each in items_at(spec, "volumes") if str(each.get("name")) in used]
+    required: list[RequiredObject] = []
+    mounted_names = {*mounted, *(str(mount.get("name")) for _, _, mount in mounts_in(spec))}
+    volumes = [
+        volume for volume in items_at(spec, "volumes") if str(volume.get("name")) in mounted_names
+    ]
     for kind in CONFIG_KINDS:
-        for reference in _references(spec, volumes, kind[0].lower() + kind[1:]):
+        field_name = kind[0].lower() + kind[1:]
+        for reference in _references(spec, volumes, field_name):
             name = value_at(reference, "name") or value_at(reference, "secretName")
             if name and (with_optional or not reference.get("optional")):
-                entries = items_at(reference, "items") or [reference]
-                found += (RequiredObject(kind, str(name), str(e.get("key", ""))) for e in entries)
+                # A volume may select keys in `items`. A variable has its key in the reference.
+                for entry in items_at(reference, "items") or [reference]:
+                    required.append(RequiredObject(kind, str(name), str(entry.get("key", ""))))
     for secret in items_at(spec, "imagePullSecrets"):
-        found.append(RequiredObject("Secret", str(secret.get("name")), is_for_images=True))
-    return tuple(dict.fromkeys(found))
+        required.append(RequiredObject("Secret", str(secret.get("name")), is_for_images=True))
+    return tuple(dict.fromkeys(required))
 
 
 def variables_in(spec: Any) -> tuple[RequiredObject, ...]:
-    """Return the keys of ConfigMaps that the variables of a pod spec refer to."""
-    references = _references(spec, [], "configMap")
-    keyed = (each for each in references if value_at(each, "key") and not each.get("optional"))
-    return tuple(RequiredObject("ConfigMap", str(e.get("name")), str(e["key"])) for e in keyed)
+    """Return the keys of ConfigMaps that the environment variables of a pod spec require."""
+    return tuple(
+        RequiredObject("ConfigMap", str(reference.get("name")), str(reference["key"]))
+        for reference in _references(spec, [], "configMap")
+        if value_at(reference, "key") and not reference.get("optional")
+    )
 
 
 def mounts_in(spec: Any) -> Iterator[tuple[Value, str, Value]]:
-    """Yield each use of a volume: the container, the name of its list, and the item."""
+    """Yield (container, "volumeMounts" or "volumeDevices", mount) for each use of a volume."""
     for container in _containers(spec):
         for field in ("volumeMounts", "volumeDevices"):
-            yield from ((container, field, each) for each in items_at(container, field))
+            for mount in items_at(container, field):
+                yield container, field, mount
 
 
 def _containers(spec: Any) -> list[Value]:
     return [*items_at(spec, "initContainers"), *items_at(spec, "containers")]
 
 
-def _references(spec: Any, volumes: list[Value], word: str) -> Iterator[Any]:
+def _references(spec: Any, volumes: list[Value], field_name: str) -> Iterator[Any]:
+    """Yield the references to ConfigMaps or to Secrets in a spec's containers and in `volumes`.
+
+    `field_name` is "configMap" or "secret". None is yielded for each place that has no such
+    reference.
+    """
     for container in _containers(spec):
-        for name, path in _ENVIRONMENT.items():
-            yield from (value_at(entry, path.format(word)) for entry in items_at(container, name))
+        for name, path in _ENV_REFERENCE_PATHS.items():
+            yield from (
+                value_at(entry, path.format(field_name)) for entry in items_at(container, name)
+            )
     for volume in volumes:
         for source in (volume, *items_at(volume, "projected.sources")):
-            yield source.get(word)
-        if word == "secret":
-            yield from (value_at(volume, path) for path in _OF_DRIVERS)
+            yield source.get(field_name)
+        if field_name == "secret":
+            yield from (value_at(volume, path) for path in _DRIVER_SECRET_PATHS)
 
 
 def items_at(value: Any, path: str) -> list[Value]:
     """Return the objects in the list at a path; none if anything else is there."""
     items = value_at(value, path)
-    return [each for each in items if isinstance(each, dict)] if isinstance(items, list) else []
+    return [item for item in items if isinstance(item, dict)] if isinstance(items, list) else []
 
 
 def requirements_of(item: Object, snapshot: Snapshot) -> tuple[RequiredObject, ...] | None:

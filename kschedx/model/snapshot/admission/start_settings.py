@@ -1,6 +1,9 @@
 """The fields of a pod spec that decide whether and when its pods start, and that `PodSpec` lacks.
 
-They are read for workloads only, since large clusters have too many pods.
+They help to predict a rollout: a probe's initial delay makes each new pod take longer, and
+`runAsNonRoot` with user 0 keeps it from starting at all. The classes here mirror parts of a pod
+spec, so that its JSON converts straight into them. They are read for workloads only, since large
+clusters have too many pods.
 """
 
 from collections.abc import Collection
@@ -15,13 +18,16 @@ from kschedx.model.snapshot.files.convert import WrongTypeError, convert
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
 
 START: Final = "kschedx.io/start"
-"""The annotation with the `StartSettings` of a manifest, a written template or a saved workload."""
+"""The annotation in which kschedx keeps `StartSettings` as JSON.
+
+It is put on manifests, on the templates of simulated writes, and on workloads in snapshot files.
+"""
 _NO_SETUP: Final = PodSetup()
-"""The default, which is left out of JSON only if it is this very object."""
+"""The default of `StartSettings.setup`. JSON omits the field only if it is this very object."""
 
 
 class NamedSetting(Struct, frozen=True):
-    """An operating system or a sysctl."""
+    """A pod's `os` or one of its sysctls, of which only the name is read."""
 
     name: str = ""
 
@@ -43,7 +49,7 @@ class Probe(Struct, frozen=True):
 
 
 class RunSettings(Struct, frozen=True):
-    """A part of the security context of a pod or a container."""
+    """The user and the sysctls in the security context of a pod or a container."""
 
     run_as_user: int | None = None
     run_as_non_root: bool | None = None
@@ -51,7 +57,7 @@ class RunSettings(Struct, frozen=True):
 
 
 class ContainerSettings(Struct, frozen=True):
-    """A part of a container."""
+    """The probes and the security context of a container."""
 
     name: str = ""
     readiness_probe: Probe | None = None
@@ -60,9 +66,12 @@ class ContainerSettings(Struct, frozen=True):
 
     @property
     def probes(self) -> dict[str, Probe]:
-        """The probes that must succeed before the pod is Ready, by their fields."""
-        both = {"startupProbe": self.startup_probe, "readinessProbe": self.readiness_probe}
-        return {field: probe for field, probe in both.items() if probe}
+        """The probes that must succeed before the pod is Ready, by their field names in JSON."""
+        probe_by_field = {
+            "startupProbe": self.startup_probe,
+            "readinessProbe": self.readiness_probe,
+        }
+        return {field: probe for field, probe in probe_by_field.items() if probe}
 
 
 class ReadinessGate(Struct, frozen=True):
@@ -72,7 +81,10 @@ class ReadinessGate(Struct, frozen=True):
 
 
 class StartSettings(Struct, frozen=True):
-    """A part of a pod spec. It has names and numbers, and no command, path or value."""
+    """The part of a pod spec that decides whether and when its pods become Ready.
+
+    It has only names and numbers, and no command, path or value of a variable.
+    """
 
     containers: tuple[ContainerSettings, ...] = ()
     init_containers: tuple[ContainerSettings, ...] = ()
@@ -80,41 +92,49 @@ class StartSettings(Struct, frozen=True):
     os: NamedSetting | None = None
     readiness_gates: tuple[ReadinessGate, ...] = ()
     setup: PodSetup = _NO_SETUP
+    """The mounts, variables and host name. This is derived, and is not a field of a pod spec."""
 
     @property
     def saved(self) -> Self:
-        """The part that a snapshot keeps. Its fields are those of a pod spec."""
+        """These settings without `setup`, which a snapshot file does not keep."""
         return replace(self, setup=_NO_SETUP)
 
     @property
     def delay_seconds(self) -> int:
-        """The time before the last probe begins. All delays count from a container's start."""
-        probes = (probe for each in self.containers for probe in each.probes.values())
+        """The longest initial delay of any probe. All delays count from a container's start."""
+        probes = (probe for container in self.containers for probe in container.probes.values())
         return max((probe.initial_delay_seconds for probe in probes), default=0)
 
     @property
     def stated(self) -> set[object]:
-        """Its parts that are not empty, by which a manifest compares with a stored template."""
-        containers = *self.init_containers, *self.containers
-        users = [("", self.security_context), *((c.name, c.security_context) for c in containers)]
-        return {
-            *((each.name, *probe) for each in containers for probe in each.probes.items()),
-            *(each for each in users if each[1] not in (None, RunSettings())),
-            *filter(None, (self.os, *self.readiness_gates)),
-        }
+        """The probes, security contexts, OS and readiness gates that are set, as one set.
+
+        A manifest adds no setting to a stored template if its set is a subset of the template's.
+        """
+        settings: set[object] = set(filter(None, (self.os, *self.readiness_gates)))
+        contexts = [("", self.security_context)]
+        for container in (*self.init_containers, *self.containers):
+            contexts.append((container.name, container.security_context))
+            for field, probe in container.probes.items():
+                settings.add((container.name, field, probe))
+        for container_name, context in contexts:
+            if context not in (None, RunSettings()):
+                settings.add((container_name, context))
+        return settings
 
     @property
     def has_probe(self) -> bool:
-        """Whether anything but its start shows that a container works."""
-        return any(each.probes for each in self.containers)
+        """Whether any container has a startup or readiness probe."""
+        return any(container.probes for container in self.containers)
 
 
 def start_settings_in(
     item: Object, whole: Any, mounted: Collection[str] | None = None
 ) -> StartSettings | None:
-    """Return those of a pod or workload with all its fields; None without a readable template.
+    """Return the start settings of a pod or workload; None without a readable pod template.
 
-    If `whole` is only a part, `mounted` has the volumes whose mounts it may lack.
+    `whole` is the object `item` as plain JSON values. If it has only some of the fields, `mounted`
+    names the volumes that count as mounted although `whole` may have no mount for them.
     """
     spec = value_at(template_in(item, whole), "spec")
     if not isinstance(spec, dict):
@@ -126,7 +146,7 @@ def start_settings_in(
 
 
 def start_settings_of(item: Object, snapshot: Snapshot) -> StartSettings | None:
-    """Return those of the pods that an object creates; None if they are not known."""
+    """Return the start settings of the pods that an object creates; None if they are not known."""
     if START in item.metadata.annotations:
         return decode_annotation(item, START, StartSettings)
     return start_settings_in(item, snapshot.original(item))

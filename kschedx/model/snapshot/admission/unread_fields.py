@@ -1,4 +1,14 @@
-"""What simulations need to know of a workload's fields that kschedx's types lack."""
+"""Annotations that carry the fields of a workload which kschedx's typed objects lack.
+
+Typed objects have only the fields that scheduling reads. To predict whether new pods start, a
+simulation needs four more things, the *unread fields*: the security *traits* (the Pod Security
+rules that the template breaks), the ServiceAccount, the required ConfigMaps and Secrets, and the
+start settings, such as probes. This module extracts them from `whole`, the object as plain JSON
+values, and keeps them in kschedx.io/ annotations on `item`, the typed object.
+
+The last functions do the same for *unknown fields*: those of an operator's resource that are not in
+the CRD which kschedx knows.
+"""
 
 from collections.abc import Iterator
 from functools import cache
@@ -41,34 +51,41 @@ from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation, with_an
 T = TypeVar("T", bound=Object)
 W = TypeVar("W", bound=PodOwner)
 IS_DRAFT: Final = "kschedx.io/draft"
-"""The annotation of a template whose image and references a pipeline may still fill in."""
+"""Marks a template whose image and references a CI pipeline may still fill in."""
 ACCOUNT: Final = "kschedx.io/service-account"
 """The annotation with the ServiceAccount that the template of a manifest names."""
 REAL_POD: Final = "kschedx.io/real-pod"
-"""The annotation of a template for which a dry run has returned a pod."""
+"""Marks a template for which a server-side dry run has returned the actual pod."""
 OF_WRITTEN_TEMPLATES: Final = (START, REQUIRES, ACCOUNT, IS_DRAFT, REAL_POD)
-_UNKNOWN: Final = "kschedx.io/unknown-fields"
+"""The annotations that kschedx adds to the pod template of a simulated write."""
+_UNKNOWN_PATHS_ANNOTATION: Final = "kschedx.io/unknown-fields"
 """The annotation that names the unknown fields of a manifest. It is not saved."""
-_UNKNOWN_VALUES: Final = "kschedx.io/unknown-values"
-"""The annotation with a hash of those fields, so that a change of their values shows."""
+_UNKNOWN_HASH_ANNOTATION: Final = "kschedx.io/unknown-values"
+"""The annotation with a hash of the unknown fields, so that a change of their values shows."""
 
 
 def account_in(item: Object, whole: Any) -> str | None:
-    """Return the ServiceAccount of a whole object's pods; None without a template."""
+    """Return the ServiceAccount of an object's pods; None if it has no pod template."""
     spec = value_at(template_in(item, whole), "spec")
     name = value_at(spec, "serviceAccountName") or value_at(spec, "serviceAccount")
     return None if spec is None else str(name or "default")
 
 
 def volumes_in(item: Object, part: Any) -> list[str]:
-    """Return the names of the volumes in an object, which a snapshot has without their mounts."""
-    return [str(each.get("name")) for each in items_at(template_in(item, part), "spec.volumes")]
+    """Return the names of the volumes in an object's pod template.
+
+    `part` is the object as plain JSON values. It may come from a snapshot file, which has volumes
+    but not their mounts.
+    """
+    volumes = items_at(template_in(item, part), "spec.volumes")
+    return [str(volume.get("name")) for volume in volumes]
 
 
 def with_unread_fields(item: T, whole: Any, mounted: list[str] | None = None) -> T:
-    """Return the object with annotations for its security settings and what its pods need.
+    """Return the object with annotations for the unread fields in `whole`.
 
-    If `whole` is only a part, `mounted` has the volumes whose mounts it may lack.
+    If `whole` has only some of the fields, `mounted` names the volumes that count as mounted
+    although `whole` may have no mount for them.
     """
     item = with_traits(item, traits_in(item, whole))
     if (account := account_in(item, whole)) is not None:
@@ -81,49 +98,65 @@ def with_unread_fields(item: T, whole: Any, mounted: list[str] | None = None) ->
 
 
 def with_unread_fields_of(item: T, source: Object, cluster: Snapshot) -> T:
-    """Return the object with those annotations for the template of `source`, which it shares."""
+    """Annotate `item` with the unread fields of `source`, whose pod template it shares."""
     item = with_traits(item, traits_of(source, cluster))
-    known = {
+    annotations = {
         ACCOUNT: account_of(source, cluster),
         REQUIRES: requirements_of(source, cluster),
         START: start_settings_of(source, cluster),
     }
-    for key, value in known.items():
+    for key, value in annotations.items():
         if value is not None:
             item = with_annotation(item, key, value)
     return item
 
 
 def with_start_in_template(item: W, cluster: Snapshot, *, is_draft: bool) -> W:
-    """Copy what its pods need to start into a new template, so that each revision has its own."""
+    """Copy what a workload's pods need to start into annotations of its pod template.
+
+    That way, each revision has its own start settings, requirements and ServiceAccount. With
+    `is_draft`, the template is also marked with `IS_DRAFT`. A workload that does not make all its
+    pods from one template is returned unchanged.
+    """
     if isinstance(item, Workload) and (len(item.templates) != 1 or item.members or item.named_pods):
         return item
-    settings = start_settings_of(item, cluster)
-    required = requirements_of(item, cluster)
-    stated = {START: settings, REQUIRES: required, ACCOUNT: account_of(item, cluster)}
+    annotations = {
+        START: start_settings_of(item, cluster),
+        REQUIRES: requirements_of(item, cluster),
+        ACCOUNT: account_of(item, cluster),
+        IS_DRAFT: "true" if is_draft else None,
+    }
+    # `with_annotation` takes an Object, and a template is not one.
     holder = Object(metadata=item.template.metadata)
-    for key, value in (stated | {IS_DRAFT: "true" if is_draft else None}).items():
-        holder = holder if value is None else with_annotation(holder, key, value)
+    for key, value in annotations.items():
+        if value is not None:
+            holder = with_annotation(holder, key, value)
     return item.with_template(replace(item.template, metadata=holder.metadata))
 
 
 def as_written(template: PodTemplate) -> PodTemplate:
-    """Return a template without what `with_start_in_template` has added."""
-    stated = template.metadata.annotations
-    kept = {key: value for key, value in stated.items() if key not in OF_WRITTEN_TEMPLATES}
+    """Return a template as its author wrote it, without the annotations that kschedx has added."""
+    annotations = template.metadata.annotations
+    kept = {key: value for key, value in annotations.items() if key not in OF_WRITTEN_TEMPLATES}
     return replace(template, metadata=replace(template.metadata, annotations=kept))
 
 
 def added_to_saved(old: Object, new: Object, cluster: Snapshot) -> str:
-    """Return what a manifest's template has, and the annotations of a saved one lack."""
-    was = requirements_of(old, cluster)
-    now = requirements_of(new, cluster)
-    if was is not None and not {each for each in now or () if not each.may_be_replaced} <= set(was):
-        return "references"
+    """Name the first sort of unread field that `new` has and `old` lacks; empty if there is none.
+
+    `old` is a workload from a snapshot file, and `new` is the same workload after a manifest was
+    applied. The result, such as "security settings", tells the user what changes in the template.
+    """
+    old_required = requirements_of(old, cluster)
+    new_required = requirements_of(new, cluster)
+    if old_required is not None:
+        surely_required = {entry for entry in new_required or () if not entry.may_be_replaced}
+        if not surely_required <= set(old_required):
+            return "references"
     old_traits = traits_of(old, cluster)
     new_traits = traits_of(new, cluster)
     if old_traits is not None and new_traits is not None:
-        # Only the codes are compared, since a webhook may have added a container before these.
+        # Places are ignored, since a container that a webhook has added may shift the indexes.
         old_codes = {code for code, _ in old_traits}
         if any(code not in old_codes for code, _ in stated_traits(new_traits)):
             return "security settings"
@@ -131,44 +164,67 @@ def added_to_saved(old: Object, new: Object, cluster: Snapshot) -> str:
     new_account = account_of(new, cluster)
     if old_account is not None and new_account not in (None, "default", old_account):
         return "serviceAccountName"
-    before = start_settings_of(old, cluster)
-    after = start_settings_of(new, cluster)
-    return "start settings" if before and after and not after.stated <= before.stated else ""
+    old_settings = start_settings_of(old, cluster)
+    new_settings = start_settings_of(new, cluster)
+    if old_settings and new_settings and not new_settings.stated <= old_settings.stated:
+        return "start settings"
+    return ""
 
 
 def with_edited_references(item: T, before: Any, after: Any) -> T:
-    """Follow an edit of the fields that a snapshot has only as annotations."""
+    """Update the annotations of a workload from a snapshot file after an edit, such as a patch.
+
+    `before` and `after` are the workload as plain JSON values. They have only the saved fields and
+    those that the edit sets, so an annotation changes only if the two differ in that respect.
+    """
     if (account := account_in(item, after)) and account != account_in(item, before):
         item = with_annotation(item, ACCOUNT, account)
     item = _with_edited_traits(item, before, after)
-    known = volumes_in(item, before)
-    was, stated = (requirements_in(item, each, known) or () for each in (before, after))
-    if stated != was:
+
+    mounted = volumes_in(item, before)
+    old_required = requirements_in(item, before, mounted) or ()
+    new_required = requirements_in(item, after, mounted) or ()
+    if new_required != old_required:
+        # The file does not say which field had each saved reference, so the edit may have
+        # overwritten any of them.
         saved = decode_annotation(item, REQUIRES, tuple[RequiredObject, ...]) or ()
-        others = (replace(each, may_be_replaced=True) for each in saved if each not in stated)
-        item = with_annotation(item, REQUIRES, (*stated, *others))
-    earlier, settings = (start_settings_in(item, each, known) for each in (before, after))
-    if settings and settings != earlier:
-        item = with_annotation(item, START, settings)
+        doubtful = (
+            replace(entry, may_be_replaced=True) for entry in saved if entry not in new_required
+        )
+        item = with_annotation(item, REQUIRES, (*new_required, *doubtful))
+
+    old_settings = start_settings_in(item, before, mounted)
+    new_settings = start_settings_in(item, after, mounted)
+    if new_settings and new_settings != old_settings:
+        item = with_annotation(item, START, new_settings)
     return item
 
 
 def _with_edited_traits(item: T, before: Any, after: Any) -> T:
     """Give a saved object the traits that an edit adds, and take away those that it removes."""
-    was = traits_in(item, before)
-    now = traits_in(item, after)
-    if TRAITS not in item.metadata.annotations or was is None or now is None or was == now:
+    old_traits = traits_in(item, before)
+    new_traits = traits_in(item, after)
+    if old_traits is None or new_traits is None or old_traits == new_traits:
+        return item
+    if TRAITS not in item.metadata.annotations:
         return item
     saved = traits_of(item, Snapshot()) or frozenset()
-    return with_traits(item, (saved - (was - now)) | stated_traits(now - was))
+    removed = old_traits - new_traits
+    added = stated_traits(new_traits - old_traits)
+    return with_traits(item, (saved - removed) | added)
 
 
 def with_saved_fields(saved: Snapshot, source: Snapshot) -> Snapshot:
-    """Give the workloads in `saved` those annotations, as `source` has or implies them."""
+    """Annotate the workloads and ServiceAccounts in `saved` with their unread fields.
+
+    `saved` is the reduced snapshot that will be written to a file, and `source` is the snapshot
+    that it was made from.
+    """
     annotated: list[Object] = []
     for kind in WITH_ORIGINAL:
         for key, item in source.all(kind).items():
-            # Revisions are many. Their own settings matter only where a level is enforced.
+            # There are many revisions, such as ReplicaSets. They get only their traits, and only
+            # in namespaces that enforce a Pod Security level.
             if isinstance(item, Revision) and item.metadata.controller:
                 if SecurityLevel.of(item.namespace, source, Release()):
                     annotated.append(with_traits(saved.all(kind)[key], traits_of(item, source)))
@@ -194,30 +250,44 @@ def account_of(item: Object, snapshot: Snapshot) -> str | None:
 
 @cache
 def _fields_of_crds() -> dict[str, dict[str, str]]:
-    rows = read_generated_table(__name__, "crd_fields.tsv")
-    return {name: dict(each.partition(":")[::2] for each in text.split()) for name, text in rows}
+    """Return the fields of each type in the known CRDs, as {type: {field: type of the field}}.
+
+    A field's type is empty if the table does not describe what is inside the field.
+    """
+    fields_by_type: dict[str, dict[str, str]] = {}
+    for type_name, text in read_generated_table(__name__, "crd_fields.tsv"):
+        # A row looks like "apiVersion kind metadata spec:spec-1 status".
+        words = (word.partition(":") for word in text.split())
+        fields_by_type[type_name] = {field: field_type for field, _, field_type in words}
+    return fields_by_type
 
 
 def _unknown_fields(type_name: str, path: str, value: Any) -> Iterator[tuple[str, Any]]:
+    """Yield the path and the value of each field in `value` that its CRD type does not define."""
     known = _fields_of_crds().get(type_name, {})
-    for entry in value if isinstance(value, list) else (value,):
-        for name, part in entry.items() if known and isinstance(entry, dict) else ():
+    if not known:
+        return
+    entries = value if isinstance(value, list) else [value]
+    for entry in entries:
+        if not isinstance(entry, dict):
+            continue
+        for name, child in entry.items():
             if name in known:
-                yield from _unknown_fields(known[name], f"{path}{name}.", part)
-            elif part is not None:
-                yield f"{path}{name}", part
+                yield from _unknown_fields(known[name], f"{path}{name}.", child)
+            elif child is not None:
+                yield f"{path}{name}", child
 
 
 def with_unknown_fields(item: T, whole: Any) -> T:
     """Return an operator's resource with an annotation for the fields that no known CRD defines."""
-    found = sorted(_unknown_fields(item.kind_name, "", whole), key=repr)
-    if not found:
+    unknown = sorted(_unknown_fields(item.kind_name, "", whole), key=repr)
+    if not unknown:
         return item
-    paths = join_few_names(sorted({path for path, _ in found}))
-    item = with_annotation(item, _UNKNOWN_VALUES, str(hash(repr(found))))
-    return with_annotation(item, _UNKNOWN, paths)
+    paths = join_few_names(sorted({path for path, _ in unknown}))
+    item = with_annotation(item, _UNKNOWN_HASH_ANNOTATION, str(hash(repr(unknown))))
+    return with_annotation(item, _UNKNOWN_PATHS_ANNOTATION, paths)
 
 
 def unknown_fields_of(item: Object | None) -> str:
     """Return the paths that `with_unknown_fields` has found, for the user, or else ""."""
-    return printable(item.metadata.annotations.get(_UNKNOWN, "")) if item else ""
+    return printable(item.metadata.annotations.get(_UNKNOWN_PATHS_ANNOTATION, "")) if item else ""

@@ -1,7 +1,9 @@
 """Reading of the JSON and YAML files in tar and zip archives.
 
-Nothing is written to disk. Links and devices are ignored, nested archives are not opened, and a
-path that points outside the archive is an error.
+This lets a user pass a support bundle to `-f` without unpacking it. An archive is untrusted input,
+so nothing is written to disk, links and devices are ignored, nested archives are not opened, and a
+path that points outside the archive is an error. Throughout, `name` is the archive's name for
+error messages.
 """
 
 from __future__ import annotations
@@ -23,20 +25,22 @@ if TYPE_CHECKING:
 GZIP_MAGIC: Final = b"\x1f\x8b"
 _XZ_MAGIC: Final = b"\xfd7zXZ\x00"
 _TAR_HEADER_BYTES: Final = 512
-_TAR_MAGIC_AT: Final = 257
+_TAR_MAGIC_OFFSET: Final = 257
 _TAR_MAGIC: Final = b"ustar"
 _ZIP_MAGIC: Final = (b"PK\x03\x04", b"PK\x05\x06")
 """The first bytes of a non-empty zip archive and of an empty one."""
 _ZIP_ENTRY: Final = b"PK\x01\x02"
 """Signature of each entry in the central directory of a zip archive."""
-_ENCRYPTED: Final = 1
-_SUFFIXES: Final = (".tar", ".tar.gz", ".tgz", ".tar.xz", ".txz", ".zip")
-_READ: Final = (".json", ".yaml", ".yml", ".json.gz", ".yaml.gz", ".yml.gz")
+_ZIP_ENCRYPTED_FLAG: Final = 1
+"""The bit in a zip entry's flags that says that it is encrypted."""
+_ARCHIVE_SUFFIXES: Final = (".tar", ".tar.gz", ".tgz", ".tar.xz", ".txz", ".zip")
+_DOCUMENT_SUFFIXES: Final = (".json", ".yaml", ".yml", ".json.gz", ".yaml.gz", ".yml.gz")
+"""The suffixes of the files that are read from an archive."""
 
 
 def starts_archive(content: bytes) -> bool:
     """Return whether the content starts like a zip archive or an uncompressed tar archive."""
-    return content.startswith(_ZIP_MAGIC) or content.startswith(_TAR_MAGIC, _TAR_MAGIC_AT)
+    return content.startswith(_ZIP_MAGIC) or content.startswith(_TAR_MAGIC, _TAR_MAGIC_OFFSET)
 
 
 def is_archive(content: bytes, name: str) -> bool:
@@ -47,10 +51,11 @@ def is_archive(content: bytes, name: str) -> bool:
         start = _tar_stream(content).read(_TAR_HEADER_BYTES)
     except (OSError, EOFError, zlib.error):
         start = b""
-    return starts_archive(start) or name.lower().endswith(_SUFFIXES)
+    return starts_archive(start) or name.lower().endswith(_ARCHIVE_SUFFIXES)
 
 
 def _tar_stream(content: bytes) -> gzip.GzipFile | io.BytesIO:
+    """Return the content as a stream, which decompresses it if it is gzipped."""
     stream = io.BytesIO(content)
     return gzip.GzipFile(fileobj=stream) if content.startswith(GZIP_MAGIC) else stream
 
@@ -90,17 +95,23 @@ def files_in_archive(content: bytes, name: str, limit: ByteBudget) -> dict[str, 
 
 
 def _read_tar(archive: tarfile.TarFile, name: str, limit: ByteBudget) -> dict[str, bytes]:
+    """Return the JSON and YAML files of a tar archive by path."""
     files: dict[str, bytes] = {}
     archive_bytes = read_bytes = 0
+    # Skipped files, such as logs, must be decompressed too, so they have a limit of their own.
+    max_archive_bytes = SKIPPED_FACTOR * limit.max_bytes
     for number, member in enumerate(archive):
         _refuse_outside_path(member.name, name)
         archive_bytes += member.size
         if number >= MAX_FILES:
-            raise _too_many(name)
-        if archive_bytes > (most := SKIPPED_FACTOR * limit.max_bytes):
-            applied = f"for all files of an archive is {show_bytes(most)}"
-            raise limit.too_large(name, archive_bytes // SKIPPED_FACTOR + 1, applied)
-        if not (member.isreg() and member.name.lower().endswith(_READ)):
+            raise _too_many_files_error(name)
+        if archive_bytes > max_archive_bytes:
+            raise limit.too_large(
+                name,
+                needed=archive_bytes // SKIPPED_FACTOR + 1,
+                applied=f"for all files of an archive is {show_bytes(max_archive_bytes)}",
+            )
+        if not (member.isreg() and member.name.lower().endswith(_DOCUMENT_SUFFIXES)):
             continue
         read_bytes += member.size
         if read_bytes > limit.max_bytes:
@@ -114,17 +125,18 @@ def _read_zip(content: bytes, name: str, limit: ByteBudget) -> dict[str, bytes]:
     """Return the JSON and YAML files of a zip archive, without unpacking any other files."""
     import zipfile
 
-    if content.count(_ZIP_ENTRY) > MAX_FILES:  # zipfile reads the whole list at once
-        raise _too_many(name)
+    # Count the entries first, because zipfile reads the whole directory into memory at once.
+    if content.count(_ZIP_ENTRY) > MAX_FILES:
+        raise _too_many_files_error(name)
     files: dict[str, bytes] = {}
     read_bytes = 0
     with zipfile.ZipFile(io.BytesIO(content)) as archive:
         for member in archive.infolist():
             _refuse_outside_path(member.filename, name)
-            link = stat.S_ISLNK(member.external_attr >> 16)
-            if link or not member.filename.lower().endswith(_READ):
+            is_link = stat.S_ISLNK(member.external_attr >> 16)  # The high bits are the Unix mode.
+            if is_link or not member.filename.lower().endswith(_DOCUMENT_SUFFIXES):
                 continue
-            if member.flag_bits & _ENCRYPTED:
+            if member.flag_bits & _ZIP_ENCRYPTED_FLAG:
                 raise KschedxError(
                     "encrypted-archive",
                     f"{name}: this archive is protected by a password",
@@ -138,7 +150,7 @@ def _read_zip(content: bytes, name: str, limit: ByteBudget) -> dict[str, bytes]:
     return files
 
 
-def _too_many(name: str) -> KschedxError:
+def _too_many_files_error(name: str) -> KschedxError:
     return KschedxError(
         "too-large",
         f"{name}: more than {MAX_FILES:,} files",

@@ -1,4 +1,13 @@
-"""SnapshotBuilder: collects objects from several documents into one Snapshot."""
+"""Collects the objects of several documents into one Snapshot, the cluster at one moment.
+
+`decode.py` parses each file of `-f` and hands its objects to a `SnapshotBuilder`. The builder fills
+in missing names and namespaces, remembers the file and line of each object, and notes what was
+skipped or read twice, so that the user can be told.
+
+A typed object (`item`) has only the fields that kschedx reads. Its `original` is the same object
+with all its fields, as raw JSON or plain values. Originals are kept for most kinds, so that
+manifests can be compared with them.
+"""
 
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping
@@ -51,12 +60,15 @@ from kschedx.model.snapshot.snapshot import (
 
 _NEVER_REPORTED: Final = frozenset(("Secret", "ConfigMap"))
 """Kinds that are skipped without a note, because every cluster dump contains them."""
-_MAY_MATTER: Final = lazy_compile(
+_MAY_AFFECT_SCHEDULING: Final = lazy_compile(
     r"(?i)(?!.*(Metrics|Monitor)$).*(node|pod|machine|provisioner|schedul|queue|quota|scal|reserv"
     r"|admission|webhook|clusterpolicy|volume|storage|device|workload|deploy|job|set$)"
 )
-"""Matches the names of the kinds that may bear on where pods run, also if they are misspelt."""
-_OWN: Final = lazy_compile(r"kschedx\.io/")
+"""Matches the names of the kinds that may affect where pods run, even if they are misspelt.
+
+If no skipped kind matches, the note about skipped objects counts as minor.
+"""
+_KSCHEDX_ANNOTATION: Final = lazy_compile(r"kschedx\.io/")
 """Pattern for the keys of kschedx's own annotations.
 
 If a List has such an annotation, kschedx saved it. The objects in that List then lack some of their
@@ -74,21 +86,31 @@ class SnapshotBuilder:
     def __init__(self, namespace: str = DEFAULT_NAMESPACE) -> None:
         """Start with no objects. `namespace` is the default for objects without one."""
         self._namespace = namespace
-        self._listed: dict[type[Object], set[str]] = {}
+        self._listed_namespaces: dict[type[Object], set[str]] = {}
+        """For each kind, the namespaces whose objects are known to have been read in full."""
         self._objects: dict[type[Object], dict[str, Object]] = {}
         self._sources: dict[tuple[type[Object], str], Source] = {}
         self._skipped: Counter[str] = Counter()
+        """The number of skipped objects, by kind."""
         self._minor_notes: set[str] = set()
         self._other_config_maps: set[str] = set()
+        """The keys of the ConfigMaps that were skipped because kschedx does not need them."""
         self._replaced: list[str] = []
-        self._cut_off: list[str] = []
+        """A description of each object that was read again with different content."""
+        self._cut_off_warnings: list[str] = []
+        """Warnings about files that seem to lack their end."""
         self._annotations: dict[str, str] = {}
-        self._kept = KeptOriginals()
-        self._originals = self._kept.by_place
+        """The annotations that `kschedx snapshot` puts on its List, such as the version."""
+        self._kept_originals = KeptOriginals()
+        self._originals = self._kept_originals.by_place
         self._unread_objects: dict[tuple[str, str, str], Original] = {}
-        self._numbers: dict[tuple[type[Object], str, str], Iterator[int]] = {}
-        self._unplaced: set[tuple[type[Object], str]] = set()
-        self._trimmed = False
+        """The objects of kinds that kschedx has no type for, by (kind, namespace, name)."""
+        self._name_counters: dict[tuple[type[Object], str, str], Iterator[int]] = {}
+        """The counters for generated names, by (type, namespace, generateName)."""
+        self._without_namespace: set[tuple[type[Object], str]] = set()
+        """The objects that got the default namespace because their file states none."""
+        self._in_saved_list = False
+        """Whether the current List was saved by kschedx, so that its objects lack fields."""
         self.reads_dumps = False
         """Whether the input is a cluster dump rather than manifests.
 
@@ -96,7 +118,10 @@ class SnapshotBuilder:
         becomes "1.10".
         """
         self.keeps_unread = False
-        """Whether to keep the objects of kinds that have no type, which only a write needs."""
+        """Whether to keep the objects of kinds that kschedx has no type for.
+
+        They are needed only to simulate a write, such as applying a manifest of that kind.
+        """
         self.table_limit: ByteBudget | None = None
         """Size limit for expanding a PodTable or NodeTable into objects.
 
@@ -109,26 +134,35 @@ class SnapshotBuilder:
         self._skipped[kind] += 1
 
     def mark_cut_off(self, source: Source, sign: str) -> None:
-        """Record that the file lacks its end, as `sign` shows."""
-        self._cut_off.append(
+        """Record that a file lacks its end. `sign` tells the user what shows this."""
+        self._cut_off_warnings.append(
             f"{printable(source.file)} seems to be cut off: {sign}. "
             "Objects may be missing, so the answer may be wrong"
         )
 
     def add_other(self, api_version: str, kind: str, value: dict[str, Any], source: Source) -> None:
-        """Keep the status of an object of a custom kind that kschedx has no type for."""
+        """Add an object of a kind that kschedx has no type for.
+
+        Of a custom resource, the metadata and status are kept, because it may own pods and report
+        why they are missing. Any other object is counted as skipped.
+        """
         self._keep_unread(name_of_kind(api_version, kind), value)
         if not self._add_status(api_version, kind, value):
             self.skip(kind)
 
     def _keep_unread(self, kind: str, original: Original) -> None:
-        """Keep an object that has no type, to compare a manifest with it."""
-        if self.keeps_unread and not self._trimmed:
+        """Keep an object that has no type, so that a manifest can be compared with it."""
+        if self.keeps_unread and not self._in_saved_list:
             metadata = value_at(decoded(original), "metadata")
-            namespace, name = (str(value_at(metadata, key) or "") for key in ("namespace", "name"))
+            namespace = str(value_at(metadata, "namespace") or "")
+            name = str(value_at(metadata, "name") or "")
             self._unread_objects[kind, namespace, name] = original
 
     def _add_status(self, api_version: str, kind: str, value: dict[str, Any]) -> bool:
+        """Add a custom resource's metadata and status as an OtherObject.
+
+        Return False if the kind is not a custom one, or the metadata cannot be read.
+        """
         item = reduced(api_version, kind, value) if is_custom(api_version) else None
         if item is not None:
             self._objects.setdefault(OtherObject, {})[key_of(item)] = item
@@ -139,20 +173,24 @@ class SnapshotBuilder:
 
         `namespace` is "" for cluster-scoped kinds.
         """
-        self._listed.setdefault(kind.type, set()).add(namespace)
+        self._listed_namespaces.setdefault(kind.type, set()).add(namespace)
 
     def listed_in(self, kind: type[Object]) -> Collection[str]:
         """Return the namespaces for which a support bundle has a list of this kind."""
-        return self._listed.get(kind, ())
+        return self._listed_namespaces.get(kind, ())
 
     def annotate(self, metadata: Any) -> None:
-        """Read the snapshot's annotations, such as its version, from the metadata of a List."""
+        """Read the snapshot's annotations, such as its version, from the metadata of a List.
+
+        They also show whether kschedx has saved the objects that follow. Pass None to reset that at
+        the start of a file.
+        """
         annotations = metadata.get("annotations") if isinstance(metadata, dict) else None
-        stated = annotations if isinstance(annotations, dict) else {}
-        self._trimmed = any(map(_OWN.match, stated))
+        list_annotations = annotations if isinstance(annotations, dict) else {}
+        self._in_saved_list = any(map(_KSCHEDX_ANNOTATION.match, list_annotations))
         for key in LIST_ANNOTATIONS:
-            if isinstance(stated.get(key), str):
-                self._annotations[key] = stated[key]
+            if isinstance(list_annotations.get(key), str):
+                self._annotations[key] = list_annotations[key]
 
     def add(self, kind: Kind, item: Object, source: Source, original: Original) -> None:
         """Add an object to the snapshot.
@@ -161,6 +199,7 @@ class SnapshotBuilder:
         the object has no name, or a slash in its namespace.
         """
         metadata = item.metadata
+        # Of ConfigMaps, only the few with the names in `kind.only` are read.
         if kind.only and metadata.name not in kind.only:
             self.skip(kind.name)
             self._keep_unread(
@@ -171,64 +210,74 @@ class SnapshotBuilder:
         if isinstance(item, PodMetrics):
             self._add_metrics(item, source)
             return
-        metadata = self._named(kind, metadata, source)
+        metadata = self._with_name_and_namespace(kind, metadata, source)
         if metadata is not item.metadata:
             item = replace(item, metadata=metadata)
         if kind.type in SUMMARIES and original:
+            # Typed objects have no managedFields, so copy what is needed of them.
             item = SUMMARIES[kind.type](item, original)
-        elif isinstance(item, CustomResource) and self.reads_dumps and not self._trimmed:
+        elif isinstance(item, CustomResource) and self.reads_dumps and not self._in_saved_list:
             with suppress(msgspec.DecodeError, RecursionError):  # such as too large a number
                 whole = original if isinstance(original, dict) else msgspec.json.decode(original)
                 self._add_status(kind.api_version, kind.kind, whole)
         key = kind.key(metadata.name, metadata.namespace)
-        place = kind.type, key
+        type_and_key = kind.type, key
         objects = self._objects.setdefault(kind.type, {})
         if key in objects and objects[key] != item:
             self._replaced.append(
-                printable(f"{kind.name} {key} ({self._sources[place]}; {source})")
+                printable(f"{kind.name} {key} ({self._sources[type_and_key]}; {source})")
             )
         objects[key] = item
-        self._sources[place] = source
+        self._sources[type_and_key] = source
         if self._keeps_whole(kind):
-            self._originals.pop(place, None)
-            if not self._trimmed:
-                self._kept.add(place, item, original)
+            self._originals.pop(
+                type_and_key, None
+            )  # It would belong to an object that was just replaced.
+            if not self._in_saved_list:
+                self._kept_originals.add(type_and_key, item, original)
 
     def _add_metrics(self, item: PodMetrics, source: Source) -> None:
-        """Add a sample. No answer needs it, so a faulty or repeated one is not worth a word."""
+        """Add a pod's metrics. They are optional, so faulty or repeated ones cause no message."""
         metadata = ObjectMeta(item.name, item.namespace or self._namespace)
         if item.name and "/" not in item.namespace:
             self.add_partial(replace(item, metadata=metadata), source)
 
     def _keeps_whole(self, kind: Kind) -> bool:
+        """Return whether to keep the originals of this kind's objects."""
         return kind.is_kept_whole
 
-    def _named(self, kind: Kind, metadata: ObjectMeta, source: Source) -> ObjectMeta:
+    def _with_name_and_namespace(
+        self, kind: Kind, metadata: ObjectMeta, source: Source
+    ) -> ObjectMeta:
         """Return the metadata with the name and the namespace that the object is stored under."""
         if not metadata.name:
             metadata = replace(metadata, name=self._generate_name(kind, metadata, source))
         if kind.namespaced and not metadata.namespace:
             metadata = replace(metadata, namespace=self._namespace)
-            self._unplaced.add((kind.type, kind.key(metadata.name, self._namespace)))
-        if kind.namespaced and "/" in metadata.namespace:  # the first slash of a key must end it
+            self._without_namespace.add((kind.type, kind.key(metadata.name, self._namespace)))
+        # A slash in the namespace would make the key "namespace/name" ambiguous.
+        if kind.namespaced and "/" in metadata.namespace:
             problem = f'a {kind.name} in "{metadata.namespace[:60]}", which is no valid namespace'
             raise KschedxError("invalid-name", printable(f"{source}: {problem}"))
         return metadata
 
     def add_partial(self, item: Object, source: Source) -> None:
-        """Add an object of which only some fields are known, in place of any with its name."""
-        place = type(item), key_of(item)
-        self._objects.setdefault(place[0], {})[place[1]] = item
-        self._sources[place] = source
+        """Add an object of which only some fields are known. It replaces any with the same key."""
+        key = key_of(item)
+        self._objects.setdefault(type(item), {})[key] = item
+        self._sources[type(item), key] = source
 
     def was_placed(self, item: Object) -> bool:
         """Return whether the object's file states its namespace."""
-        return (type(item), key_of(item)) not in self._unplaced
+        return (type(item), key_of(item)) not in self._without_namespace
 
     def place_manifests(self, namespace_of: Callable[[str], str]) -> None:
-        """Move each object without a namespace to the one that a function gives for its name."""
+        """Move each object whose file states no namespace to `namespace_of(its name)`.
+
+        An object stays where it is if that namespace already has one with the same kind and name.
+        """
         for kind, key in sorted(
-            self._unplaced, key=lambda identity: (identity[0].kind_name, identity[1])
+            self._without_namespace, key=lambda identity: (identity[0].kind_name, identity[1])
         ):
             item = self._objects[kind][key]
             metadata = replace(item.metadata, namespace=namespace_of(item.name))
@@ -245,28 +294,36 @@ class SnapshotBuilder:
 
     def namespaces(self) -> dict[type[Object], frozenset[str]]:
         """Return the namespaces in which each kind was read so far."""
-        found = dict(Snapshot(self._objects).read_in or {})
-        for kind, namespaces in self._listed.items():
-            found[kind] = found.get(kind, frozenset()) | namespaces
-        return found
+        by_kind = dict(Snapshot(self._objects).read_in or {})
+        for kind, namespaces in self._listed_namespaces.items():
+            by_kind[kind] = by_kind.get(kind, frozenset()) | namespaces
+        return by_kind
 
     @property
     def taken_at(self) -> str | None:
+        """The time at which kschedx saved the input; None if the input does not say."""
         return self._annotations.get(TAKEN_AT)
 
     def _generate_name(self, kind: Kind, metadata: ObjectMeta, source: Source) -> str:
-        if not metadata.generate_name:
+        """Return generateName plus the next free number. Raises KschedxError without it."""
+        prefix = metadata.generate_name
+        if not prefix:
             raise KschedxError("no-name", f"{source}: a {kind.name} without metadata.name")
-        # The number must not depend on other objects: baselines and --base go by the name.
-        prefix = kind.type, metadata.namespace or self._namespace, metadata.generate_name
-        known = self._objects.get(kind.type, {})
-        names = (f"{prefix[2]}{n}" for n in self._numbers.setdefault(prefix, count(1)))
-        return next(name for name in names if kind.key(name, prefix[1]) not in known)
+        namespace = metadata.namespace or self._namespace
+        # Each prefix has its own counter, so that unrelated objects do not change the name.
+        # Baselines and --base identify objects by name.
+        numbers = self._name_counters.setdefault((kind.type, namespace, prefix), count(1))
+        existing = self._objects.get(kind.type, {})
+        names = (f"{prefix}{number}" for number in numbers)
+        return next(name for name in names if kind.key(name, namespace) not in existing)
 
     def add_table(
         self, api_version: str, name: str, table: Raw | dict[str, Any], source: Source
     ) -> bool:
-        """Add the objects of a PodTable or NodeTable. Return False if this is not a table."""
+        """Add the objects of a PodTable or NodeTable. Return False if this is not such a table.
+
+        `api_version` and `name` are the apiVersion and the kind that `table` states.
+        """
         kind = tables.KINDS.get(name) if api_version.startswith(tables.GROUP) else None
         if kind is None or self.table_limit is None:
             return False
@@ -294,7 +351,9 @@ class SnapshotBuilder:
             return
         value = to_current_version(version, kind.kind, value)
         if as_written:
-            if not self._keeps_whole(kind):  # those are kept as plain values, too
+            # Most objects convert without `with_texts`. Objects whose originals are kept always
+            # need it, because an original must have only plain values.
+            if not self._keeps_whole(kind):
                 with suppress(ValidationError):
                     self.add(kind, msgspec.convert(value, kind.type), source, value)
                     return
@@ -302,95 +361,135 @@ class SnapshotBuilder:
         try:
             item = convert(value, kind.type)
         except WrongTypeError as error:
-            if kind.source is PodMetrics:
+            if kind.source is PodMetrics:  # Metrics are optional, so faulty ones are dropped.
                 return
-            raise _wrong_type(error, value, kind, source) from error
+            raise _wrong_type_error(error, value, kind, source) from error
         self.add(kind, item, source, value)
 
     def notes(self) -> Iterator[str]:
         """Yield notes for the user about incomplete files, and replaced and skipped objects."""
         if LACKS_WARNINGS in self._annotations:
             yield "the cluster had more Warnings than a snapshot holds, so an answer may miss one"
-        yield from dict.fromkeys(self._cut_off)
+        yield from dict.fromkeys(self._cut_off_warnings)
         if self._replaced:
-            count = len(self._replaced)
             yield (
-                f"{format_count(count, 'object')} read twice with different content, "
+                f"{format_count(len(self._replaced), 'object')} read twice with different content, "
                 f"using the last one: {join_names(self._replaced)}"
             )
         if self._skipped[""]:
             yield f"skipped {format_count(self._skipped[''], 'document')} without a kind"
-        others = {k: n for k, n in sorted(self._skipped.items()) if k not in ("", *_NEVER_REPORTED)}
-        workloads = self._objects.get(KUEUE_WORKLOAD.if_loaded, {}).values()
-        owners = {
-            (o.kind, w.namespace, o.name) for w in workloads for o in w.metadata.owner_references
-        }
-        queued = Counter(kind for kind, _, _ in owners)
-        if covered := [kind for kind, count in others.items() if queued[kind] >= count]:
-            by_kind = ", ".join(f"{others.pop(kind)} {printable(kind[:60])}" for kind in covered)
-            yield f"read Kueue's Workloads in place of their owners: {by_kind}"
-        if others:
-            total = sum(others.values())
-            by_kind = ", ".join(f"{count} {printable(kind[:60])}" for kind, count in others.items())
-            note = f"skipped {format_count(total, 'object')} that kschedx does not read: {by_kind}"
-            if not any(_MAY_MATTER.match(kind[:60]) for kind in others):
+        yield from self._notes_on_skipped_kinds()
+
+    def _notes_on_skipped_kinds(self) -> Iterator[str]:
+        # A skipped job is no loss if its Workload of Kueue was read, which describes its pods.
+        queued_by_kind = self._count_owners_of_kueue_workloads()
+        covered_by_kueue: dict[str, int] = {}
+        unread: dict[str, int] = {}
+        for kind, number in sorted(self._skipped.items()):
+            if not kind or kind in _NEVER_REPORTED:
+                continue
+            if queued_by_kind[kind] >= number:
+                covered_by_kueue[kind] = number
+            else:
+                unread[kind] = number
+        if covered_by_kueue:
+            counts = _format_counts(covered_by_kueue)
+            yield f"read Kueue's Workloads in place of their owners: {counts}"
+        if unread:
+            total = sum(unread.values())
+            note = (
+                f"skipped {format_count(total, 'object')} that kschedx does not read: "
+                f"{_format_counts(unread)}"
+            )
+            if not any(_MAY_AFFECT_SCHEDULING.match(kind[:60]) for kind in unread):
                 self._minor_notes.add(note)
             yield note
 
+    def _count_owners_of_kueue_workloads(self) -> Counter[str]:
+        """Return the number of different objects that own a Workload of Kueue, by kind."""
+        owners = {
+            (owner.kind, workload.namespace, owner.name)
+            for workload in self._objects.get(KUEUE_WORKLOAD.if_loaded, {}).values()
+            for owner in workload.metadata.owner_references
+        }
+        return Counter(kind for kind, _, _ in owners)
+
     def snapshot(self, *, complete: bool = False) -> Snapshot:
-        """Return a Snapshot of all objects added so far, without defaults."""
-        stated = self._annotations
-        unread = (kind.strip() for kind in stated.get(UNREAD, "").split(","))
-        read = Snapshot(
+        """Return a Snapshot of all objects added so far, without the API server's defaults.
+
+        `complete` declares that the input has every object of the cluster.
+        """
+        annotations = self._annotations
+        unread = (kind.strip() for kind in annotations.get(UNREAD, "").split(","))
+        is_saved = self._was_saved_by_kschedx()
+        snapshot = Snapshot(
             objects=self._objects,
-            complete=complete or stated.get(COMPLETE) == "true",
+            complete=complete or annotations.get(COMPLETE) == "true",
             unread=frozenset(kind for kind in unread if kind),
-            not_asked=frozenset() if complete else self._newer_kinds(),
-            version=stated.get(VERSION) or self._newest_kubelet(),
-            taken_at=stated.get(TAKEN_AT),
-            redacted=stated.get(REDACTED) == "true",
-            may_lack_fields=UNREAD in stated or TAKEN_AT in stated,
-            lacks_history=(UNREAD in stated or TAKEN_AT in stated) and HISTORY not in stated,
-            lacks_switches=(UNREAD in stated or TAKEN_AT in stated) and SWITCHES not in stated,
-            lacks_pods=LACKS_PODS in stated and not complete,
-            lacks_warnings=LACKS_WARNINGS in stated,
+            not_asked=frozenset() if complete else self._kinds_not_asked_for(),
+            version=annotations.get(VERSION) or self._newest_kubelet(),
+            taken_at=annotations.get(TAKEN_AT),
+            redacted=annotations.get(REDACTED) == "true",
+            may_lack_fields=is_saved,
+            lacks_history=is_saved and HISTORY not in annotations,
+            lacks_switches=is_saved and SWITCHES not in annotations,
+            lacks_pods=LACKS_PODS in annotations and not complete,
+            lacks_warnings=LACKS_WARNINGS in annotations,
             other_config_maps=frozenset(self._other_config_maps),
             sources=self._sources,
             originals=self._originals,
             unread_objects=self._unread_objects,
             read_in=self.namespaces(),
         )
-        read, unrelated = without_unrelated(with_relevant_events(read))
-        for group, name, _ in (item.identity for item in unrelated):
-            if kinds.kind_of(f"{group}/", name) is None:
-                self.skip(name)
+        # Custom resources that turn out to own nothing and report nothing count as skipped.
+        snapshot, unrelated = without_unrelated(with_relevant_events(snapshot))
+        for item in unrelated:
+            group, kind_name, _ = item.identity
+            if kinds.kind_of(f"{group}/", kind_name) is None:
+                self.skip(kind_name)
         notes = tuple(self.notes())
-        warnings = tuple(dict.fromkeys(self._cut_off))
+        warnings = tuple(dict.fromkeys(self._cut_off_warnings))
         return replace(
-            read, notes=notes, warnings=warnings, minor_notes=frozenset(self._minor_notes)
+            snapshot, notes=notes, warnings=warnings, minor_notes=frozenset(self._minor_notes)
         )
 
-    def _newer_kinds(self) -> frozenset[str]:
-        """Return the kinds that the kschedx which saved the file did not look for."""
-        stated = self._annotations
-        if stated.get(COMPLETE) != "true" or not (UNREAD in stated or TAKEN_AT in stated):
+    def _was_saved_by_kschedx(self) -> bool:
+        """Return whether any of the input is a file from `kschedx snapshot`."""
+        return UNREAD in self._annotations or TAKEN_AT in self._annotations
+
+    def _kinds_not_asked_for(self) -> frozenset[str]:
+        """Return the kinds of add-ons that were not looked for when the file was saved.
+
+        An older kschedx knew fewer kinds, so even a complete snapshot says nothing about these.
+        """
+        if self._annotations.get(COMPLETE) != "true" or not self._was_saved_by_kschedx():
             return frozenset()
-        return frozenset(
-            {kind.name for kind in kinds.ADD_ONS} - set(stated.get(ASKED, "").split(","))
-        )
+        asked = set(self._annotations.get(ASKED, "").split(","))
+        return frozenset({kind.name for kind in kinds.ADD_ONS} - asked)
 
     def _newest_kubelet(self) -> str | None:
         """Return the newest kubelet version. The API server is at least as new."""
         versions = {node.status.node_info.kubelet_version for node in self.objects(Node).values()}
-        parsed = [
-            (tuple(int(part or 0) for part in match.groups()), version)
-            for version in versions
-            if (match := _VERSION.match(version))
-        ]
-        return max(parsed)[1] if parsed else None
+        parsed: list[tuple[tuple[int, ...], str]] = []
+        for version in versions:
+            if match := _VERSION.match(version):
+                numbers = tuple(int(part or 0) for part in match.groups())
+                parsed.append((numbers, version))
+        if not parsed:
+            return None
+        _, newest = max(parsed)
+        return newest
 
 
-def _wrong_type(error: WrongTypeError, value: Any, kind: Kind, source: Source) -> KschedxError:
+def _format_counts(count_by_kind: Mapping[str, int]) -> str:
+    """Return a text such as "3 Ingress, 1 Role"."""
+    return ", ".join(f"{number} {printable(kind[:60])}" for kind, number in count_by_kind.items())
+
+
+def _wrong_type_error(
+    error: WrongTypeError, value: Any, kind: Kind, source: Source
+) -> KschedxError:
+    """Return the error for the user, which adds the file and the object to `error`."""
     parts = value_at(value, "metadata.namespace"), value_at(value, "metadata.name")
     key = "/".join(part for part in parts if isinstance(part, str) and part)
     message = printable(f"{source}: {kind.name}{' ' if key else ''}{key}: {error}")

@@ -1,5 +1,10 @@
 """Conversion of decoded JSON or YAML to API objects, as leniently as an API server.
 
+kschedx's API types are msgspec structs, and msgspec is stricter than Kubernetes: it refuses
+`replicas: null`, for example. So a value that msgspec refuses is checked again field by field,
+which repairs what Kubernetes accepts and gives a clear error for the rest. The second half of the
+file decides whether an unquoted YAML scalar such as 1.10 is a number or a string.
+
 Upstream: encoding/json. A null leaves a field unset; in a list or map it is the zero value. yes,
 no, on and off are booleans in YAML 1.1, which sigs.k8s.io/yaml reads.
 """
@@ -19,10 +24,8 @@ from kschedx.model.api.quantity import is_quantity, with_number
 T = TypeVar("T", bound=Struct)
 
 BOOLEAN_WORDS: Final = {
-    word: value
-    for value, words in ((True, ("y", "yes", "on")), (False, ("n", "no", "off")))
-    for lower in words
-    for word in (lower, lower.capitalize(), lower.upper())
+    **dict.fromkeys(("y", "Y", "yes", "Yes", "YES", "on", "On", "ON"), True),
+    **dict.fromkeys(("n", "N", "no", "No", "NO", "off", "Off", "OFF"), False),
 }
 """The words that YAML 1.1 reads as booleans, besides true and false."""
 
@@ -42,7 +45,7 @@ _JSON_TYPES: Final[Mapping[type[types.Type], tuple[str, tuple[type, ...]]]] = {
     types.StructType: ("an object", (dict,)),
 }
 """For each field type, its description in error messages and the Python types it accepts."""
-_ACTUAL: Final = {
+_TYPE_DESCRIPTIONS: Final = {
     str: "a string",
     int: "a number",
     float: "a number",
@@ -51,6 +54,7 @@ _ACTUAL: Final = {
     dict: "an object",
     LongNumber: "a number with too many digits",
 }
+"""For each Python type, how an error message describes a value of that type."""
 
 
 class WrongTypeError(ValueError):
@@ -70,10 +74,10 @@ def convert(value: Any, cls: type[T]) -> T:
     try:
         return msgspec.convert(value, cls)
     except msgspec.ValidationError:
-        pass
-    fitted = _fit(value, type_info(cls), "")
+        pass  # Try again with the slower, lenient rules.
+    coerced = _coerce(value, type_info(cls), "")
     try:
-        return msgspec.convert(fitted, cls)
+        return msgspec.convert(coerced, cls)
     except msgspec.ValidationError as error:
         raise WrongTypeError(str(error)) from error
 
@@ -93,7 +97,7 @@ def field_types(cls: Any) -> Mapping[str, types.Type]:
 
 
 def is_read(cls: Any, pointer: str) -> bool:
-    """Return whether a type keeps the field at a JSON pointer, such as "/spec/replicas"."""
+    """Return whether an API type has the field at a JSON pointer, such as "/spec/replicas"."""
     info = type_info(cls)
     for key in pointer.split("/")[1:]:
         if isinstance(info, types.UnionType):
@@ -107,56 +111,69 @@ def is_read(cls: Any, pointer: str) -> bool:
     return True
 
 
-def _fit(value: Any, wanted: types.Type, path: str) -> Any:
+def _coerce(value: Any, wanted: types.Type, path: str) -> Any:
     """Check a value against the type `wanted`, and convert it where needed.
 
     A null becomes the type's zero value, such as 0 or "". In a boolean field, "yes" and "no" become
-    booleans.
+    booleans. Raises WrongTypeError, which names `path`, the position of the value in its object.
     """
     if isinstance(wanted, types.UnionType):
-        return _fit_union(value, wanted, path)
+        return _coerce_union(value, wanted, path)
     if isinstance(wanted, types.AnyType):
         return value
     if value is None:
-        return _zero(wanted)
+        return _zero_value(wanted)
     if isinstance(wanted, types.BoolType) and isinstance(value, str):
         value = BOOLEAN_WORDS.get(value, value)
     expected, accepted = _JSON_TYPES[type(wanted)]
     if type(value) not in accepted:
         lacks_quotes = str in accepted and isinstance(value, int | float)
-        raise _wrong_type(path, expected, value, "put it in quotes" if lacks_quotes else None)
+        raise _wrong_type_error(path, expected, value, "put it in quotes" if lacks_quotes else None)
     if isinstance(wanted, types.IntType) and not _in_range(value, wanted):
         bits = 32 if wanted.le == MAX_INT32 else 64
         raise WrongTypeError(f"{str(value)[:60]} does not fit into {bits} bits", path)
     if isinstance(wanted, types.StructType):
         fields = field_types(wanted.cls)
         return {
-            key: _fit(part, fields[key], f"{path}.{key}")
+            key: _coerce(part, fields[key], f"{path}.{key}")
             for key, part in value.items()
             if part is not None and key in fields
         }
     if isinstance(wanted, types.VarTupleType):
-        return [_fit(part, wanted.item_type, f"{path}[{n}]") for n, part in enumerate(value)]
+        return [_coerce(part, wanted.item_type, f"{path}[{n}]") for n, part in enumerate(value)]
     if isinstance(wanted, types.DictType):
-        return {key: _fit(part, wanted.value_type, _step(path, key)) for key, part in value.items()}
+        return {
+            key: _coerce(part, wanted.value_type, _append_key(path, key))
+            for key, part in value.items()
+        }
     return value
 
 
-def _fit_union(value: Any, wanted: types.UnionType, path: str) -> Any:
+def _coerce_union(value: Any, wanted: types.UnionType, path: str) -> Any:
     """Check a value against a union type: an optional field, a quantity or an IntOrString."""
-    others = [option for option in wanted.types if not isinstance(option, types.NoneType)]
+    options = [option for option in wanted.types if not isinstance(option, types.NoneType)]
     if value is None:
         return None if wanted.includes_none else 0
-    if len(others) == 1:
-        return _fit(value, others[0], path)
-    quantity = any(isinstance(option, types.FloatType) for option in others)
-    if quantity and isinstance(value, LongNumber):
+    if len(options) == 1:
+        return _coerce(value, options[0], path)
+    # Of these unions, only a quantity may be a float.
+    if any(isinstance(option, types.FloatType) for option in options):
+        return _coerce_quantity(value, path)
+    if type(value) not in (int, str):
+        raise _wrong_type_error(path, "an integer or a string", value)
+    if isinstance(value, int):
+        int_type = next(option for option in options if isinstance(option, types.IntType))
+        return _coerce(value, int_type, path)
+    return value
+
+
+def _coerce_quantity(value: Any, path: str) -> Any:
+    if isinstance(value, LongNumber):
         value = value.text
-    if type(value) not in ((int, str, float) if quantity else (int, str)):
-        raise _wrong_type(path, f"{'a number' if quantity else 'an integer'} or a string", value)
-    if isinstance(value, int) and not quantity:
-        return _fit(value, next(o for o in others if isinstance(o, types.IntType)), path)
-    if quantity and not is_quantity(value := with_number(value)):
+    if type(value) not in (int, str, float):
+        raise _wrong_type_error(path, "a number or a string", value)
+    value = with_number(value)
+    if not is_quantity(value):
         hint = "a quantity looks like 500m, 2 or 1.5Gi"
         if "{{" in f"{path} {value[:60]}":
             hint = "render the template first, for example with helm template"
@@ -168,7 +185,8 @@ def _in_range(value: int, wanted: types.IntType) -> bool:
     return (wanted.ge is None or value >= wanted.ge) and (wanted.le is None or value <= wanted.le)
 
 
-def _zero(wanted: types.Type) -> Any:
+def _zero_value(wanted: types.Type) -> Any:
+    """Return Go's zero value for a type, such as "" for a string."""
     if isinstance(wanted, types.StructType | types.DictType):
         return {}
     if isinstance(wanted, types.VarTupleType):
@@ -176,16 +194,24 @@ def _zero(wanted: types.Type) -> Any:
     return {types.StrType: "", types.BoolType: False}.get(type(wanted), 0)
 
 
-def _step(path: str, key: str) -> str:
+def _append_key(path: str, key: str) -> str:
+    """Append a map's key to a path. A key with dots, such as a label's, goes in brackets."""
     return f"{path}[{key}]" if "." in key else f"{path}.{key}"
 
 
-def _wrong_type(path: str, expected: str, value: Any, hint: str | None = None) -> WrongTypeError:
-    return WrongTypeError(f"expected {expected}, found {_ACTUAL[type(value)]}", path, hint=hint)
+def _wrong_type_error(
+    path: str, expected: str, value: Any, hint: str | None = None
+) -> WrongTypeError:
+    return WrongTypeError(
+        f"expected {expected}, found {_TYPE_DESCRIPTIONS[type(value)]}", path, hint=hint
+    )
 
 
 class Written(Record):
-    """A YAML number or boolean with its original spelling, such as 1.10 or True."""
+    """An unquoted YAML number or boolean with an unusual spelling, such as 1.10 or True.
+
+    It keeps both forms until the type of its field shows whether the text or the value is meant.
+    """
 
     text: str
     value: int | float | bool
@@ -203,8 +229,8 @@ def was_stored(value: dict[str, Any]) -> bool:
 
 
 def as_kubectl_reads(value: Any) -> Any:
-    """Resolve YAML scalars as kubectl does: numbers and booleans never become strings."""
-    return _resolve(value, None)
+    """Replace each `Written` with its value. For kubectl, such a scalar is never a string."""
+    return _resolve_scalars(value, None)
 
 
 def with_texts(value: Any, cls: type) -> Any:
@@ -213,21 +239,24 @@ def with_texts(value: Any, cls: type) -> Any:
     In a string field, an unquoted scalar such as 1.10 keeps its original spelling. Cluster dumps
     need this: PyYAML, for example, writes the label value 455343e38 without quotes.
     """
-    return _resolve(value, type_info(cls))
+    return _resolve_scalars(value, type_info(cls))
 
 
-def _resolve(value: Any, wanted: types.Type | None) -> Any:
+def _resolve_scalars(value: Any, wanted: types.Type | None) -> Any:
+    """Return `value` without `Written` objects. `wanted` is its type, or None if it is unknown."""
     if isinstance(wanted, types.UnionType):
         options = [member for member in wanted.types if not isinstance(member, types.NoneType)]
         wanted = options[0] if len(options) == 1 else None
     if isinstance(value, dict):
         fields = field_types(wanted.cls) if isinstance(wanted, types.StructType) else {}
-        of_all = wanted.value_type if isinstance(wanted, types.DictType) else None
-        return {key: _resolve(part, fields.get(key, of_all)) for key, part in value.items()}
+        value_type = wanted.value_type if isinstance(wanted, types.DictType) else None
+        return {
+            key: _resolve_scalars(part, fields.get(key, value_type)) for key, part in value.items()
+        }
     if isinstance(value, list):
-        of_all = wanted.item_type if isinstance(wanted, types.VarTupleType) else None
-        return [_resolve(part, of_all) for part in value]
-    is_text = isinstance(wanted, types.StrType)
+        item_type = wanted.item_type if isinstance(wanted, types.VarTupleType) else None
+        return [_resolve_scalars(part, item_type) for part in value]
+    wants_string = isinstance(wanted, types.StrType)
     if isinstance(value, Written):
-        return value.text if is_text else value.value
-    return usual_text(value) if is_text and isinstance(value, int | float) else value
+        return value.text if wants_string else value.value
+    return usual_text(value) if wants_string and isinstance(value, int | float) else value

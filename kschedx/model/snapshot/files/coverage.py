@@ -1,4 +1,9 @@
-"""Detection of nodes and pods that the input files lack, which makes the results unreliable."""
+"""Detection of nodes and pods that the input files lack, which makes the results unreliable.
+
+For example, a user who saves `kubectl get pods,nodes -o json` without `-A` has all nodes but the
+pods of only one namespace, so the nodes seem emptier than they are. The functions here look for
+signs of such gaps, and return notes for the user.
+"""
 
 from collections.abc import Collection
 from typing import Final
@@ -18,8 +23,8 @@ from kschedx.model.snapshot.kinds import DEVICE_KINDS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.unknown_fields import SOME_NODE
 
-_SYSTEM: Final = "kube-system"
-_WITHOUT_PODS: Final = frozenset(("kube-node-lease", "kube-public"))
+_KUBE_SYSTEM: Final = "kube-system"
+_EMPTY_NAMESPACES: Final = frozenset(("kube-node-lease", "kube-public"))
 """Namespaces that every cluster has, usually without pods."""
 
 
@@ -28,13 +33,16 @@ def missing_nodes(snapshot: Snapshot) -> str:
     nodes = snapshot.all(Node)
     if snapshot.complete or not nodes:
         return ""
+    # SOME_NODE stands for a node whose name the input does not show.
     known = {"", SOME_NODE, *nodes}
-    lost = (pod for pod in snapshot.all(Pod).values() if pod.spec.node_name not in known)
-    missing = sorted({pod.spec.node_name for pod in lost if not pod.terminal})
+    pods = (pod for pod in snapshot.all(Pod).values() if pod.spec.node_name not in known)
+    missing = sorted({pod.spec.node_name for pod in pods if not pod.terminal})
     if not missing:
         return ""
-    counted = f"{format_count(len(missing), 'node')} that {inflect(len(missing), 'was', 'were')}"
-    return f"pods run on {counted} not read ({join_names(missing)})"
+    return (
+        f"pods run on {format_count(len(missing), 'node')} that "
+        f"{inflect(len(missing), 'was', 'were')} not read ({join_names(missing)})"
+    )
 
 
 def lacks_node_pools(snapshot: Snapshot) -> bool:
@@ -60,10 +68,14 @@ def mark_devices_unread(snapshot: Snapshot) -> Snapshot:
     applies even to a file that is declared complete, because its author may have forgotten these
     kinds.
     """
-    if snapshot.all(RESOURCE_CLAIM.if_loaded) or not any(
+    if snapshot.all(RESOURCE_CLAIM.if_loaded):
+        return snapshot
+    # A pod's claims have been created if the pod has a node, or if its status names them.
+    claims_must_exist = any(
         pod.spec.resource_claims and (pod.spec.node_name or pod.status.resource_claim_statuses)
         for pod in snapshot.all(Pod).values()
-    ):
+    )
+    if not claims_must_exist:
         return snapshot
     return replace(snapshot, unread=snapshot.unread | {kind.name for kind in DEVICE_KINDS})
 
@@ -71,31 +83,49 @@ def mark_devices_unread(snapshot: Snapshot) -> Snapshot:
 def missing_pods(snapshot: Snapshot, listed_in: Collection[str]) -> str:
     """Return a note if the pods of some namespaces seem to be missing, otherwise "".
 
-    `listed_in` names the namespaces whose pods a support bundle lists. A namespace with an empty
-    list counts too.
+    `listed_in` names the namespaces for which a support bundle has a list of pods, even an empty
+    one. It is empty if the input is not a bundle.
     """
-    nodes = snapshot.all(Node).values()
-    if snapshot.complete or not nodes:
+    if snapshot.complete or not snapshot.all(Node):
         return ""
-    missing = sorted(set(snapshot.all(Namespace)) - {*listed_in, *_WITHOUT_PODS})
+    missing = sorted(set(snapshot.all(Namespace)) - {*listed_in, *_EMPTY_NAMESPACES})
     if listed_in and missing:
-        pods_of = f"the pods of {format_count(len(missing), 'namespace')} ({join_names(missing)})"
-        return f"{pods_of} were not read: nodes with such pods have less room than shown"
+        return (
+            f"the pods of {format_count(len(missing), 'namespace')} ({join_names(missing)}) "
+            "were not read: nodes with such pods have less room than shown"
+        )
     namespaces = listed_in or (snapshot.read_in or {}).get(Pod, ())
-    # A bundle of all namespaces would have files for these, too.
-    some = listed_in and not snapshot.all(Namespace) and not _WITHOUT_PODS.issubset(listed_in)
-    # Nodes that report their images are real, and real nodes run pods of the system.
-    of_system = [name for name in namespaces if name.endswith("-system") or "openshift-" in name]
-    has_system = _SYSTEM in namespaces or (of_system and len(namespaces) > 1)
-    few = namespaces and not has_system and all(node.status.images for node in nodes)
-    if some or few or (namespaces and _has_pods_elsewhere(snapshot, namespaces)):
-        read = f"only pods of {join_names(sorted(namespaces))} were read"
-        return f"{read}: nodes with other pods have less room than shown"
+    if not namespaces:
+        return ""
+    # A bundle of all namespaces would have lists even for those that have no pods.
+    is_partial_bundle = (
+        listed_in and not snapshot.all(Namespace) and not _EMPTY_NAMESPACES.issubset(listed_in)
+    )
+    if (
+        is_partial_bundle
+        or _lacks_system_pods(snapshot, namespaces)
+        or _has_pods_elsewhere(snapshot, namespaces)
+    ):
+        return (
+            f"only pods of {join_names(sorted(namespaces))} were read: "
+            "nodes with other pods have less room than shown"
+        )
     return ""
 
 
+def _lacks_system_pods(snapshot: Snapshot, namespaces: Collection[str]) -> bool:
+    """Return whether the nodes must run system pods, but none of `namespaces` would have them."""
+    if _KUBE_SYSTEM in namespaces:
+        return False
+    has_other_system = any(name.endswith("-system") or "openshift-" in name for name in namespaces)
+    if has_other_system and len(namespaces) > 1:
+        return False
+    # Nodes that report their images are real, not handwritten, and real nodes run system pods.
+    return all(node.status.images for node in snapshot.all(Node).values())
+
+
 def _has_pods_elsewhere(snapshot: Snapshot, namespaces: Collection[str]) -> bool:
-    """Return whether a controller reports Ready pods in a namespace other than these."""
+    """Return whether a controller reports Ready pods in a namespace that is not in `namespaces`."""
     ready = (
         *(item for item in snapshot.all(ReplicaSet).values() if item.status.ready_replicas),
         *(item for item in snapshot.all(StatefulSet).values() if item.status.ready_replicas),

@@ -1,4 +1,8 @@
-"""Plain manifests that define one object twice. An apply leaves only the later version."""
+"""Manifests that define one object twice, with different content.
+
+For example, two files of a folder may both have the Deployment web. An apply leaves only the later
+version, so only that one is checked, and the user is told about the earlier one.
+"""
 
 from collections.abc import Iterable, Iterator
 from posixpath import dirname
@@ -17,17 +21,23 @@ class Duplicate(NamedTuple):
 
     @property
     def spans_folders(self) -> bool:
+        """Whether the two manifests are in different folders."""
         return dirname(self.earlier.source.file) != dirname(self.later.source.file)
 
 
 def describe_replaced(duplicates: Iterable[Duplicate]) -> Iterator[tuple[Source, str]]:
-    """Yield the place of replaced manifests and what replaces them, once for each pair of files."""
+    """Yield one message for each pair of files in which the later replaces objects of the earlier.
+
+    Each message comes with the position of the first replaced manifest.
+    """
     by_files: dict[tuple[str, str], list[Manifest]] = {}
     for earlier, later in duplicates:
         by_files.setdefault((earlier.source.file, later.source.file), []).append(earlier)
-    for (file, later_file), replaced in by_files.items():
+    for (earlier_file, later_file), replaced in by_files.items():
         names = [f"{manifest.kind} {manifest.item.name}" for manifest in replaced]
-        place = "a later document" if later_file == file else later_file
-        them = inflect(len(names), "it", "them")
-        why = f"{place} defines {join_few_names(names)} too, and replaces {them}"
-        yield replaced[0].source, printable(why)
+        replacer = "a later document" if later_file == earlier_file else later_file
+        message = (
+            f"{replacer} defines {join_few_names(names)} too, "
+            f"and replaces {inflect(len(names), 'it', 'them')}"
+        )
+        yield replaced[0].source, printable(message)

@@ -1,4 +1,8 @@
-"""The paths that `check --exclude` leaves out."""
+"""The files and folders that `kschedx check --exclude` leaves out.
+
+An exclusion is a path such as `deploy/old`, or a glob pattern such as `**/tests`. Excluding a
+folder excludes everything below it.
+"""
 
 import os
 from collections.abc import Iterable
@@ -10,32 +14,34 @@ from kschedx.base.record import Record
 
 
 class Exclusion(Record):
-    """A path or a pattern as the user wrote it, and the folder that it starts at."""
+    """A path or a glob pattern as the user wrote it, and the folder that it is relative to."""
 
     pattern: str
     folder: str = "."
 
     def covers(self, path: Path | str) -> bool:
-        """Return whether the pattern names this path, or a folder that holds it."""
+        """Return whether the pattern names this path, or a folder that contains it."""
+        # Normalize both, so that they are relative to `folder` and have forward slashes.
         pattern = Path(os.path.relpath(Path(self.folder, self.pattern), self.folder)).as_posix()
-        inner = Path(os.path.relpath(path, self.folder)).as_posix()
-        if pattern == ".":
-            return inner.partition("/")[0] != ".."
-        is_literal = f"{inner}/".startswith(f"{pattern}/")
-        return is_literal or matches(inner, pattern) or matches(inner, f"{pattern}/**")
+        relative = Path(os.path.relpath(path, self.folder)).as_posix()
+        if pattern == ".":  # The folder itself is excluded, so every path inside it is.
+            return relative.partition("/")[0] != ".."
+        matches_literally = f"{relative}/".startswith(f"{pattern}/")
+        return matches_literally or matches(relative, pattern) or matches(relative, f"{pattern}/**")
 
 
 class Exclusions(Record):
-    """All that the user has excluded."""
+    """All the paths and patterns that the user has excluded."""
 
     entries: tuple[Exclusion, ...] = ()
 
     def with_patterns(self, patterns: Iterable[str], folder: str = ".") -> Self:
-        return type(self)((*self.entries, *(Exclusion(each, folder) for each in patterns)))
+        """Return a copy that also excludes `patterns`, which are relative to `folder`."""
+        return type(self)((*self.entries, *(Exclusion(pattern, folder) for pattern in patterns)))
 
     @property
     def patterns(self) -> tuple[str, ...]:
-        return tuple(dict.fromkeys(each.pattern for each in self.entries))
+        return tuple(dict.fromkeys(entry.pattern for entry in self.entries))
 
     def covers(self, path: Path | str) -> bool:
-        return any(each.covers(path) for each in self.entries)
+        return any(entry.covers(path) for entry in self.entries)

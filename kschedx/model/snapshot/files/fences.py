@@ -1,30 +1,52 @@
-"""Takes objects out of the blocks of code in Markdown. Each line keeps its number."""
+"""Extracts YAML or JSON from the fenced code blocks of Markdown text.
+
+A user may pass text that was copied from an issue or a chat, in which the objects stand between ```
+or ~~~ lines. Every line keeps its number, so that errors point to the right line of the input.
+"""
 
 from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
 
 DATA: Final = lazy_compile(rb'(?:\s|#[^\n]*\n|---)*+(?:apiVersion:|kind:|items:|\{|\[\s*[{\]"])')
-"""Pattern of the start of YAML or JSON."""
+"""Matches text that starts like Kubernetes objects in YAML or JSON, after any comments."""
 _FENCE: Final = lazy_compile(rb"(?m)^(?:```+|~~~+)[\w -]{0,20}\r?$")
+"""Matches a line that opens or closes a code block, without its newline.
+
+Splitting a text by this pattern gives prose at the even indexes and code at the odd ones.
+"""
 
 
 def inside_only_fence(content: bytes) -> bytes:
-    """Return the content without its fence if it is one block of code, and else as it is."""
-    is_fenced = content[:64].lstrip().startswith((b"```", b"~~~"))
-    parts = _FENCE.split(content) if is_fenced else []
-    is_alone = len(parts) in (2, 3) and not b"".join(parts[::2]).strip()
-    return parts[0] + parts[1] if is_alone else content
+    """Return the content without its fence lines if it is just one code block; else unchanged."""
+    if not content[:64].lstrip().startswith((b"```", b"~~~")):
+        return content
+    parts = _FENCE.split(content)
+    has_one_block = len(parts) in (2, 3)  # There are two parts if the closing fence is missing.
+    prose = b"".join(parts[::2])
+    if not has_one_block or prose.strip():
+        return content
+    return parts[0] + parts[1]
 
 
 def fenced_data(content: bytes) -> bytes:
-    """Return only the blocks of code that hold YAML or JSON; without any, the whole content."""
-    parts = _FENCE.split(content) if b"```" in content or b"~~~" in content else []
-    kept = [at for at in range(1, len(parts), 2) if DATA.match(parts[at])]
-    if not kept or DATA.match(content):
+    """Return the content with everything blanked but the code blocks that hold YAML or JSON.
+
+    The content is returned unchanged if it has no such block, or if it is YAML or JSON itself.
+    """
+    if b"```" not in content and b"~~~" not in content:
         return content
-    for at in kept[1:]:
-        parts[at] = b"---" + parts[at]
-    return b"".join(
-        part if at in kept else b"\n" * part.count(b"\n") for at, part in enumerate(parts)
-    )
+    parts = _FENCE.split(content)
+    data_indexes = [index for index in range(1, len(parts), 2) if DATA.match(parts[index])]
+    if not data_indexes or DATA.match(content):
+        return content
+    extracted = []
+    for index, part in enumerate(parts):
+        if index not in data_indexes:
+            extracted.append(b"\n" * part.count(b"\n"))
+        elif index == data_indexes[0]:
+            extracted.append(part)
+        else:
+            # Start a new YAML document on the line where the opening fence was.
+            extracted.append(b"---" + part)
+    return b"".join(extracted)

@@ -1,4 +1,9 @@
-"""Types that describe where a field is in a manifest, and how it is written there."""
+"""Types that describe where a field is in a manifest, and how it is written there.
+
+When `kschedx check` reports a problem, it quotes the line at fault. A rule names the field with a
+`FieldPath`, and `field_positions.py` looks that up in the file's text and returns a
+`ManifestField`.
+"""
 
 from kschedx.base.published import Hidden
 from kschedx.base.record import Record
@@ -40,6 +45,7 @@ class ManifestField(Record):
     text: Hidden[str]
     """The key, and the value if that is a scalar on the same line."""
     after: Hidden[str]
+    """The text to the right of the field on the same line. Omitted parts are shown as "..."."""
     line: Hidden[int]
     """The line number to print beside the quoted field.
 
@@ -48,6 +54,6 @@ class ManifestField(Record):
     value: Hidden[str] = ""
     """The value if it is a scalar; else empty."""
     address: Hidden[Address] = ()
-    """The steps of `path`."""
+    """The same path as `path`, as a tuple of keys and indexes."""
     object: Hidden[tuple[str, str, str]] = ("", "", "")
     """The kind, namespace and name of the object that has the field."""

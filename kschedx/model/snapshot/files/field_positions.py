@@ -1,5 +1,9 @@
 """Finds a field in the text of a YAML or JSON manifest, and cuts out an excerpt that shows it.
 
+When `kschedx check` reports a problem, it quotes the line at fault, as a compiler does. Decoded
+objects have no positions for their fields, so `ManifestText.find` parses the text again, into
+nodes that know their offsets.
+
 An excerpt holds only the field, the keys above it and punctuation. The rest of its line is left
 out, because flow-style YAML and minified JSON can have secrets there.
 """
@@ -20,25 +24,31 @@ from kschedx.model.snapshot.files.field_path import Address, FieldPath, Manifest
 from kschedx.model.snapshot.files.yaml_values import LOADER
 from kschedx.model.snapshot.snapshot import Source
 
-_MAX_PART: Final = 60
+_MAX_SHOWN: Final = 60
 """Number of characters up to which a field, or the text before or after it, is shown."""
 _YAML_BREAK: Final = lazy_compile("\r\n|[\n\r\x85\u2028\u2029]")
-_MARKER: Final = lazy_compile(r"(---|\.\.\.)(\s|$)")
+"""Matches everything that YAML counts as a line break."""
+_DOCUMENT_MARKER: Final = lazy_compile(r"(---|\.\.\.)(\s|$)")
+"""Matches a line that starts or ends a YAML document."""
 _HELM_SOURCE: Final = lazy_compile(r"# Source: ([\w./-]{1,200})\s*")
+"""Matches the comment in which `helm template` names the template of a document."""
 _JSON_GAP: Final = lazy_compile(r"[\s,:]*")
-_CLOSING: Final = lazy_compile(rf"([ {{}}\[\],]{{0,{_MAX_PART}}}?)(\s+#.*)?")
+"""Matches the separators between JSON keys and values."""
+_CLOSING_PUNCTUATION: Final = lazy_compile(rf"([ {{}}\[\],]{{0,{_MAX_SHOWN}}}?)(\s+#.*)?")
 """Pattern of the rest of a line that has only punctuation, and perhaps a comment."""
 _DECODER: Final = json.JSONDecoder(parse_int=str, parse_float=str)
+"""A decoder that leaves numbers as they are written."""
 
 
 class _Node(Record, dict=True):
-    """A value in a manifest, with its offsets in the text. Its parts are read on first use."""
+    """A JSON or YAML value, with its offsets in the text. Its children are read on first use."""
 
     start: int
     end: int
 
     @property
     def scalar(self) -> str | None:
+        """The text of a scalar; None for a mapping or a list."""
         raise NotImplementedError
 
     def parts(self) -> Iterator[tuple[_Node | None, _Node]]:
@@ -47,10 +57,12 @@ class _Node(Record, dict=True):
 
     @cached_property
     def entries(self) -> Mapping[str | None, tuple[_Node, _Node]]:
+        """The nodes of a mapping's keys and values, by key. Empty for a list or a scalar."""
         return {key.scalar: (key, value) for key, value in self.parts() if key is not None}
 
     @cached_property
     def items(self) -> tuple[_Node, ...]:
+        """The items of a list. Empty for a mapping or a scalar."""
         return tuple(item for key, item in self.parts() if key is None)
 
     def get(self, *path: str) -> str | None:
@@ -58,18 +70,24 @@ class _Node(Record, dict=True):
         if not path:
             return self.scalar
         entry = self.entries.get(path[0])
-        return None if entry is None else entry[1].get(*path[1:])
+        if entry is None:
+            return None
+        _, value = entry
+        return value.get(*path[1:])
 
 
 class _JsonNode(_Node, dict=True):
     text: str
+    """The text of the whole file, to which the offsets refer."""
 
     @classmethod
     def values(cls, text: str, start: int, end: int) -> Iterator[_JsonNode]:
         """Yield each JSON key and value in `text[start:end]`, but not the nested ones."""
-        while (gap := _JSON_GAP.match(text, start)) and (at := gap.end()) < end:
-            start = _DECODER.raw_decode(text, at)[1]
-            yield cls(at, start, text)
+        position = start
+        while (gap := _JSON_GAP.match(text, position)) and gap.end() < end:
+            value_start = gap.end()
+            _, position = _DECODER.raw_decode(text, value_start)
+            yield cls(value_start, position, text)
 
     @property
     def scalar(self) -> str | None:
@@ -80,7 +98,7 @@ class _JsonNode(_Node, dict=True):
     def parts(self) -> Iterator[tuple[_Node | None, _Node]]:
         inner = self.values(self.text, self.start + 1, self.end - 1)
         if self.text[self.start] == "{":
-            yield from zip(inner, inner, strict=False)
+            yield from zip(inner, inner, strict=False)  # Keys and values alternate.
         elif self.text[self.start] == "[":
             yield from ((None, item) for item in inner)
 
@@ -88,9 +106,11 @@ class _JsonNode(_Node, dict=True):
 class _YamlNode(_Node, dict=True):
     node: yaml.Node
     line_starts: list[int]
+    """The offset in the file of each line of the node's YAML document."""
 
     @classmethod
     def of(cls, node: yaml.Node, line_starts: list[int]) -> _YamlNode:
+        """Wrap a node of PyYAML, converting its lines and columns to offsets in the file."""
         last = len(line_starts) - 1
         start, end = (
             line_starts[min(mark.line, last)] + mark.column
@@ -109,6 +129,8 @@ class _YamlNode(_Node, dict=True):
             for pair in self.node.value:
                 key, value = (self.of(node, self.line_starts) for node in pair)
                 if key.scalar == "<<":
+                    # A merge key has a mapping or a list of them. The first takes precedence, so
+                    # it is yielded last.
                     for merged in reversed(value.items or (value,)):
                         yield from merged.parts()
                 else:
@@ -116,8 +138,11 @@ class _YamlNode(_Node, dict=True):
 
 
 class _Match(NamedTuple):
+    """The way from an object to one of its fields."""
+
     address: Address = ()
     keys: tuple[_Node, ...] = ()
+    """The nodes of the mapping keys on the way. The last one is the field's own key."""
 
 
 class ManifestText:
@@ -127,9 +152,11 @@ class ManifestText:
         self._name = name
         self._text = content.decode(errors="replace")
         self._documents: dict[int, tuple[_Node, ...]] = {}
+        """The YAML documents that were parsed so far, by the index of their first line."""
         self._by_name: dict[int, dict[str | None, list[_Node]]] = {}
+        """For the id() of each tuple of top-level nodes, the objects in them by name."""
 
-    def find(  # noqa: PLR0913 - four name the object
+    def find(  # noqa: PLR0913 - four of the parameters identify the object
         self,
         kind: str,
         namespace: str,
@@ -139,28 +166,42 @@ class ManifestText:
         *,
         hides_value: bool = False,
     ) -> ManifestField | None:
-        """Return a field of the object that begins on `line`, or None if it has no such field."""
+        """Return the field at `path` in the object that begins on `line`.
+
+        With `hides_value`, only the field's key is quoted. Return None if the object or the field
+        is not found, or if the text cannot be parsed.
+        """
         try:
-            roots, template = (self._json, "") if self._json else self._yaml_document(line)
-            named = (
+            if self._json_roots:
+                roots = self._json_roots
+                template = ""
+            else:
+                roots, template = self._yaml_document(line)
+            candidates = (
                 node
-                for node in self._named(roots, name)
+                for node in self._objects_named(roots, name)
                 if node.get("kind") in (kind, None)
                 and node.get("metadata", "namespace") in (namespace, "", None)
             )
-            # Not every format has exact lines. Of equal objects, the last one is applied.
+            # `line` is not exact for every input format. If no candidate begins there, take the
+            # last one, which is the one that an apply leaves.
             item = max(
-                named,
+                candidates,
                 key=lambda node: (self._line_of(node.start) == line, node.start),
                 default=None,
             )
-            found = next(_follow(item, path, _Match()), None) if item is not None else None
+            if item is None:
+                return None
+            match_and_value = next(_follow_path(item, path, _Match()), None)
         except (yaml.YAMLError, RecursionError):
             return None
-        return None if found is None else self._excerpt(*found, template, hides_value=hides_value)
+        if match_and_value is None:
+            return None
+        match, value = match_and_value
+        return self._excerpt(match, value, template, hides_value=hides_value)
 
     @cached_property
-    def _json(self) -> tuple[_Node, ...]:
+    def _json_roots(self) -> tuple[_Node, ...]:
         """The top-level values; empty if the text is not JSON."""
         try:
             return tuple(_JsonNode.values(self._text, 0, len(self._text)))
@@ -169,32 +210,46 @@ class ManifestText:
 
     @cached_property
     def _line_starts(self) -> list[int]:
-        breaks = re.finditer("\n", self._text) if self._json else _YAML_BREAK.finditer(self._text)
+        """The offset at which each line starts."""
+        breaks = (
+            re.finditer("\n", self._text) if self._json_roots else _YAML_BREAK.finditer(self._text)
+        )
         return [0, *(match.end() for match in breaks)]
 
     @cached_property
-    def _markers(self) -> list[int]:
+    def _marker_lines(self) -> list[int]:
         """The indexes of the lines that separate YAML documents."""
-        return [n for n, start in enumerate(self._line_starts) if _MARKER.match(self._text, start)]
+        return [
+            n
+            for n, start in enumerate(self._line_starts)
+            if _DOCUMENT_MARKER.match(self._text, start)
+        ]
 
     def _lines(self, first: int, end: int) -> str:
+        """Return the text of the lines from index `first` up to, but not including, `end`."""
         starts = self._line_starts
         return self._text[starts[first] : starts[end] if end < len(starts) else None]
 
     def _yaml_document(self, line: int) -> tuple[tuple[_Node, ...], str]:
-        """Return the YAML document around a line, and the Helm template that it comes from."""
-        after = bisect_left(self._markers, line)
-        first = self._markers[after - 1] if after else 0
-        end = self._markers[after] if after < len(self._markers) else len(self._line_starts)
+        """Return the YAML document around a line, and the Helm template that it comes from.
+
+        The template is empty if the document has no "# Source:" comment.
+        """
+        markers = self._marker_lines
+        next_marker = bisect_left(markers, line)
+        first = markers[next_marker - 1] if next_marker else 0
+        end = markers[next_marker] if next_marker < len(markers) else len(self._line_starts)
         if first not in self._documents:
             starts = self._line_starts[first : end + 1]
             nodes = yaml.compose_all(self._lines(first, end), Loader=LOADER)
             self._documents[first] = tuple(_YamlNode.of(node, starts) for node in nodes)
-        top = (self._lines(number, number + 1) for number in range(first, min(first + 2, end)))
-        source = next(filter(None, map(_HELM_SOURCE.fullmatch, top)), None)
-        return self._documents[first], source[1] if source else ""
+        # The comment is on the document's first line, or on the line after its "---".
+        for index in range(first, min(first + 2, end)):
+            if comment := _HELM_SOURCE.fullmatch(self._lines(index, index + 1)):
+                return self._documents[first], comment[1]
+        return self._documents[first], ""
 
-    def _named(self, roots: tuple[_Node, ...], name: str) -> list[_Node]:
+    def _objects_named(self, roots: tuple[_Node, ...], name: str) -> list[_Node]:
         """Return the objects with this name. A list of many objects is searched only once."""
         if id(roots) not in self._by_name:
             by_name = self._by_name[id(roots)] = {}
@@ -203,60 +258,84 @@ class ManifestText:
         by_name = self._by_name[id(roots)]
         if name in by_name:
             return by_name[name]
-        # An object with generateName is known by that prefix and a number.
+        # kschedx names an object that has only a generateName by that prefix and a number.
         prefixes = ((node, node.get("metadata", "generateName")) for node in by_name.get(None, ()))
         generated = [node for node, prefix in prefixes if prefix and name.startswith(prefix)]
         return generated if len(generated) == 1 else []
 
     def _line_of(self, offset: int) -> int:
+        """Return the number of the line that has an offset, counted from 1."""
         return bisect_right(self._line_starts, offset)
 
     def _excerpt(
         self, match: _Match, value: _Node, template: str, *, hides_value: bool
     ) -> ManifestField:
-        *above, key = match.keys
-        number = self._line_of(key.start)
-        line = self._lines(number - 1, number).rstrip()
-        offset = self._line_starts[number - 1]
-        start = key.start - offset
-        end = key.end - offset
-        # The offsets of an alias are those of its anchor.
-        is_in_place = key.end < value.start and not self._text[key.end : value.start].strip(": \t")
+        """Return the field that `match` leads to, with what is safe to show of its line."""
+        *parent_keys, key = match.keys
+        line_number = self._line_of(key.start)
+        line = self._lines(line_number - 1, line_number).rstrip()
+        line_start = self._line_starts[line_number - 1]
+
+        # Quote the key, and its value too if that is a scalar on the same line. The value of an
+        # alias is not beside its key, because it has the offsets of its anchor.
+        start = key.start - line_start
+        end = key.end - line_start
+        follows_key = key.end < value.start and not self._text[key.end : value.start].strip(": \t")
         scalar = None if hides_value else value.scalar
-        if is_in_place and scalar is not None and value.end - offset <= len(line):
-            end = value.end - offset
+        if follows_key and scalar is not None and value.end - line_start <= len(line):
+            end = value.end - line_start
         elif line[end : end + 1] == ":":
             end += 1
         text = line[start:end]
-        before = line[:start].replace("\t", " ")
-        keys = "|".join(re.escape(self._text[each.start : each.end]) for each in above)
-        allowed = rf"(?:[ {{\[-]|(?:{keys}) *:)*"
-        if len(before) > _MAX_PART or not re.fullmatch(allowed, before):
-            before = f"{' ' * min(len(before) - len(before.lstrip()), _MAX_PART)}... "
-        closing = _CLOSING.fullmatch(line, end)
+
+        closing = _CLOSING_PUNCTUATION.fullmatch(line, end)
         after = closing[1] if closing else " ..."
-        if len(text) > _MAX_PART:
-            text = text[:_MAX_PART]
+        if len(text) > _MAX_SHOWN:
+            text = text[:_MAX_SHOWN]
             after = "..."
-        place = Source(self._name, number, start + 1)
-        path = "".join(f".{s}" if isinstance(s, str) else f"[{s}]" for s in match.address)
-        excerpt = before, text, after, number, scalar or ""
-        return ManifestField(path.lstrip("."), place, template, *excerpt, match.address)
+        steps = (f".{step}" if isinstance(step, str) else f"[{step}]" for step in match.address)
+        return ManifestField(
+            path="".join(steps).lstrip("."),
+            place=Source(self._name, line_number, start + 1),
+            template=template,
+            before=self._safe_prefix(line[:start], parent_keys),
+            text=text,
+            after=after,
+            line=line_number,
+            value=scalar or "",
+            address=match.address,
+        )
+
+    def _safe_prefix(self, prefix: str, parent_keys: list[_Node]) -> str:
+        """Return the text before a field if it is short and has only punctuation and parent keys.
+
+        Any other text could be a secret, so it is replaced with its indentation and "... ".
+        """
+        prefix = prefix.replace("\t", " ")
+        keys = "|".join(re.escape(self._text[key.start : key.end]) for key in parent_keys)
+        allowed = rf"(?:[ {{\[-]|(?:{keys}) *:)*"
+        if len(prefix) <= _MAX_SHOWN and re.fullmatch(allowed, prefix):
+            return prefix
+        indent = min(len(prefix) - len(prefix.lstrip()), _MAX_SHOWN)
+        return f"{' ' * indent}... "
 
 
 def _objects(nodes: Iterable[_Node]) -> Iterator[_Node]:
     """Yield each parsed document, and the objects inside it if it is an array or has `items`."""
     for node in nodes:
         yield node
-        yield from _objects(
-            node.entries["items"][1].items if "items" in node.entries else node.items
-        )
+        if "items" in node.entries:
+            _, item_list = node.entries["items"]
+            yield from _objects(item_list.items)
+        else:
+            yield from _objects(node.items)
 
 
-def _follow(node: _Node, path: FieldPath, match: _Match) -> Iterator[tuple[_Match, _Node]]:
+def _follow_path(node: _Node, path: FieldPath, match: _Match) -> Iterator[tuple[_Match, _Node]]:
     """Yield each field at `path` below the YAML or JSON value `node`, with the field's value.
 
-    There can be several, because every item of a list is searched.
+    There can be several, because every item of a list is searched unless `path` has an index.
+    `match` is the way from the object to `node`.
     """
     if not path:
         yield match, node
@@ -265,10 +344,10 @@ def _follow(node: _Node, path: FieldPath, match: _Match) -> Iterator[tuple[_Matc
         for index, item in enumerate(node.items):
             if not has_index or index == path[0]:
                 rest = path[1:] if has_index else path
-                yield from _follow(item, rest, _Match((*match.address, index), match.keys))
+                yield from _follow_path(item, rest, _Match((*match.address, index), match.keys))
     elif isinstance(step := path[0], Where):
         if node.get(*step.path) == step.value:
-            yield from _follow(node, path[1:], match)
+            yield from _follow_path(node, path[1:], match)
     elif isinstance(step, str) and step in node.entries:
         key, value = node.entries[step]
-        yield from _follow(value, path[1:], _Match((*match.address, step), (*match.keys, key)))
+        yield from _follow_path(value, path[1:], _Match((*match.address, step), (*match.keys, key)))

@@ -1,5 +1,8 @@
 """Hooks of Helm and Argo CD: Jobs and pods that run before or after the other manifests.
 
+A deploy can get stuck at a hook, for example if the pod of a pre-upgrade migration Job does not
+fit. `HookRules` reads the hook annotations of a manifest and tells whether and when it runs.
+
 Upstream: Helm pkg/action/hooks.go (v4.2.0); Argo CD's gitops-engine pkg/sync/hook, which prefers
 its own annotation to Helm's for each object.
 Differences: a hook that keeps running, such as a Deployment, is applied together with the other
@@ -21,19 +24,26 @@ from kschedx.model.ecosystem.deploy_tools import (
 from kschedx.model.ecosystem.tool_options import ARGO_CD_WAVE, HELM_HOOK, ToolOption
 
 SYNC_WAVE: Final = ARGO_CD_WAVE.key
-_BEFORE: Final = frozenset({"pre-install", "pre-upgrade", "PreSync"})
-_AFTER: Final = frozenset({"post-install", "post-upgrade", "PostSync"})
-_BESIDE: Final = frozenset({"Sync", "crd-install"})
-_INSTALL: Final = frozenset({"pre-install", "post-install"})
+
+# Hook events, by when they occur relative to the apply of the ordinary manifests. Helm's are in
+# lower case, and Argo CD's are capitalized.
+_EVENTS_BEFORE: Final = frozenset({"pre-install", "pre-upgrade", "PreSync"})
+_EVENTS_AFTER: Final = frozenset({"post-install", "post-upgrade", "PostSync"})
+_EVENTS_BEFORE_OR_AFTER: Final = _EVENTS_BEFORE | _EVENTS_AFTER
+_EVENTS_DURING: Final = frozenset({"Sync", "crd-install"})
+_INSTALL_EVENTS: Final = frozenset({"pre-install", "post-install"})
+
 BEFORE_CREATION: Final = "before-hook-creation"
 """The delete policy of a hook that states none."""
 _DELETED_FIRST: Final = frozenset({BEFORE_CREATION, "BeforeHookCreation"})
+"""The delete policies with which a hook's object from an earlier run is deleted first."""
 _POLICIES_OF_ARGO_CD: Final = _DELETED_FIRST | {
     "HookSucceeded",
     "HookFailed",
     "hook-succeeded",
     "hook-failed",
 }
+"""The delete policies that Argo CD understands."""
 
 
 class Hook(Record):
@@ -45,6 +55,7 @@ class Hook(Record):
     before: bool
     """Whether the hook runs before the other manifests are applied, rather than after."""
     order: int
+    """The hook's weight in Helm, or its sync wave in Argo CD. Lower numbers run first."""
     alone: bool
     """Whether no other hook runs at the same time.
 
@@ -72,70 +83,90 @@ class HookRules(Record):
 
     def events(self, item: Object) -> tuple[str, ...]:
         """Return the events that trigger the hook; empty if the object is not a hook."""
-        option = self._annotation(item)
+        option = self._hook_annotation(item)
         return tuple(option.words(item.metadata)) if option else ()
 
-    def _annotation(self, item: Object) -> ToolOption | None:
-        options = (each.events for each in self.deploy_tool.hooks)
-        return next((each for each in options if each.key in item.metadata.annotations), None)
+    def _hook_annotation(self, item: Object) -> ToolOption | None:
+        """Return the annotation that makes the object a hook for this tool; None if it has none."""
+        for hook_options in self.deploy_tool.hooks:
+            if hook_options.events.key in item.metadata.annotations:
+                return hook_options.events
+        return None
 
-    def _due(self, item: Object) -> list[str]:
+    def _events_in_deploy(self, item: Object) -> list[str]:
         """Return the hook's events, such as "pre-upgrade", that occur in the current deploy.
 
         Install events do not occur in an upgrade. The exception is Argo CD, which treats installs
         and upgrades alike.
         """
-        past = _INSTALL if self.upgrades and self.deploy_tool is not ARGO_CD else frozenset()
-        return [event for event in self.events(item) if event not in past]
+        skips_install = self.upgrades and self.deploy_tool is not ARGO_CD
+        skipped = _INSTALL_EVENTS if skips_install else frozenset()
+        return [event for event in self.events(item) if event not in skipped]
 
     def hooks(self, items: Iterable[Object]) -> list[Hook]:
         """Return the hooks among `items` that run in the current deploy, in order of execution."""
         hooks = []
         for item in items:
-            for before, moment in ((True, _BEFORE), (False, _AFTER)):
-                event = next((event for event in self._due(item) if event in moment), "")
+            # One object may run both before and after the other manifests.
+            for runs_before, phase_events in ((True, _EVENTS_BEFORE), (False, _EVENTS_AFTER)):
+                event = next(
+                    (event for event in self._events_in_deploy(item) if event in phase_events), ""
+                )
                 if event and runs_to_completion(item):
-                    alone = self._annotation(item) == HELM_HOOK
-                    keeps = not self.deletes_first(item)
-                    hooks.append(Hook(item, event, before, self.order(item), alone, keeps))
+                    runs_alone = self._hook_annotation(item) == HELM_HOOK
+                    keeps_earlier_run = not self.deletes_first(item)
+                    order = self.order(item)
+                    hooks.append(
+                        Hook(item, event, runs_before, order, runs_alone, keeps_earlier_run)
+                    )
         return sorted(hooks, key=lambda hook: hook.group)
 
     def phase(self, item: Object) -> int:
         """Return -1 for a hook before the other manifests, 1 for one after them, and else 0."""
-        due = self._due(item)
-        if not due or not _BESIDE.isdisjoint(due):
+        events = self._events_in_deploy(item)
+        if not events or _EVENTS_DURING.intersection(events):
             return 0
-        return 1 if _BEFORE.isdisjoint(due) else -1
+        return -1 if _EVENTS_BEFORE.intersection(events) else 1
 
     def order(self, item: Object) -> int:
-        """Return the weight or the sync wave, by which the objects of a phase are ordered."""
-        stated = (
-            text for each in self.deploy_tool.hooks for text in each.order.words(item.metadata)
-        )
-        return next((order for text in stated if (order := parse_integer(text)) is not None), 0)
+        """Return the weight or the sync wave that orders the objects of a phase; 0 if unset."""
+        for hook_options in self.deploy_tool.hooks:
+            for text in hook_options.order.words(item.metadata):
+                if (order := parse_integer(text)) is not None:
+                    return order
+        return 0
 
     def deletes_first(self, item: Object) -> bool:
         """Return whether the object is a hook whose previous instance is deleted before it runs."""
-        return bool(self._due(item)) and not _DELETED_FIRST.isdisjoint(self.delete_policies(item))
+        if not self._events_in_deploy(item):
+            return False
+        return any(policy in _DELETED_FIRST for policy in self.delete_policies(item))
 
     def delete_policies(self, item: Object) -> list[str]:
-        """Return when the tool deletes a hook."""
-        options = (each.deletion for each in self.deploy_tool.hooks)
-        words = [word for option in options for word in option.words(item.metadata)]
-        if self.deploy_tool is ARGO_CD:  # it drops the words that it does not know
-            words = [word for word in words if word in _POLICIES_OF_ARGO_CD]
-        return words or [BEFORE_CREATION]
+        """Return a hook's delete policies, such as "hook-succeeded", or else the default one."""
+        policies: list[str] = []
+        for hook_options in self.deploy_tool.hooks:
+            policies += hook_options.deletion.words(item.metadata)
+        if self.deploy_tool is ARGO_CD:  # Argo CD ignores the policies that it does not know.
+            policies = [policy for policy in policies if policy in _POLICIES_OF_ARGO_CD]
+        return policies or [BEFORE_CREATION]
 
     def runs(self, item: Object) -> bool:
         """Return whether deploying the manifests creates the object, as a hook or otherwise."""
-        return self.stays(item) or not (_BEFORE | _AFTER).isdisjoint(self._due(item))
+        if self.stays(item):
+            return True
+        return any(event in _EVENTS_BEFORE_OR_AFTER for event in self._events_in_deploy(item))
 
     def stays(self, item: Object) -> bool:
         """Return whether the object is applied with the ordinary manifests.
 
         This is False for a hook that runs before or after them, or that does not run at all.
         """
-        due = self._due(item)
-        if not self.events(item) or not _BESIDE.isdisjoint(due):
+        events = self._events_in_deploy(item)
+        is_hook = bool(self.events(item))
+        if not is_hook or _EVENTS_DURING.intersection(events):
             return True
-        return not runs_to_completion(item) and not (_BEFORE | _AFTER).isdisjoint(due)
+        # Only Jobs and pods are simulated as hooks. Other hooks count as ordinary manifests.
+        if runs_to_completion(item):
+            return False
+        return any(event in _EVENTS_BEFORE_OR_AFTER for event in events)

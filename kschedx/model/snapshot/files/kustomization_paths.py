@@ -1,6 +1,9 @@
 """The fields of a kustomization that name files and folders.
 
-Their names are in lower case, because Go ignores the case of a key.
+They show which files of a repository belong to a kustomization, without running kustomize. The
+field names here are in lower case and are compared that way, because kustomize, like Go's JSON
+decoder, ignores the case of keys. In all functions, `value` is a parsed kustomization.yaml, or a
+mapping inside one.
 
 Upstream: kustomize api/types/kustomization.go and api/internal/builtins (v5.8.1).
 """
@@ -9,34 +12,52 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 RESOURCES: Final = ("resources", "bases", "components")
+"""The fields that list manifests, or the folders of other kustomizations."""
 PLUGINS: Final = ("generators", "transformers", "validators")
+"""The fields that list the configurations of plugins, as files or folders."""
 FILES: Final = ("crds", "configurations", "patchesstrategicmerge", "patches")
+"""The fields whose strings name files, and never folders."""
 FILES_OF_PLUGIN: Final = ("path", "paths", "files", "envs", "env", "targetfilepath")
-_FILES_OF_CHART: Final = ("valuesfile", "additionalvaluesfiles")
-_WITH_FILES: Final = (
-    *("patches", "patchesjson6902", "replacements", "openapi"),
-    *("configmapgenerator", "secretgenerator"),
+"""The fields that name files inside the settings of a patch, generator or other plugin."""
+_CHART_FILE_FIELDS: Final = ("valuesfile", "additionalvaluesfiles")
+"""The fields that name files inside an entry of helmCharts."""
+_MAPPING_FIELDS: Final = (
+    "patches",
+    "patchesjson6902",
+    "replacements",
+    "openapi",
+    "configmapgenerator",
+    "secretgenerator",
 )
+"""The fields whose entries are mappings that name files in `FILES_OF_PLUGIN`."""
 
 
 def texts_in(value: Mapping[str, Any], keys: Sequence[str]) -> Iterator[str]:
-    """Yield the strings of these fields. Of a generator's "key=path", only the path is yielded."""
+    """Yield the non-empty strings in the fields `keys`.
+
+    A generator's `files` may have entries of the form "key=path". Only the path is yielded.
+    """
     for key, entry in _entries(value, keys):
         if isinstance(entry, str) and entry:
             yield entry.rpartition("=")[2] if key == "files" else entry
 
 
 def settings_in(
-    value: Mapping[str, Any], keys: Sequence[str] = _WITH_FILES
+    value: Mapping[str, Any], keys: Sequence[str] = _MAPPING_FIELDS
 ) -> Iterator[tuple[str, Mapping[str, Any]]]:
-    """Yield the patches and generators, whose FILES_OF_PLUGIN name files, each with its field."""
+    """Yield (field, mapping) for each mapping in the fields `keys`, such as a generator."""
     return ((key, entry) for key, entry in _entries(value, keys) if isinstance(entry, dict))
 
 
 def _entries(value: Mapping[str, Any], keys: Sequence[str]) -> Iterator[tuple[str, Any]]:
-    for written, entries in value.items():
-        if (key := str(written).casefold()) in keys:
-            yield from ((key, e) for e in (entries if isinstance(entries, list) else [entries]))
+    """Yield (field in lower case, entry) for each entry. A field that is no list has one entry."""
+    for written_key, content in value.items():
+        key = str(written_key).casefold()
+        if key not in keys:
+            continue
+        entries = content if isinstance(content, list) else [content]
+        for entry in entries:
+            yield key, entry
 
 
 def included_folders(value: Mapping[str, Any]) -> Iterator[str]:
@@ -47,5 +68,5 @@ def included_folders(value: Mapping[str, Any]) -> Iterator[str]:
 def included_files(value: Mapping[str, Any]) -> Iterator[str]:
     """Yield the entries that may name a file."""
     yield from texts_in(value, (*RESOURCES, *PLUGINS, *FILES))
-    for _, settings in settings_in(value, (*_WITH_FILES, "helmcharts")):
-        yield from texts_in(settings, (*FILES_OF_PLUGIN, *_FILES_OF_CHART))
+    for _, settings in settings_in(value, (*_MAPPING_FIELDS, "helmcharts")):
+        yield from texts_in(settings, (*FILES_OF_PLUGIN, *_CHART_FILE_FIELDS))

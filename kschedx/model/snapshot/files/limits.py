@@ -1,4 +1,8 @@
-"""Limits on the size of input, so that a small compressed file cannot exhaust memory."""
+"""Limits on the size of input, so that a small compressed file cannot exhaust memory.
+
+The user sets the limit with `--max-size`. It applies to the unpacked text of each file, folder or
+archive that the user names. Throughout, `name` is the file's name for error messages.
+"""
 
 import gzip
 import io
@@ -15,8 +19,9 @@ SKIPPED_FACTOR: Final = 32
 This total includes the files that are skipped, such as logs.
 """
 MAX_FILES: Final = 1_000_000
+"""The maximum number of files in an archive."""
 
-_READ_BYTES: Final = 1 << 20
+_CHUNK_BYTES: Final = 1 << 20
 BYTES_PER_VALUE: Final = 16
 """Divisor that turns the input size limit, in bytes, into a limit on the number of JSON values.
 
@@ -30,41 +35,53 @@ class ByteBudget:
 
     def __init__(self, max_bytes: int = DEFAULT_MAX_BYTES) -> None:
         self.max_bytes = max_bytes
-        self._left = max_bytes
+        self._remaining = max_bytes
 
     def count(self, text: bytes, name: str) -> None:
         """Count text against the limit. Raises KschedxError for too many bytes or values."""
         self.take(len(text), name)
         max_values = self.max_bytes // BYTES_PER_VALUE
-        values = max(text.count(b","), text.count(b"\n")) if len(text) > 2 * max_values else 0
+        if len(text) <= 2 * max_values:  # A value takes at least two bytes, with its separator.
+            return
+        # Estimate the values by the commas of JSON, or by the lines of YAML.
+        values = max(text.count(b","), text.count(b"\n"))
         if values > max_values:
             raise self.too_large(name, values * BYTES_PER_VALUE, f"is {max_values:,} values")
 
     def take(self, size: int, name: str) -> None:
         """Count `size` bytes against the limit. Raises KschedxError if it is exceeded."""
-        self._left -= size
-        if self._left < 0:
+        self._remaining -= size
+        if self._remaining < 0:
             raise self.too_large(name)
 
     def read(self, stream: IO[bytes] | gzip.GzipFile, name: str, size: int = 0) -> bytes:
-        """Read the rest of a stream, whose size may be known. Raises KschedxError if too large."""
+        """Read the rest of a stream. Raises KschedxError if it is larger than the whole limit.
+
+        `size` is the stream's size, or 0 if that is unknown. The bytes are not counted against the
+        budget, because the caller may still have to decompress them.
+        """
         if size > self.max_bytes:
             raise self.too_large(name, size)
-        kept = io.BytesIO()  # its value is not copied
-        while part := stream.read(_READ_BYTES):
-            if kept.tell() + len(part) > self.max_bytes:
+        buffer = io.BytesIO()  # Unlike joining a list, getvalue() makes no second copy.
+        while part := stream.read(_CHUNK_BYTES):
+            if buffer.tell() + len(part) > self.max_bytes:
                 raise self.too_large(name)
-            kept.write(part)
-        return kept.getvalue()
+            buffer.write(part)
+        return buffer.getvalue()
 
     def too_large(self, name: str, needed: int = 0, applied: str = "") -> KschedxError:
-        """Return the error. `needed` is the --max-size that suffices, if that is known.
+        """Return the error for input that exceeds the limit, with advice on --max-size.
 
-        `applied` words a limit that derives from the size, such as "is 1,000 values".
+        `needed` is the --max-size that would suffice, or 0 if that is unknown. `applied` continues
+        the sentence "the limit ...", as in "is 1,000 values". By default, it states the size.
         """
-        enough = max(4 * self.max_bytes, 1 << (needed - 1).bit_length() if needed else 0)
+        suggested = 4 * self.max_bytes
+        if needed:
+            next_power_of_two = 1 << (needed - 1).bit_length()
+            suggested = max(suggested, next_power_of_two)
+        applied = applied or f"is {show_bytes(self.max_bytes)}"
         return KschedxError(
             "too-large",
-            f"{name}: too much text, the limit {applied or f'is {show_bytes(self.max_bytes)}'}",
-            hint=f"--max-size {show_bytes(enough)} allows more",
+            f"{name}: too much text, the limit {applied}",
+            hint=f"--max-size {show_bytes(suggested)} allows more",
         )

@@ -1,4 +1,9 @@
-"""Loading of a Snapshot from files, and then the defaults and the admission of its objects."""
+"""Loading of a Snapshot, the objects of a cluster at one moment, from the files of `-f`.
+
+It takes two steps. `read_files` collects the objects as they are written. `apply_server_defaults`
+then fills in what an API server would have added, since a handwritten object lacks that. The steps
+are separate because the defaults depend on the Kubernetes version, which the files may state.
+"""
 
 from collections.abc import Sequence
 from typing import Final
@@ -18,7 +23,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 _MAX_NOTES: Final = 10
 
 
-def read_files(  # noqa: PLR0913 - each is an option
+def read_files(  # noqa: PLR0913 - the keyword parameters are independent options
     sources: Sequence[str | Document],
     *,
     complete: bool = False,
@@ -36,12 +41,14 @@ def read_files(  # noqa: PLR0913 - each is an option
 
     Pass `added_to` if the files only add objects to another snapshot. Its value is the namespace
     for objects that have none. Notes about missing objects are then left out.
-    `namespace` is that of pasted text which names none. With `keeps_unread`, the objects of other
-    kinds are kept too.
+
+    `namespace` is the default for objects in pasted text, such as the output of `kubectl get pods`.
+    With `keeps_unread`, the objects of kinds that kschedx has no type for are kept too.
 
     Raises KschedxError if there is no object to read.
     """
-    from kschedx.model.snapshot.files import coverage  # a live cluster needs none of these
+    # These are imported here so that a command on a live cluster does not have to load them.
+    from kschedx.model.snapshot.files import coverage
     from kschedx.model.snapshot.files.builder import SnapshotBuilder
     from kschedx.model.snapshot.files.decode import read_long_file
     from kschedx.model.snapshot.files.pasted_text import Reader
@@ -54,24 +61,39 @@ def read_files(  # noqa: PLR0913 - each is an option
         builder.table_limit = ByteBudget(max_bytes)
         if isinstance(source, Document):
             reader.read(source)
-        elif not read_long_file(source, max_bytes, builder):
+        elif not read_long_file(source, max_bytes, builder):  # Stream the file if possible.
             for document in documents(source, max_bytes, on_read=on_read):
                 reader.read(document)
-    read = coverage.mark_devices_unread(reader.snapshot(complete=complete))
-    if not any(items for kind, items in read.objects.items() if added_to or kind is not PodMetrics):
-        skipped = "; ".join(read.notes)
-        names = (each.name if isinstance(each, Document) else each for each in sources)
-        raise KschedxError(
-            "empty-snapshot",
-            f"{', '.join(names) or 'no file'}: no object that affects scheduling"
-            + (f" ({skipped})" if skipped else ""),
-            hint="kubectl get pods,nodes -A -o json > FILE writes the minimum",
-        )
+    snapshot = coverage.mark_devices_unread(reader.snapshot(complete=complete))
+
+    # Metrics alone are of use only as an addition to another snapshot.
+    has_objects = any(
+        items for kind, items in snapshot.objects.items() if added_to or kind is not PodMetrics
+    )
+    if not has_objects:
+        raise _no_objects_error(sources, snapshot.notes)
     if added_to is not None:
-        return read
-    on_pods = coverage.missing_pods(read, builder.listed_in(Pod))
-    lacks = filter(None, (coverage.missing_nodes(read), on_pods, coverage.missing_node_pools(read)))
-    return replace(read, notes=(*lacks, *read.notes), lacks_pods=bool(on_pods) or read.lacks_pods)
+        return snapshot
+
+    pods_note = coverage.missing_pods(snapshot, builder.listed_in(Pod))
+    gap_notes = (coverage.missing_nodes(snapshot), pods_note, coverage.missing_node_pools(snapshot))
+    return replace(
+        snapshot,
+        notes=(*filter(None, gap_notes), *snapshot.notes),
+        lacks_pods=bool(pods_note) or snapshot.lacks_pods,
+    )
+
+
+def _no_objects_error(sources: Sequence[str | Document], notes: Sequence[str]) -> KschedxError:
+    names = (source.name if isinstance(source, Document) else source for source in sources)
+    message = f"{', '.join(names) or 'no file'}: no object that affects scheduling"
+    if skipped := "; ".join(notes):
+        message += f" ({skipped})"
+    return KschedxError(
+        "empty-snapshot",
+        message,
+        hint="kubectl get pods,nodes -A -o json > FILE writes the minimum",
+    )
 
 
 def apply_server_defaults(snapshot: Snapshot, server: Release) -> Snapshot:
@@ -80,4 +102,5 @@ def apply_server_defaults(snapshot: Snapshot, server: Release) -> Snapshot:
     notes = snapshot.notes
     if len(notes) > _MAX_NOTES:
         notes = (*notes[:_MAX_NOTES], f"and {len(notes) - _MAX_NOTES:,} more notes")
+    # `as_read` keeps this state, from before any simulated change.
     return replace(snapshot, notes=notes, as_read=replace(snapshot, as_read=None))

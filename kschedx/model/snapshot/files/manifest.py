@@ -1,4 +1,8 @@
-"""Manifest: one object with all its fields, as it is written."""
+"""One object of the user's manifests, with all its fields as they are written.
+
+kschedx's typed objects exist only for some kinds, and have only the fields that it reads. To
+simulate an apply, every object is needed in full, so it is also kept as a `Manifest`.
+"""
 
 from typing import Any, Self
 
@@ -22,8 +26,12 @@ class Manifest(Record):
     api_version: str
     kind: str
     item: Object
-    """The name, labels and annotations. It has a namespace even if its kind has none."""
+    """An object with only the name, namespace, labels and annotations.
+
+    It has a namespace even if its kind is cluster-scoped.
+    """
     value: dict[str, Any]
+    """The whole object as plain values."""
     source: Source
 
     def __repr__(self) -> str:
@@ -38,22 +46,26 @@ class Manifest(Record):
         metadata = ObjectMeta(
             text_at(value, "metadata.name"),
             text_at(value, "metadata.namespace") or namespace,
-            labels=_texts(value_at(value, "metadata.labels")),
-            annotations=_texts(value_at(value, "metadata.annotations")),
+            labels=_string_map(value_at(value, "metadata.labels")),
+            annotations=_string_map(value_at(value, "metadata.annotations")),
         )
         value = {**value, "apiVersion": api_version, "kind": kind}
         return cls(api_version, kind, Object(metadata=metadata), value, source)
 
     @property
     def key(self) -> ManifestKey:
-        known = kind_of(self.api_version, self.kind)
+        """The object's identity. The namespace is empty if its kind is cluster-scoped."""
+        known_kind = kind_of(self.api_version, self.kind)
         item = self.item
-        name = known.name if known else name_of_kind(self.api_version, self.kind)
-        has_namespace = known.namespaced if known else is_namespaced(name)
-        return name, item.namespace if has_namespace else "", item.name
+        kind_name = known_kind.name if known_kind else name_of_kind(self.api_version, self.kind)
+        has_namespace = known_kind.namespaced if known_kind else is_namespaced(kind_name)
+        return kind_name, item.namespace if has_namespace else "", item.name
 
 
-def _texts(value: Any) -> dict[str, str]:
-    """Return labels or annotations, except the one that repeats the object with its data."""
+def _string_map(value: Any) -> dict[str, str]:
+    """Return the labels or annotations in `value` that are strings.
+
+    kubectl's last-applied annotation is left out, because it repeats the object with all its data.
+    """
     pairs = value.items() if isinstance(value, dict) else ()
     return {key: text for key, text in pairs if isinstance(text, str) and key != LAST_APPLIED}

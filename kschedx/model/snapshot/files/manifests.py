@@ -1,7 +1,11 @@
 """Manifests that are to be applied, such as the output of `helm template` or `kustomize build`.
 
-They are read in the same way as a snapshot. In addition, unknown custom
-resources are read, which snapshots do not need.
+`Manifests` is the input of a question such as "what happens if I apply this?": the objects, their
+hooks, and what could not be read. `read_manifests` and `manifests_of` make it from files.
+
+A *plain* manifest can be applied as it is. A chart, a kustomization or a file with Flux's
+${VARIABLES} must be *rendered* first, which this module does not do: it lists them in
+`Manifests.unrendered`, and accepts objects that were rendered elsewhere.
 """
 
 from __future__ import annotations
@@ -10,8 +14,6 @@ import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final
-
-import msgspec
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
@@ -23,28 +25,25 @@ from kschedx.model.api.lease import Lease
 from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object
 from kschedx.model.api.optional import QUEUE_LABEL, VOLCANO_JOB
 from kschedx.model.api.other_object import OtherObject
-from kschedx.model.api.pod import Pod, PodSpec
+from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.api.webhooks import (
-    MutatingWebhookConfiguration,
-    ValidatingAdmissionPolicy,
-    ValidatingWebhookConfiguration,
-)
 from kschedx.model.api.workloads.job import CronJob
-from kschedx.model.api.workloads.workload import PodOwner, Workload
-from kschedx.model.ecosystem.custom_resources import text_at
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.ecosystem.deploy_tools import ARGO_CD_HOOKS, DeployTool
-from kschedx.model.ecosystem.repository_tools import SETTINGS_GROUPS
-from kschedx.model.snapshot.admission.unread_fields import with_unknown_fields, with_unread_fields
+from kschedx.model.snapshot.admission.unread_fields import with_unread_fields
 from kschedx.model.snapshot.custom_resources import CustomResource
-from kschedx.model.snapshot.files.builder import SnapshotBuilder
 from kschedx.model.snapshot.files.convert import WrongTypeError, convert
 from kschedx.model.snapshot.files.decode import read_document
-from kschedx.model.snapshot.files.duplicates import Duplicate, describe_replaced
+from kschedx.model.snapshot.files.duplicates import describe_replaced
 from kschedx.model.snapshot.files.hooks import Hook, HookRules
 from kschedx.model.snapshot.files.limits import DEFAULT_MAX_BYTES
 from kschedx.model.snapshot.files.manifest import Manifest, ManifestKey
-from kschedx.model.snapshot.files.old_versions import is_old, to_current_version
+from kschedx.model.snapshot.files.manifest_builder import (
+    ManifestBuilder,
+    Unread,
+    strip_server_fields,
+)
+from kschedx.model.snapshot.files.old_versions import to_current_version
 from kschedx.model.snapshot.files.other_resources import OtherResource, ReplicaRange
 from kschedx.model.snapshot.files.sources import STDIN_NAME, Document, IsExcluded, OnRead, documents
 from kschedx.model.snapshot.files.unrendered import (
@@ -55,23 +54,11 @@ from kschedx.model.snapshot.files.unrendered import (
     split,
     tool_for,
 )
-from kschedx.model.snapshot.kinds import MERGED, WITH_ORIGINAL, WORKLOADS_BY_NAME, Kind
-from kschedx.model.snapshot.snapshot import Original, Snapshot, Source, decoded, key_of
+from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
+from kschedx.model.snapshot.snapshot import Snapshot, Source, key_of
 
 if TYPE_CHECKING:
     from kschedx.model.api.volcano import VolcanoJob
-
-
-class Unread(Record):
-    """An object or file that would create pods but was skipped, with the reason."""
-
-    kind: str
-    namespace: str
-    name: str
-    source: Source
-    why: str
-    arguments: tuple[str, ...] = ()
-    """The command that renders it, if kschedx does not run that."""
 
 
 class Deployer(Record):
@@ -79,185 +66,30 @@ class Deployer(Record):
 
     name: str
     tool: DeployTool | None = None
-    """The tool that a declaration names. A chart or a folder alone may be deployed by any."""
+    """The tool, if an object such as an Argo CD Application names it; None if any may deploy."""
     has_waves: bool = True
-    """Whether it may order its objects by the sync waves of Argo CD."""
+    """Whether the objects may be ordered by the sync waves of Argo CD."""
     creates_namespace: bool = True
-    """Whether it may create a namespace that is missing."""
+    """Whether the deploy may create a namespace that is missing."""
     is_server_side: bool = False
-    """Whether it is known to apply server-side."""
+    """Whether the objects are known to be applied server-side."""
     kept_fields: tuple[str, ...] = ()
-    """The fields that it leaves as the cluster has them, such as "spec.replicas"."""
+    """The fields that the deploy leaves as the cluster has them, such as "spec.replicas"."""
     options_at_pruning: tuple[str, ...] = ()
-    """In a base, the sync options that the Application has after the change."""
+    """The sync options that the Argo CD Application has after the change.
 
-
-class ManifestBuilder(SnapshotBuilder):
-    """A SnapshotBuilder for manifests. It rejects unrendered templates and partial patches."""
-
-    def __init__(self, namespace: str, *, skips_patches: bool = False) -> None:
-        super().__init__(namespace)
-        self._skips_patches = skips_patches
-        self.patches: list[Unread] = []
-        self.accounts: list[ServiceAccount] = []
-        self.custom: dict[tuple[str, ...], OtherResource] = {}
-        self.documents: dict[ManifestKey, Manifest] = {}
-        self.duplicates: list[Duplicate] = []
-        self.keeps_malformed = False
-        """Whether an object with a value of a wrong type is kept for the API server to refuse."""
-        self.has_malformed = False
-        self.is_rendered = False
-        """Whether the next objects are the output of a build, all of which is deployed."""
-
-    def _keeps_whole(self, kind: Kind) -> bool:
-        return kind.type in (*WITH_ORIGINAL, *MERGED, Pod)
-
-    def _add_document(
-        self, api_version: str, kind: str, value: Any, source: Source, name: str = ""
-    ) -> None:
-        manifest = Manifest.of(api_version, kind, value or {}, source, self._namespace)
-        if name:  # it may be generated
-            metadata = replace(manifest.item.metadata, name=name)
-            manifest = replace(manifest, item=replace(manifest.item, metadata=metadata))
-        if not manifest.item.name:
-            return
-        earlier = self.documents.get(manifest.key)
-        is_other = earlier is not None and earlier.source != source and not self.is_rendered
-        if earlier and is_other and earlier.value != manifest.value:
-            self.duplicates.append(Duplicate(earlier, manifest))
-        self.documents[manifest.key] = manifest
-
-    def add_value(
-        self, kind: Kind, value: Any, source: Source, version: str = "", *, as_written: bool = False
-    ) -> None:
-        try:
-            super().add_value(kind, value, source, version, as_written=as_written)
-        except KschedxError as error:
-            is_malformed = isinstance(error.__cause__, WrongTypeError)
-            is_kept = self.keeps_malformed and text_at(value, "metadata.name")
-            if not (is_malformed and is_kept) or VARIABLE.search(str(value)):
-                raise
-            self.has_malformed = True
-        else:
-            if not (kind.only or is_old(version)):
-                return  # `add` has kept it as it is written
-        self._add_document(version or kind.api_version, kind.kind, value, source)
-
-    def add_other(self, api_version: str, kind: str, value: dict[str, Any], source: Source) -> None:
-        if api_version.partition("/")[0] in SETTINGS_GROUPS and not self.is_rendered:
-            self.skip(kind)
-            return
-        self._add_document(api_version, kind, value, source)
-        item = OtherResource.of(api_version, kind, value, source, self._namespace)
-        if item is not None and (item.makes_pods or item.replica_range is not None):
-            self.custom[item.group, kind, item.namespace, item.name] = item
-            return
-        self.skip(kind)
-
-    def add(self, kind: Kind, item: Object, source: Source, original: Original) -> None:
-        whole = decoded(original)
-        version = text_at(whole, "apiVersion")
-        # The items of a typed list have neither a kind nor a version.
-        if not version and not (text_at(whole, "kind") and _pod_spec(item)):
-            version = kind.api_version
-        spec = _pod_spec(item)
-        if spec is not None:
-            _refuse_template(item, source)
-            borrowed = isinstance(item, Workload) and item.template_source is not None
-            if not borrowed and (missing := _missing(spec)):
-                self._add_patch(item, missing, source)
-                return
-            item = with_unread_fields(item, whole)
-        item = replace(item, metadata=self._named(kind, item.metadata, source))
-        self._add_document(version, kind.kind, whole, source, item.name)
-        if isinstance(item, ServiceAccount):  # only its name matters, even if it is a hook
-            self.accounts.append(ServiceAccount.named(item.name, item.namespace or self._namespace))
-        if isinstance(
-            item,
-            ServiceAccount
-            | ValidatingWebhookConfiguration
-            | MutatingWebhookConfiguration
-            | ValidatingAdmissionPolicy,
-        ):
-            self.skip(kind.name)
-            return
-        if kind.custom:
-            item = with_unknown_fields(item, whole)
-        super().add(kind, _strip_server_fields(item), source, original)
-
-    def _add_patch(self, item: Object, missing: str, source: Source) -> None:
-        kind = item.kind_name
-        if not self._skips_patches:
-            raise KschedxError(
-                "incomplete-manifest",
-                printable(f"{source}: {kind} {item.name} is incomplete: {missing}"),
-                hint="if this is a patch, check what kustomize build prints",
-            )
-        why = f"it is a patch or incomplete: {missing}"
-        self.patches.append(Unread(kind, item.namespace or self._namespace, item.name, source, why))
-
-
-def _pod_spec(item: Object) -> PodSpec | None:
-    """Return the pod spec of a pod, workload or CronJob, or None for other objects."""
-    if isinstance(item, Pod):
-        return item.spec
-    return item.template.spec if isinstance(item, PodOwner) else None
-
-
-def _refuse_template(item: Object, source: Source) -> None:
-    """Raise KschedxError if the object contains an unrendered "{{" placeholder.
-
-    A quoted placeholder is valid YAML. Annotations are exempt, as other tools keep templates there.
+    This is set only for the manifests from before the change, whose objects may get pruned.
     """
-    for text in _texts(msgspec.to_builtins(item)):
-        if "{{" in text:
-            raise KschedxError(
-                "template-not-rendered",
-                f"{source}: this is a template: it contains {printable(text[:60])!r}",
-                hint="render it first, for example with helm template",
-            )
-
-
-def _texts(value: Any) -> Iterator[str]:
-    if isinstance(value, str):
-        yield value
-    elif isinstance(value, dict):
-        for key, part in value.items():
-            if key != "annotations":
-                yield key
-                yield from _texts(part)
-    elif isinstance(value, list | tuple):
-        for part in value:
-            yield from _texts(part)
-
-
-def _missing(spec: PodSpec) -> str:
-    """Return why the pod spec is incomplete, or "" if it is complete.
-
-    An incomplete spec suggests that the file is a patch rather than a manifest.
-    """
-    if not spec.containers:
-        return "it has no containers"
-    containers = (*spec.containers, *spec.init_containers)
-    return next((f"container {c.name} has no image" for c in containers if not c.image), "")
-
-
-def _strip_server_fields(item: Object) -> Object:
-    """Return the object without its status and deletionTimestamp, which cannot be applied.
-
-    Otherwise a manifest could declare its pod finished, or add a node with any capacity.
-    """
-    metadata = replace(item.metadata, deletion_timestamp=None)
-    status = getattr(item, "status", None)
-    changes = {} if status is None else {"status": type(status)()}
-    return replace(item, metadata=metadata, **changes)
 
 
 _KINDS_WITH_PODS: Final = "|".join(
     (*WORKLOADS_BY_NAME, r"\w+Set", "CronJob", "Kustomization", "Pod")
 )
-_WITH_PODS: Final = lazy_compile(rf"""kind["']?: *["']?({_KINDS_WITH_PODS})\b""".encode())
-_KEY_OF_MANIFEST: Final = lazy_compile(rb"""\b(apiVersion|kind)["']?\s*:""")
+_KIND_WITH_PODS_FIELD: Final = lazy_compile(
+    rf"""kind["']?: *["']?({_KINDS_WITH_PODS})\b""".encode()
+)
+"""Matches the `kind` field of an object that may lead to pods, in YAML or JSON."""
+_MANIFEST_KEY: Final = lazy_compile(rb"""\b(apiVersion|kind)["']?\s*:""")
 
 
 class Manifests(Record, dict=True):
@@ -271,6 +103,7 @@ class Manifests(Record, dict=True):
     unrendered: tuple[Unrendered, ...] = ()
     """Folders whose manifests are not known until a tool renders them."""
     unread: tuple[Unread, ...] = ()
+    """Objects and files that were skipped although they may create pods."""
     hook_rules: HookRules = field(default_factory=HookRules)
     texts: Mapping[str, bytes] = field(default_factory=dict)
     """The raw content of each file, by file name. Findings quote the faulty line from it."""
@@ -287,32 +120,41 @@ class Manifests(Record, dict=True):
     documents: Mapping[ManifestKey, Manifest] = field(default_factory=dict)
     """The objects of all kinds with all their fields, in their order."""
     has_malformed: bool = False
-    """Whether one of those could not be read into its type, and so is not in `written`."""
+    """Whether an object has a value of a wrong type. It is in `documents`, but not in `written`."""
     deployers: Mapping[ManifestKey, Deployer] = field(default_factory=dict)
-    """For the objects that kschedx has rendered, what deploys them."""
+    """The release or application that deploys each object that kschedx has rendered."""
     has_rival_folders: bool = False
     """Whether plain files of two folders define one object differently, as two environments do."""
 
     def with_values(self, values: Mapping[ManifestKey, dict[str, Any]]) -> Manifests:
-        """Return the manifests with other contents for some objects, whose metadata stays."""
-        documents = {key: replace(self.documents[key], value=each) for key, each in values.items()}
+        """Return a copy in which some objects have new contents. Their metadata stays the same."""
+        changed = {key: replace(self.documents[key], value=value) for key, value in values.items()}
         items = []
         for old in self.items:
-            if (new := documents.get((old.kind_name, old.namespace, old.name))) is not None:
+            if (new := changed.get((old.kind_name, old.namespace, old.name))) is not None:
                 item = convert(to_current_version(new.api_version, new.kind, new.value), type(old))
                 items.append(with_unread_fields(replace(item, metadata=old.metadata), new.value))
-        for key in documents.keys() - {(e.kind_name, e.namespace, e.name) for e in items}:
-            each = documents[key]  # it may have been malformed, and so not among the items
-            document = Document(each.source.file, json.dumps(each.value, default=str).encode())
-            items += _read([document], each.item.namespace, keeps_malformed=True).items
-        written = self.written.with_objects(map(_strip_server_fields, items))
-        return replace(self, written=written, documents={**self.documents, **documents})
+        # An object that was malformed has no typed version to update, so read the others anew.
+        updated_keys = {(updated.kind_name, updated.namespace, updated.name) for updated in items}
+        for key in changed.keys() - updated_keys:
+            manifest = changed[key]
+            content = json.dumps(manifest.value, default=str).encode()
+            document = Document(manifest.source.file, content)
+            items += _build_manifests(
+                [document], manifest.item.namespace, keeps_malformed=True
+            ).items
+        written = self.written.with_objects(map(strip_server_fields, items))
+        return replace(self, written=written, documents={**self.documents, **changed})
 
     def deployer(self, key: ManifestKey) -> Deployer:
-        """Return what deploys an object. Plain files are taken to be deployed by folder."""
-        known = self.deployers.get((key[0].partition(".")[0], *key[1:]))
+        """Return what deploys an object. Each folder of plain files counts as one deployer."""
+        kind, namespace, name = key
+        kind_without_group = kind.partition(".")[0]
+        if known := self.deployers.get((kind_without_group, namespace, name)):
+            return known
         manifest = self.documents.get(key)
-        return known or Deployer(manifest.source.file.rpartition("/")[0] if manifest else "")
+        folder = manifest.source.file.rpartition("/")[0] if manifest else ""
+        return Deployer(folder)
 
     def wave(self, key: ManifestKey) -> tuple[int, int]:
         """Return the phase and the sync wave of an object; (0, 0) unless Argo CD may deploy it."""
@@ -325,17 +167,19 @@ class Manifests(Record, dict=True):
 
     @property
     def items(self) -> Iterator[Object]:
+        """All objects in `written`, of all kinds."""
         return (item for by_key in self.written.objects.values() for item in by_key.values())
 
     @cached_property
     def objects(self) -> Snapshot:
         """The objects that are applied together. Hooks, CronJobs and autoscalers are left out."""
-        extra = {HorizontalPodAutoscaler, CronJob, Lease, OtherObject}
-        objects = {
-            kind: {key: item for key, item in by_key.items() if self.hook_rules.stays(item)}
-            for kind, by_key in self.written.objects.items()
-            if kind not in extra
-        }
+        left_out = {HorizontalPodAutoscaler, CronJob, Lease, OtherObject}
+        objects: dict[type[Object], dict[str, Object]] = {}
+        for kind, by_key in self.written.objects.items():
+            if kind not in left_out:
+                objects[kind] = {
+                    key: item for key, item in by_key.items() if self.hook_rules.stays(item)
+                }
         return Snapshot(objects, sources=self.written.sources, originals=self.written.originals)
 
     @cached_property
@@ -353,7 +197,7 @@ class Manifests(Record, dict=True):
         scalers = filter(self.hook_rules.stays, self.written.all(HorizontalPodAutoscaler).values())
         ranges = (
             *(ReplicaRange.of(scaler, self.source(scaler)) for scaler in scalers),
-            *(c.replica_range for c in self.custom),
+            *(resource.replica_range for resource in self.custom),
         )
         return tuple(filter(None, ranges))
 
@@ -375,14 +219,12 @@ class Manifests(Record, dict=True):
     def nothing_to_check(self) -> bool:
         """Whether the manifests have no workload, pod, hook or PodDisruptionBudget to check."""
         objects = (item for items in self.objects.objects.values() for item in items.values())
-        due = any(not cron.spec.suspend for cron in self.cron_jobs)
-        due |= any(QUEUE_LABEL in item.labels for item in self.custom)
-        return not (due or self.hooks or self.has_malformed) and not any(
-            isinstance(
-                item, (Workload, Pod, PodDisruptionBudget, VOLCANO_JOB.if_loaded, CustomResource)
-            )
-            for item in objects
-        )
+        has_active_cron_job = any(not cron_job.spec.suspend for cron_job in self.cron_jobs)
+        has_kueue_job = any(QUEUE_LABEL in resource.labels for resource in self.custom)
+        if has_active_cron_job or has_kueue_job or self.hooks or self.has_malformed:
+            return False
+        checked_types = (Workload, Pod, PodDisruptionBudget, VOLCANO_JOB.if_loaded, CustomResource)
+        return not any(isinstance(item, checked_types) for item in objects)
 
     def with_stdin_as(self, file: str) -> Manifests:
         """Return a copy in which the objects from standard input appear to come from `file`.
@@ -395,10 +237,18 @@ class Manifests(Record, dict=True):
 
         sources = {key: move_source(source) for key, source in self.written.sources.items()}
         custom = tuple(replace(item, source=move_source(item.source)) for item in self.custom)
-        moved = {k: replace(v, source=move_source(v.source)) for k, v in self.documents.items()}
+        moved_documents = {
+            manifest_key: replace(manifest, source=move_source(manifest.source))
+            for manifest_key, manifest in self.documents.items()
+        }
         written = replace(self.written, sources=sources)
         return replace(
-            self, written=written, custom=custom, documents=moved, stdin_as=file, as_read=self
+            self,
+            written=written,
+            custom=custom,
+            documents=moved_documents,
+            stdin_as=file,
+            as_read=self,
         )
 
     def new_volcano_jobs(self, cluster: Snapshot) -> list[VolcanoJob]:
@@ -425,10 +275,14 @@ def manifest_documents(
     """
     for path in paths:
         try:
-            found = documents(
+            all_documents = documents(
                 path, max_bytes, manifests=True, on_read=on_read, is_excluded=is_excluded
             )
-            yield from (d for d in found if d.gap or d.content.strip() or not allow_empty)
+            for document in all_documents:
+                # Without `allow_empty`, an empty file is passed on, so that reading it fails. A
+                # document with a `gap` is empty too, but says why its file was not read.
+                if document.gap or document.content.strip() or not allow_empty:
+                    yield document
         except KschedxError as error:
             if not allow_empty or error.code != "empty-folder":
                 raise
@@ -445,45 +299,51 @@ def read_manifests(
 
 
 def manifests_of(
-    found: Iterable[Document],
+    files: Iterable[Document],
     namespace: str | None,
     rendered: Sequence[Document] = (),
     *,
     skip_others: bool = False,
     keeps_malformed: bool = False,
 ) -> Manifests:
-    """Read the manifests in documents. `namespace` is the default for objects without one.
+    """Read the manifests in `files`. `namespace` is the default for objects without one.
 
-    If an object occurs twice, the later one is used, and a different earlier one is `unread`. Each
-    of `rendered` is one object as JSON, under the name of the file that it was rendered from.
+    If an object occurs twice, the later one is used, and a different earlier one is listed in
+    `Manifests.unread`. Each of `rendered` is one object as JSON, under the name of the file that it
+    was rendered from.
 
     Raises KschedxError, with the location, for unreadable input, unrendered templates and patches.
     With `skip_others`, patches and files that are not plain manifests are skipped instead. With
-    `keeps_malformed`, an object with a value of a wrong type is only among the `documents`.
+    `keeps_malformed`, an object with a value of a wrong type is kept, in `Manifests.documents`
+    only.
     """
-    plain = list[Document]()
-    others = list[Document]()
-    unread = list[Unread]()
-    for document in found:
+    plain: list[Document] = []
+    skipped: list[Document] = []
+    unread: list[Unread] = []
+    for document in files:
         if document.gap:
             unread.append(_unread_file(document, document.gap))
         elif skip_others:
+            # Treat the file like one that was found in a folder, where anything may occur.
             discovered = replace(document, discovered=True)
-            (plain if _is_plain(discovered) else others).append(discovered)
+            if _is_plain(discovered):
+                plain.append(discovered)
+            else:
+                skipped.append(discovered)
+        elif _is_foreign(document):
+            skipped.append(document)
         else:
-            (others if _is_foreign(document) else plain).append(document)
-    manifests = _read(
+            plain.append(document)
+    manifests = _build_manifests(
         plain, namespace, rendered, skips_patches=skip_others, keeps_malformed=keeps_malformed
     )
-    note = (
-        f"skipped files that are not plain manifests: {join_names([each.name for each in others])}"
-    )
-    unread += (
-        _unread_file(each, "it must be rendered first")
-        for each in others
-        if has_pods(each.content) or _needs_variables(each)
-    )
-    notes = (*manifests.notes, *([printable(note)] if others else ()))
+    notes = manifests.notes
+    if skipped:
+        names = join_names([document.name for document in skipped])
+        notes = (*notes, printable(f"skipped files that are not plain manifests: {names}"))
+    for document in skipped:
+        if has_pods(document.content) or _needs_variables(document):
+            unread.append(_unread_file(document, "it must be rendered first"))
     return replace(manifests, notes=notes, unread=(*manifests.unread, *unread))
 
 
@@ -493,13 +353,14 @@ def _unread_file(document: Document, why: str) -> Unread:
 
 def has_pods(text: bytes) -> bool:
     """Return whether a text names a kind that has pods."""
-    return bool(_WITH_PODS.search(text))
+    return bool(_KIND_WITH_PODS_FIELD.search(text))
 
 
 def is_manifest(text: bytes) -> bool:
     """Return whether a text is meant to hold Kubernetes objects, even if it is not valid."""
-    keys = {match[1] for match in _KEY_OF_MANIFEST.finditer(text)}
-    return len(keys) > 1 or has_pods(text)
+    keys = {match[1] for match in _MANIFEST_KEY.finditer(text)}
+    has_api_version_and_kind = len(keys) > 1
+    return has_api_version_and_kind or has_pods(text)
 
 
 def _is_plain(document: Document) -> bool:
@@ -507,7 +368,10 @@ def _is_plain(document: Document) -> bool:
 
     An invalid manifest counts as plain, so that its error is reported.
     """
-    if b"kind" not in document.content or not split([document])[0]:
+    if b"kind" not in document.content:
+        return False
+    plain, _ = split([document])
+    if not plain:  # It is a kustomization.yaml or a Chart.yaml.
         return False
     if (error := error_in(document)) is None:
         return True
@@ -517,13 +381,16 @@ def _is_plain(document: Document) -> bool:
 
 
 def _is_foreign(document: Document) -> bool:
-    """Return whether a file in a folder cannot be read because it is of another tool."""
+    """Return whether a file that was found in a folder is unreadable and no manifest at all.
+
+    Such a file belongs to another tool, and is skipped instead of being an error.
+    """
     if not document.discovered or is_manifest(document.content):
         return False
     return not tool_for(document.name) and error_in(document) is not None
 
 
-@lru_cache(maxsize=256)  # a file is asked about several times, and again for the base
+@lru_cache(maxsize=256)  # The same file is checked several times, and again for --base.
 def error_in(document: Document, *, skips_patches: bool = True) -> KschedxError | None:
     """Return why the document cannot be read; None if it can."""
     try:
@@ -534,55 +401,61 @@ def error_in(document: Document, *, skips_patches: bool = True) -> KschedxError 
 
 
 def _needs_variables(document: Document) -> bool:
-    """Return whether a variable of Flux is what keeps the document from being read."""
+    """Return whether a document is unreadable because of a Flux variable such as ${SIZE}."""
     text = document.content.decode(errors="replace")
-    if not VARIABLE.search(text) or not (error := error_in(document)):
+    if not VARIABLE.search(text):
         return False
-    keys = tuple(match[1] for match in KEY_OF_VARIABLE.finditer(text))
-    path = error.__cause__.path if isinstance(error.__cause__, WrongTypeError) else ""
+    error = error_in(document)
+    if error is None:
+        return False
+    # A variable is to blame if it is in the faulty field, or if a dummy value removes the error.
+    keys_with_variables = tuple(match[1] for match in KEY_OF_VARIABLE.finditer(text))
+    faulty_path = error.__cause__.path if isinstance(error.__cause__, WrongTypeError) else ""
     filled = replace(document, content=VARIABLE.sub("1", text).encode())
-    return path.endswith(keys) or not error_in(filled)
+    return faulty_path.endswith(keys_with_variables) or error_in(filled) is None
 
 
 def parse_manifests(text: str, namespace: str | None = None) -> Manifests:
     """Parse manifests from a string of YAML or JSON."""
-    return _read([Document("manifests", text.encode())], namespace)
+    return _build_manifests([Document("manifests", text.encode())], namespace)
 
 
-def _read(
-    found: Iterable[Document],
+def _build_manifests(
+    files: Iterable[Document],
     namespace: str | None,
     rendered: Sequence[Document] = (),
     *,
     skips_patches: bool = False,
     keeps_malformed: bool = False,
 ) -> Manifests:
+    """Read the plain manifests among the documents, and then those in `rendered`."""
     builder = ManifestBuilder(namespace or DEFAULT_NAMESPACE, skips_patches=skips_patches)
     builder.keeps_malformed = keeps_malformed
-    plain, unrendered = split(found)
+    plain, unrendered = split(files)
     for document in plain:
         try:
             read_document(document, builder)
         except KschedxError:
             if not _needs_variables(document):
                 raise
-            files = [candidate for candidate in plain if _needs_variables(candidate)]
-            rest = (candidate for candidate in plain if candidate not in files)
-            read = _read(
+            # Start again without any of the files that need variables, and list these instead.
+            with_variables = [file for file in plain if _needs_variables(file)]
+            rest = (file for file in plain if file not in with_variables)
+            manifests = _build_manifests(
                 rest,
                 namespace,
                 rendered,
                 skips_patches=skips_patches,
                 keeps_malformed=keeps_malformed,
             )
-            sources = (Source(skipped.name, 1, 1) for skipped in files)
-            more = (Unrendered(WITH_VARIABLES, source.file, source) for source in sources)
-            return replace(read, unrendered=(*unrendered, *more))
-    by_file: dict[str, list[bytes]] = {}
+            for file in with_variables:
+                unrendered.append(Unrendered(WITH_VARIABLES, file.name, Source(file.name, 1, 1)))
+            return replace(manifests, unrendered=tuple(unrendered))
+    rendered_by_file: dict[str, list[bytes]] = {}
     builder.is_rendered = True
     for document in rendered:
         read_document(document, builder)
-        by_file.setdefault(document.name, []).append(document.content.lstrip())
+        rendered_by_file.setdefault(document.name, []).append(document.content.lstrip())
     written = builder.snapshot()
     replaced = describe_replaced(builder.duplicates)
     return Manifests(
@@ -592,10 +465,10 @@ def _read(
         unrendered=tuple(unrendered),
         unread=(
             *builder.patches,
-            *(Unread("part of file", "", at.file, at, why) for at, why in replaced),
+            *(Unread("part of file", "", source.file, source, why) for source, why in replaced),
         ),
         texts={document.name: document.content for document in plain},
-        rendered={name: b"\n".join(parts) for name, parts in by_file.items()},
+        rendered={name: b"\n".join(parts) for name, parts in rendered_by_file.items()},
         service_accounts=tuple(builder.accounts),
         documents=builder.documents,
         has_malformed=builder.has_malformed,

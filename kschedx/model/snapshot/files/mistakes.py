@@ -1,15 +1,24 @@
-"""The first lines of kubectl output that holds no objects."""
+"""Recognizes text that a user has passed to `-f` by mistake, such as a table of `kubectl get`.
+
+Such text would otherwise cause a confusing YAML error. If its first line matches a pattern in
+`MISTAKES`, the user is told what the text is and which command gives usable input.
+"""
 
 from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
 
-_TABLE: Final = lazy_compile(r"(NAMESPACE +)?NAME +[A-Z(][A-Z() -]*$")
+_TABLE_HEADER: Final = lazy_compile(r"(NAMESPACE +)?NAME +[A-Z(][A-Z() -]*$")
 _KUBECTL_ERROR: Final = lazy_compile(
     r"(Error from server|error:|Unable to connect|The connection to the server)"
 )
 MISTAKES: Final = (
-    (_TABLE, "kubectl-table", "this is a table, which lacks most fields", "add -o json to kubectl"),
+    (
+        _TABLE_HEADER,
+        "kubectl-table",
+        "this is a table, which lacks most fields",
+        "add -o json to kubectl",
+    ),
     (
         lazy_compile(r"No resources found"),
         "no-resources",
@@ -35,4 +44,4 @@ MISTAKES: Final = (
         "paste the whole output of kubectl describe pod",
     ),
 )
-"""Output that users often save by mistake, as (first line, error code, problem, hint)."""
+"""The known mistakes, each as (pattern of the first line, error code, problem, hint)."""

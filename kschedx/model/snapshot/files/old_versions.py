@@ -1,5 +1,10 @@
 """Conversion of objects from old API versions to the structure of the current version.
 
+kschedx has one type for each kind, but a cluster or a file may use a version with other fields. For
+example, a ResourceSlice of v1beta1 has each device's attributes below `basic`. "Current" means the
+version that kschedx's type follows, which for a CloneSet is the older one. The conversions work on
+plain values, and leave a malformed value as it is for the type check to report.
+
 Upstream: api/resource/v1alpha3, v1beta1 (v0.35.4); kueue apis/kueue/v1beta1 (v0.19.2);
 openkruise/kruise apis/apps/v1alpha1/cloneset_conversion.go (1.9).
 """
@@ -10,7 +15,7 @@ from typing import Any, Final
 from kschedx.model.api.optional import KUEUE_GROUP, READ_AS
 
 _OLD_KUEUE: Final = f"{KUEUE_GROUP}/v1beta1"
-_EVENTS: Final = ("events.k8s.io/v1", "events.k8s.io/v1beta1")
+_EVENTS_VERSIONS: Final = ("events.k8s.io/v1", "events.k8s.io/v1beta1")
 _EVENT_FIELDS: Final = {
     "regarding": "involvedObject",
     "note": "message",
@@ -20,48 +25,56 @@ _EVENT_FIELDS: Final = {
     "deprecatedLastTimestamp": "lastTimestamp",
 }
 """For each field of an Event of events.k8s.io, its name in the core API, which kschedx reads."""
-_CHANGED: Final = (
+_OTHER_VERSIONS: Final = (
     "resource.k8s.io/v1beta1",
     "resource.k8s.io/v1alpha3",
     _OLD_KUEUE,
     "apps.kruise.io/v1beta1",
-    *_EVENTS,
+    *_EVENTS_VERSIONS,
 )
+"""The API versions in which some kind differs from the version that kschedx reads."""
 
 
 def is_old(api_version: str) -> bool:
     """Return whether objects of this API version may need conversion."""
-    return api_version in _CHANGED
+    return api_version in _OTHER_VERSIONS
 
 
 def to_current_version(api_version: str, kind: str, value: dict[str, Any]) -> dict[str, Any]:
     """Convert an object to the current API version. Values of a wrong type are not changed."""
-    change = _CHANGES.get(kind) if is_old(api_version) else None
+    change = _CONVERSIONS.get(kind) if is_old(api_version) else None
     return value if change is None else change(value)
 
 
-def _at(value: Any, path: tuple[str, ...], change: Callable[[Any], Any]) -> Any:
-    """Apply `change` to the part of `value` at `path`. "*" matches each item of a list or map."""
+def _apply_at(value: Any, path: tuple[str, ...], change: Callable[[Any], Any]) -> Any:
+    """Return a copy of `value` with `change` applied to the part at `path`, if that exists.
+
+    In `path`, "*" matches each item of a list or map.
+    """
     if not path:
         return change(value)
     if path[0] == "*" and isinstance(value, list):
-        return [_at(item, path[1:], change) for item in value]
+        return [_apply_at(item, path[1:], change) for item in value]
     if path[0] == "*" and isinstance(value, dict):
-        return {key: _at(item, path[1:], change) for key, item in value.items()}
+        return {key: _apply_at(item, path[1:], change) for key, item in value.items()}
     if isinstance(value, dict) and path[0] in value:
-        return {**value, path[0]: _at(value[path[0]], path[1:], change)}
+        return {**value, path[0]: _apply_at(value[path[0]], path[1:], change)}
     return value
 
 
-def _device(value: Any) -> Any:
+def _convert_device(value: Any) -> Any:
     """Convert an old device: move the fields out of "basic", and wrap bare capacity values."""
     if not isinstance(value, dict) or not isinstance(value.get("basic"), dict):
         return value
     device = {"name": value.get("name"), **value["basic"]}
-    return _at(device, ("capacity", "*"), lambda c: c if isinstance(c, dict) else {"value": c})
+    return _apply_at(device, ("capacity", "*"), _wrap_capacity)
 
 
-def _request(value: Any) -> Any:
+def _wrap_capacity(capacity: Any) -> Any:
+    return capacity if isinstance(capacity, dict) else {"value": capacity}
+
+
+def _convert_request(value: Any) -> Any:
     """Convert an old device request by moving its fields under "exactly"."""
     if not isinstance(value, dict) or "exactly" in value or value.get("firstAvailable"):
         return value
@@ -69,8 +82,12 @@ def _request(value: Any) -> Any:
     return {"name": value.get("name"), "exactly": exactly}
 
 
-def _cluster_queue(item: dict[str, Any]) -> dict[str, Any]:
-    """Convert a ClusterQueue of v1beta1, and mark it, because its Kueue may have other rules."""
+def _convert_cluster_queue(item: dict[str, Any]) -> dict[str, Any]:
+    """Convert a ClusterQueue of Kueue's v1beta1.
+
+    It gets an annotation with that version, because the Kueue that serves it may be older and
+    follow other rules.
+    """
     spec = item.get("spec")
     metadata = item.get("metadata")
     if not isinstance(spec, dict) or not isinstance(metadata, dict):
@@ -80,17 +97,18 @@ def _cluster_queue(item: dict[str, Any]) -> dict[str, Any]:
         spec["admissionChecksStrategy"] = {"admissionChecks": [{"name": name} for name in checks]}
     from kschedx.model.api import kueue
 
-    spec = _at(
+    # The policies Borrow and Preempt of v1beta1 are both called MayStopSearch now.
+    spec = _apply_at(
         spec,
         ("flavorFungibility", "*"),
-        lambda word: kueue.MAY_STOP_SEARCH if word in ("Borrow", "Preempt") else word,
+        lambda policy: kueue.MAY_STOP_SEARCH if policy in ("Borrow", "Preempt") else policy,
     )
     if isinstance(annotations := metadata.get("annotations") or {}, dict):
         metadata = {**metadata, "annotations": {**annotations, READ_AS: "v1beta1"}}
     return {**item, "metadata": metadata, "spec": spec}
 
 
-def _clone_set(spec: Any) -> Any:
+def _convert_clone_set_spec(spec: Any) -> Any:
     """Convert a CloneSet's spec from v1beta1 to v1alpha1, which every OpenKruise serves."""
     if not isinstance(spec, dict):
         return spec
@@ -99,22 +117,27 @@ def _clone_set(spec: Any) -> Any:
     rolling = (update.get("rollingUpdate") or {}) if isinstance(update, dict) else None
     if not isinstance(rolling, dict) or not isinstance(scale, dict):
         return spec
-    kind = update.get("type")
-    if kind in (None, "", "RollingUpdate"):
-        kind = rolling.get("podUpdatePolicy", "")
+    # v1alpha1 has no `rollingUpdate`: its fields are in `updateStrategy` itself, and its
+    # podUpdatePolicy is the strategy's type.
+    strategy_type = update.get("type")
+    if strategy_type in (None, "", "RollingUpdate"):
+        strategy_type = rolling.get("podUpdatePolicy", "")
     return {
         **spec,
-        "updateStrategy": {**update, **rolling, "type": kind},
+        "updateStrategy": {**update, **rolling, "type": strategy_type},
         "scaleStrategy": {**scale, "disablePVCReuse": not scale.get("enablePVCReuse")},
     }
 
 
-_REQUESTS: Final = ("spec", "devices", "requests", "*")
-_CHANGES: Final[Mapping[str, Callable[[Any], Any]]] = {
+_REQUESTS_PATH: Final = ("spec", "devices", "requests", "*")
+_CONVERSIONS: Final[Mapping[str, Callable[[Any], Any]]] = {
     "Event": lambda item: {_EVENT_FIELDS.get(key, key): part for key, part in item.items()},
-    "ClusterQueue": _cluster_queue,
-    "CloneSet": lambda item: _at(item, ("spec",), _clone_set),
-    "ResourceSlice": lambda item: _at(item, ("spec", "devices", "*"), _device),
-    "ResourceClaim": lambda item: _at(item, _REQUESTS, _request),
-    "ResourceClaimTemplate": lambda item: _at(item, ("spec", *_REQUESTS), _request),
+    "ClusterQueue": _convert_cluster_queue,
+    "CloneSet": lambda item: _apply_at(item, ("spec",), _convert_clone_set_spec),
+    "ResourceSlice": lambda item: _apply_at(item, ("spec", "devices", "*"), _convert_device),
+    "ResourceClaim": lambda item: _apply_at(item, _REQUESTS_PATH, _convert_request),
+    "ResourceClaimTemplate": lambda item: _apply_at(
+        item, ("spec", *_REQUESTS_PATH), _convert_request
+    ),
 }
+"""The conversion for each kind. It applies only to the API versions in `_OTHER_VERSIONS`."""

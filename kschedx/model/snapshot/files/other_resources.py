@@ -1,4 +1,9 @@
-"""The custom resources in manifests that kschedx has no type for, such as a KEDA ScaledObject."""
+"""The custom resources in manifests that kschedx has no type for, such as a KEDA ScaledObject.
+
+Two sorts of them matter when manifests are checked. A resource that makes pods must be reported as
+not checked. An autoscaler decides how many replicas a workload may get, which `ReplicaRange`
+describes in the same way for a ScaledObject and a HorizontalPodAutoscaler.
+"""
 
 from typing import Any, Final, Self
 
@@ -11,16 +16,20 @@ from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import scaled_kind
 from kschedx.model.snapshot.snapshot import Source
 
-_PAUSED_AT: Final = "autoscaling.keda.sh/paused-replicas"
+_PAUSED_REPLICAS: Final = "autoscaling.keda.sh/paused-replicas"
 _PAUSED: Final = "autoscaling.keda.sh/paused"
-_PAUSED_OUT: Final = "autoscaling.keda.sh/paused-scale-out"
+_PAUSED_SCALE_OUT: Final = "autoscaling.keda.sh/paused-scale-out"
 _NOT_PAUSED: Final = ("0", "f", "false")
-"""The values that Go reads as false. KEDA pauses at any other."""
+"""The annotation values that Go reads as false. KEDA pauses for any other value."""
 _KEDA_MAXIMUM: Final = 100
+"""KEDA's default for maxReplicaCount."""
 
 
 class ReplicaRange(Record):
-    """The minimum and maximum replicas that an autoscaler sets for a workload."""
+    """The minimum and maximum replicas that an autoscaler sets for a workload.
+
+    `kind`, `namespace` and `name` identify the workload.
+    """
 
     kind: str
     namespace: str
@@ -30,31 +39,33 @@ class ReplicaRange(Record):
     scaler: str
     """The autoscaler's kind and name, such as "ScaledObject web"."""
     starts_from_zero: bool = False
+    """Whether the autoscaler also scales up a workload that has no replicas."""
     paused: bool = False
     """Whether the autoscaler leaves any number of replicas as it is."""
     scales_out: bool = True
-    """Whether it adds replicas beyond its minimum."""
+    """Whether the autoscaler adds replicas beyond its minimum."""
     source: Source | None = None
     """The autoscaler's position in the manifests; None if it is from the cluster."""
 
     @classmethod
     def of(cls, item: HorizontalPodAutoscaler, source: Source | None = None) -> Self:
         target = item.spec.scale_target_ref
-        (known, name) = scaler_behind(item)
+        # An HPA may have been created by another autoscaler, such as a ScaledObject.
+        scaler, scaler_name = scaler_behind(item)
         return cls(
             scaled_kind(target),
             item.namespace,
             target.name,
             item.minimum,
             item.maximum,
-            f"{known.kind} {name}",
-            starts_from_zero=known.starts_from_zero or not item.minimum,
+            f"{scaler.kind} {scaler_name}",
+            starts_from_zero=scaler.starts_from_zero or not item.minimum,
             source=source,
         )
 
     @property
     def key(self) -> tuple[str, str]:
-        """The identity of the autoscaler. A ScaledObject and its HPA have the same."""
+        """The identity of the autoscaler. A ScaledObject and its HPA have the same key."""
         return self.namespace, self.scaler
 
 
@@ -83,7 +94,10 @@ class OtherResource(Record):
         group = api_version.rpartition("/")[0]
         if "." not in group or group.endswith(".k8s.io"):
             return None
-        is_for_cluster = kind.startswith("Cluster") and kind[len("Cluster") :][:1].isupper()
+        # Without the CRD, the scope is guessed from the name: a ClusterIssuer is cluster-scoped,
+        # but a Cluster is not.
+        after_prefix = kind.removeprefix("Cluster")
+        is_for_cluster = kind.startswith("Cluster") and after_prefix[:1].isupper()
         namespace = text_at(value, "metadata.namespace") or ("" if is_for_cluster else namespace)
         name = text_at(value, "metadata.name") or text_at(value, "metadata.generateName")
         return cls(group, kind, namespace, name, value, source)
@@ -119,10 +133,14 @@ class OtherResource(Record):
         annotations = annotations if isinstance(annotations, dict) else {}
         minimum = parse_integer(text_at(self.spec, "minReplicaCount")) or 0
         maximum = parse_integer(text_at(self.spec, "maxReplicaCount")) or _KEDA_MAXIMUM
-        if (fixed := parse_integer(str(annotations.get(_PAUSED_AT)))) is not None:
-            minimum = maximum = fixed
+        # This annotation pins the replicas, and takes precedence over the other two.
+        pinned_replicas = parse_integer(str(annotations.get(_PAUSED_REPLICAS)))
+        if pinned_replicas is not None:
+            minimum = maximum = pinned_replicas
         paused = str(annotations.get(_PAUSED, False)).lower() not in _NOT_PAUSED
-        paused_out = str(annotations.get(_PAUSED_OUT, False)).lower() not in _NOT_PAUSED
+        is_scale_out_paused = (
+            str(annotations.get(_PAUSED_SCALE_OUT, False)).lower() not in _NOT_PAUSED
+        )
         return ReplicaRange(
             scaled_kind(ScaleTarget(text_at(self.spec, "scaleTargetRef.kind") or "Deployment")),
             self.namespace,
@@ -131,7 +149,7 @@ class OtherResource(Record):
             maximum,
             f"{self.kind} {self.name}",
             KEDA.starts_from_zero,
-            paused=paused and fixed is None,
-            scales_out=not paused_out or fixed is not None,
+            paused=paused and pinned_replicas is None,
+            scales_out=not is_scale_out_paused or pinned_replicas is not None,
             source=self.source,
         )

@@ -1,4 +1,9 @@
-"""Decides whether a document is YAML or JSON, or text that someone has pasted."""
+"""Decides whether a document is YAML or JSON, or text that someone has pasted.
+
+Besides objects, `-f` accepts what people paste into an issue or a chat: the output of `kubectl
+describe pod`, tables of `kubectl get`, or events. `Reader` sends YAML and JSON to `decode.py`, and
+such text to a `Collection` of the package `pasted`, which makes partial objects from it.
+"""
 
 from __future__ import annotations
 
@@ -19,16 +24,19 @@ from kschedx.model.snapshot.snapshot import Snapshot
 if TYPE_CHECKING:
     from kschedx.model.snapshot.pasted.collection import Collection
 
-_PASTED: Final = lazy_compile(
+_PASTED_LINE: Final = lazy_compile(
     rb"\n(?:Name:[ \t]|Events:|NAME|POD +NAME|LAST SEEN|```|\$ |0/\d|(?:# +)?Warning +Failed)"
 )
-"""Pattern of a line that no YAML or JSON of Kubernetes has."""
-_JSON: Final = lazy_compile(rb"\s*[{\[]")
+"""Matches a line that is typical of pasted text, and that no Kubernetes YAML or JSON has."""
+_JSON_START: Final = lazy_compile(rb"\s*[{\[]")
 _TOP_NODES: Final = lazy_compile(rb"NAME +CPU\(cores\) +CPU\(?%")
-_DUMP: Final = b"==== START logs for "
-_BYTES_SHARE: Final = 16
-_LINES_SHARE: Final = 512
-"""Divisors of the size limit for a text's bytes and lines, which need more memory than JSON."""
+"""Matches the header of `kubectl top nodes`."""
+_CLUSTER_INFO_DUMP: Final = b"==== START logs for "
+"""Marks the output of `kubectl cluster-info dump`, which never counts as pasted text."""
+# Pasted text needs more memory than JSON, so each byte and each line counts as this many bytes
+# against the size limit.
+_COST_PER_BYTE: Final = 16
+_COST_PER_LINE: Final = 512
 
 
 class Reader:
@@ -39,50 +47,59 @@ class Reader:
         self._namespace = namespace
         self._max_bytes = max_bytes
         self._texts: Collection | None = None
+        """The pasted texts that were read so far; None until a document is tried as one."""
 
     def read(self, document: Document) -> None:
         """Read one document. Raises KschedxError if nothing in it can be read."""
-        if document.discovered:
+        if document.discovered:  # A file in a folder or an archive is never pasted text.
             read_document(document, self._builder)
             return
         content = inside_only_fence(document.content)
         document = replace(document, content=content)
-        is_json = _JSON.match(content)
-        if not is_json and _PASTED.search(content) and self._read_text(document):
+        is_json = _JSON_START.match(content)
+        if not is_json and _PASTED_LINE.search(content) and self._try_pasted_text(document):
             return
         try:
             read_document(document, self._builder)
         except KschedxError:
-            # Broken data must not pass for prose around a message.
-            is_data = DATA.match(content) and not (is_json and _PASTED.search(content))
+            # Broken YAML or JSON must stay an error, and not be read as prose that happens to
+            # quote a scheduler's message. JSON with pasted lines after it is pasted text, though.
+            is_data = DATA.match(content) and not (is_json and _PASTED_LINE.search(content))
             if is_data:
                 raise
-            if not self._read_text(document):
+            if not self._try_pasted_text(document):
                 _refuse_top_nodes(document)
                 raise
 
-    def _read_text(self, document: Document) -> bool:
+    def _try_pasted_text(self, document: Document) -> bool:
+        """Try to read a document as pasted text, and return whether anything was recognized.
+
+        Raises KschedxError if it looks like pasted text but is too large.
+        """
         from kschedx.model.snapshot.pasted.collection import Collection
 
         content = document.content
         limit = self._max_bytes
-        if _DUMP in content:
+        if _CLUSTER_INFO_DUMP in content:
             return False
-        size = len(content)
-        lines = content.count(b"\n")
-        if (needed := max(size * _BYTES_SHARE, lines * _LINES_SHARE)) > limit:
-            if not _PASTED.search(content):
+        cost_of_bytes = len(content) * _COST_PER_BYTE
+        cost_of_lines = content.count(b"\n") * _COST_PER_LINE
+        needed = max(cost_of_bytes, cost_of_lines)
+        if needed > limit:
+            if not _PASTED_LINE.search(content):
                 return False
-            is_long = size * _BYTES_SHARE > limit
-            most = (
-                show_bytes(limit // _BYTES_SHARE) if is_long else f"{limit // _LINES_SHARE:,} lines"
+            if cost_of_bytes > limit:
+                maximum = show_bytes(limit // _COST_PER_BYTE)
+            else:
+                maximum = f"{limit // _COST_PER_LINE:,} lines"
+            raise ByteBudget(limit).too_large(
+                document.name, needed, f"for pasted text is {maximum}"
             )
-            raise ByteBudget(limit).too_large(document.name, needed, f"for pasted text is {most}")
         self._texts = self._texts or Collection(self._builder, self._namespace)
         return self._texts.read(document, partial(read_document, builder=self._builder))
 
     def snapshot(self, *, complete: bool) -> Snapshot:
-        """Return the snapshot of all documents, without defaults."""
+        """Return the snapshot of all documents, without the API server's defaults."""
         return (self._texts or self._builder).snapshot(complete=complete)
 
 

@@ -1,4 +1,9 @@
-"""What became of a kustomization, chart, helmfile, release or application in a check."""
+"""The parts of a repository that `kschedx check` has found, and whether each was checked.
+
+A part is something that produces manifests: a kustomization, a Helm chart, a helmfile, or an object
+of Flux or Argo CD that deploys one. The report lists the parts, so that a user can see which ones a
+passing check has not covered, such as a chart that could not be rendered.
+"""
 
 import enum
 
@@ -16,6 +21,7 @@ class PartState(enum.StrEnum):
 
     @property
     def rank(self) -> int:
+        """The position of the state in this class, by which parts are sorted."""
         return list(PartState).index(self)
 
 

@@ -1,6 +1,8 @@
-"""Saving of a Snapshot as a List that kubectl can read.
+"""Saving of a Snapshot, the objects of a cluster at one moment, as a List that kubectl can read.
 
-Only the fields that affect scheduling are saved.
+This is the file of `kschedx snapshot`, which a user may share with others. So `trim_snapshot` keeps
+only the fields on an allow-list: those that affect scheduling. `encode_snapshot` turns the result
+into JSON, and `write` stores that.
 """
 
 from __future__ import annotations
@@ -44,9 +46,14 @@ LARGE_PODS: Final = 10_000
 
 
 def trim_snapshot(snapshot: Snapshot, *, with_messages: bool = False) -> Snapshot:
-    """Return the snapshot with only the data that the allow-list permits saving."""
+    """Return the snapshot with only the data that the allow-list permits saving.
+
+    With `with_messages`, the messages of events and conditions are kept too.
+    """
     trim = keep_messages if with_messages else apply_allow_list
-    if not snapshot.may_lack_fields:  # a written "false" tells a new file from an older one
+    if not snapshot.may_lack_fields:
+        # In a saved file, a missing allowVolumeExpansion means "unknown", because older files lack
+        # the field. So write an explicit false where it is known to be unset.
         snapshot = snapshot.with_objects(
             replace(item, allow_volume_expansion=bool(item.allow_volume_expansion))
             for item in snapshot.all(StorageClass).values()
@@ -64,12 +71,12 @@ def trim_snapshot(snapshot: Snapshot, *, with_messages: bool = False) -> Snapsho
         lacks_history=True,
         lacks_pods=snapshot.lacks_pods,
         lacks_warnings=snapshot.lacks_warnings,
-        version=_matching(public_words.VERSION, snapshot.version),
-        taken_at=_matching(public_words.TIME, snapshot.taken_at),
+        version=_matching_prefix(public_words.VERSION, snapshot.version),
+        taken_at=_matching_prefix(public_words.TIME, snapshot.taken_at),
     )
 
 
-def _matching(pattern: re.Pattern[str], text: str | None) -> str | None:
+def _matching_prefix(pattern: re.Pattern[str], text: str | None) -> str | None:
     """Return the prefix of `text` that matches the pattern, or None if there is no match.
 
     The remaining text is dropped, because it could contain anything.
@@ -81,10 +88,15 @@ def _matching(pattern: re.Pattern[str], text: str | None) -> str | None:
 def encode_snapshot(
     snapshot: Snapshot, *, redacted: bool = False, with_tables: bool = False
 ) -> Iterator[bytes]:
-    """Yield the snapshot file in chunks, one item per line. Equal snapshots give equal bytes."""
+    """Yield the snapshot file in chunks, one item per line. Equal snapshots give equal bytes.
+
+    `redacted` marks the file as having pseudonyms in place of names. With `with_tables`, pods and
+    nodes are written in the compact format of `tables.py`.
+    """
     asked = {kind.name for kind in kinds.ADD_ONS} - snapshot.not_asked
-    stated = {
-        # This one is always there: it tells that the objects have only some of their fields.
+    optional_annotations = {
+        # UNREAD is written even if it is empty: it shows that kschedx has saved the file, and so
+        # that the objects have only some of their fields.
         UNREAD: ",".join(sorted(snapshot.unread)),
         VERSION: snapshot.version or None,
         TAKEN_AT: snapshot.taken_at or None,
@@ -96,26 +108,27 @@ def encode_snapshot(
         HISTORY: None if snapshot.lacks_history else "true",
         REDACTED: "true" if redacted else None,
     }
-    annotations = {key: value for key, value in stated.items() if value is not None}
-    encode = msgspec.json.Encoder().encode
-    yield b'{"apiVersion":"v1","kind":"List","metadata":{"annotations":%s},"items":[' % encode(
-        annotations
-    )
+    annotations = {key: value for key, value in optional_annotations.items() if value is not None}
+    encoded = msgspec.json.encode(annotations)
+    yield b'{"apiVersion":"v1","kind":"List","metadata":{"annotations":%s},"items":[' % encoded
     separator = b"\n"
-    for text in _items(snapshot, with_tables=with_tables):
-        harmless = text.isascii() and b"\x7f" not in text
-        yield separator + (text if harmless else visible_json(text.decode()).encode())
+    for text in _encode_items(snapshot, with_tables=with_tables):
+        # The file may be printed, so escape the characters that a terminal would not show.
+        is_printable = text.isascii() and b"\x7f" not in text
+        yield separator + (text if is_printable else visible_json(text.decode()).encode())
         separator = b",\n"
     yield b"\n]}\n"
 
 
-def _items(snapshot: Snapshot, *, with_tables: bool) -> Iterator[bytes]:
+def _encode_items(snapshot: Snapshot, *, with_tables: bool) -> Iterator[bytes]:
+    """Yield the JSON of each item of the List."""
     encode = msgspec.json.Encoder().encode
     for kind in kinds.ALL:
         items = snapshot.all(kind.type).values()
         if with_tables and items and kind in tables.KINDS.values():
             yield tables.encode_table(kind, items)
         else:
+            # API types have no apiVersion and kind, so `head` replaces each object's first "{".
             head = f'{{"apiVersion":"{kind.api_version}","kind":"{kind.kind}",'.encode()
             yield from (head + encode(item)[1:] for item in items)
 
@@ -129,21 +142,24 @@ def with_short_digests(snapshot: Snapshot) -> Snapshot:
     """
     used: set[str] = set()
 
-    def note(image: str) -> str:
+    def record_use(image: str) -> str:
         used.add(image)
         return image
 
-    note_images = Rewriter({TextCategory.IMAGE: note})
+    # A Rewriter visits every image name in an object. Here it only collects them.
+    record_images = Rewriter({TextCategory.IMAGE: record_use})
     for kind, items in snapshot.objects.items():
-        for item in items.values() if kind is not Node else ():
-            note_images(item)
+        if kind is not Node:
+            for item in items.values():
+                record_images(item)
     nodes = snapshot.all(Node).values()
     names = used.union(*(image.names for node in nodes for image in node.status.images))
-    short = {name: short_name(name) for name in names}
-    meanings = Counter(short.values())
+    short_names = {name: short_name(name) for name in names}
+    short_name_counts = Counter(short_names.values())
 
     def shorten(name: str) -> str:
-        return name if name in used or meanings[short[name]] > 1 else short[name]
+        is_ambiguous = short_name_counts[short_names[name]] > 1
+        return name if name in used or is_ambiguous else short_names[name]
 
     return snapshot.with_objects(map(Rewriter({TextCategory.IMAGE: shorten}), nodes))
 
@@ -160,7 +176,7 @@ def write(parts: Iterable[bytes], path: Path) -> int:
             raise KschedxError("not-written", f"{path}: is a folder")
         if target.exists() and not target.is_file():  # a pipe or a device
             with target.open("wb") as stream:
-                return _copy(parts, stream, compress=compress)
+                return _write_to_stream(parts, stream, compress=compress)
         return _replace_file(parts, target, compress=compress)
     except OSError as error:
         reason = (error.strerror or str(error)).lower()
@@ -168,13 +184,13 @@ def write(parts: Iterable[bytes], path: Path) -> int:
 
 
 def _replace_file(parts: Iterable[bytes], target: Path, *, compress: bool) -> int:
-    """Write a temporary file in the same folder, then rename it."""
+    """Write a temporary file in the same folder, rename it to `target`, and return its size."""
     temporary = target.with_name(f".{target.name}.{os.getpid()}.part")
     mode = target.stat().st_mode & 0o777 if target.exists() else 0o666
     try:
         descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode)
         with os.fdopen(descriptor, "wb") as stream:
-            _copy(parts, stream, compress=compress)
+            _write_to_stream(parts, stream, compress=compress)
             stream.flush()
             os.fsync(stream.fileno())
         size = temporary.stat().st_size
@@ -185,7 +201,8 @@ def _replace_file(parts: Iterable[bytes], target: Path, *, compress: bool) -> in
     return size
 
 
-def _copy(parts: Iterable[bytes], stream: IO[bytes], *, compress: bool) -> int:
+def _write_to_stream(parts: Iterable[bytes], stream: IO[bytes], *, compress: bool) -> int:
+    """Write the parts to a stream, and return their size before compression."""
     if not compress:
         return sum(map(stream.write, parts))
     # Without a time stamp: equal snapshots give equal bytes.

@@ -1,4 +1,9 @@
-"""The documents that `-f` names: files, folders, archives, standard input and bundled examples."""
+"""The documents that `-f` names: files, folders, archives, standard input and bundled examples.
+
+`documents` turns one such *source* into `Document`s, each with the text of one file, unpacked and
+in UTF-8. Nothing is parsed here. A source has either a cluster's objects, perhaps as a support
+bundle, or, with `manifests=True`, manifests that are to be checked.
+"""
 
 import codecs
 import gzip
@@ -22,6 +27,7 @@ from kschedx.model.snapshot.files.limits import DEFAULT_MAX_BYTES, ByteBudget
 STDIN: Final = "-"
 STDIN_NAME: Final = "standard input"
 EXAMPLE: Final = "example:"
+"""The prefix of a source that names a bundled example, as in `-f example:pending`."""
 
 KUSTOMIZATION: Final = "Kustomization"
 """A name that kustomize accepts for its configuration file, although it has no suffix.
@@ -31,11 +37,13 @@ All other files in a folder are read only if they have a JSON or YAML suffix.
 _EXAMPLES: Final = Path(__file__).parents[3] / "examples"
 MANIFEST_SUFFIXES: Final = (".json", ".yaml", ".yml")
 ENCRYPTED: Final = "an encrypted file is not read"
+"""The `Document.gap` of an encrypted file."""
 _BINARY_ENCRYPTIONS: Final = {b"\0GITCRYPT\0": "git-crypt", b"age-encryption.org/": "age"}
-"""The programs whose encrypted files are no text, by the first bytes of such a file."""
-_SNAPSHOT: Final = lazy_compile(
+"""The programs whose encrypted files are binary, by the first bytes of such a file."""
+_SAVED_SNAPSHOT: Final = lazy_compile(
     rb'\{"apiVersion":"v1","kind":"List","metadata":\{"annotations":\{"kschedx\.io/'
 )
+"""Matches the start of a file that `kschedx snapshot` has saved."""
 _FIRST_BYTES: Final = frozenset(
     bytes((code,)) for code in b"{[#-% \n" + string.ascii_letters.encode()
 )
@@ -53,9 +61,9 @@ class Document(Record):
     place: bundles.BundleEntry | None = None
     """The kind and namespace that the file's path in a bundle implies, or None."""
     gap: str = ""
-    """Why a file among manifests is not read, such as ENCRYPTED; usually empty."""
+    """Why a file among manifests was not read, such as ENCRYPTED; empty if it was read."""
     listed: tuple[bundles.BundleEntry, ...] = ()
-    """The lists that a bundle has whole, according to this file."""
+    """The kinds and namespaces that, as this file shows, its support bundle has in full."""
 
 
 OnRead = Callable[[str], None]
@@ -84,10 +92,13 @@ def documents(
             "empty-file-name", "a file name is empty", hint="use . for the current folder"
         )
     if source.startswith(EXAMPLE):
-        yield _example(source.removeprefix(EXAMPLE))
+        yield _read_example(source.removeprefix(EXAMPLE))
     elif source != STDIN and Path(source).is_dir():
         yield from _documents_below(Path(source), limit, is_excluded, manifests=manifests)
-    elif source == STDIN or not (Path(source).exists() and is_excluded(Path(source))):
+    else:
+        # A file that does not exist is an error even if it is excluded.
+        if source != STDIN and Path(source).exists() and is_excluded(Path(source)):
+            return
         content = _read_stdin(limit) if source == STDIN else _read(Path(source), limit)
         on_read(source)
         name = STDIN_NAME if source == STDIN else source
@@ -102,7 +113,7 @@ def _documents_in(
         yield Document(name, b"", gap=ENCRYPTED)
         return
     if not archives.is_archive(content, name):
-        yield Document(name, _text(content, name, limit))
+        yield Document(name, _unpack_text(content, name, limit))
         return
     files = archives.files_in_archive(content, name, limit)
     tree = bundles.BundleTree(
@@ -116,11 +127,12 @@ def _documents_in(
             hint="archives inside it stay closed: unpack them first",
         )
     for path in relevant:
-        text = _text(files.pop(path), f"{name}/{path}", limit)
-        yield _in_tree(tree, path, f"{name}/{path}", text)
+        text = _unpack_text(files.pop(path), f"{name}/{path}", limit)
+        yield _document_in_tree(tree, path, f"{name}/{path}", text)
 
 
-def _in_tree(tree: bundles.BundleTree, path: str, name: str, text: bytes) -> Document:
+def _document_in_tree(tree: bundles.BundleTree, path: str, name: str, text: bytes) -> Document:
+    """Return the Document for the file at `path` in a folder or archive."""
     content = tree.content(path, text)
     listed = tree.listed(path, text)
     return Document(name, content, discovered=True, place=tree.place(path), listed=listed)
@@ -139,19 +151,11 @@ def _documents_below(
     folder: Path, limit: ByteBudget, is_excluded: IsExcluded, *, manifests: bool
 ) -> Iterator[Document]:
     """Yield the JSON and YAML files below a folder, skipping hidden folders."""
-    files: dict[str, Path] = {}
-    for directory, folders, names in os.walk(folder, onerror=_raise_unreadable):
-        shown = (name for name in folders if not name.startswith("."))
-        folders[:] = sorted(name for name in shown if not is_excluded(Path(directory, name)))
-        for path in (Path(directory) / name for name in sorted(names)):
-            has_suffix = _strip_gz_suffix(path.name).endswith(MANIFEST_SUFFIXES)
-            if (has_suffix or path.name == KUSTOMIZATION) and not is_excluded(path):
-                files[path.relative_to(folder).as_posix()] = path
+    files = _find_files(folder, is_excluded)
     if not files:
-        problem = "no .json, .yaml or .yml file in this folder"
-        raise KschedxError(
-            "empty-folder", f"{folder}: {'it is excluded' if is_excluded(folder) else problem}"
-        )
+        if is_excluded(folder):
+            raise KschedxError("empty-folder", f"{folder}: it is excluded")
+        raise KschedxError("empty-folder", f"{folder}: no .json, .yaml or .yml file in this folder")
     tree = bundles.BundleTree(files, lambda path: _start_of(files[path]), bundle=not manifests)
     root = repository_around(folder.resolve()) if manifests else None
     for relative in tree.relevant():
@@ -161,17 +165,34 @@ def _documents_below(
             yield Document(str(path), b"", gap="a link out of the repository is not followed")
         elif is_link and not path.is_file():
             yield Document(str(path), b"", gap="it is a link that leads to no file")
-        elif is_encrypted(content := _read(path, limit, discovered=True)) and manifests:
-            yield Document(str(path), b"", gap=ENCRYPTED)
         else:
-            text = _text(content, str(path), limit)
-            if not (manifests and _SNAPSHOT.match(text)):  # a pipeline may save it in the checkout
-                yield _in_tree(tree, relative, str(path), text)
+            content = _read(path, limit, discovered=True)
+            if manifests and is_encrypted(content):
+                yield Document(str(path), b"", gap=ENCRYPTED)
+                continue
+            text = _unpack_text(content, str(path), limit)
+            # A CI pipeline may save a snapshot in the checkout. Its objects are not manifests.
+            if not (manifests and _SAVED_SNAPSHOT.match(text)):
+                yield _document_in_tree(tree, relative, str(path), text)
+
+
+def _find_files(folder: Path, is_excluded: IsExcluded) -> dict[str, Path]:
+    """Return the JSON and YAML files below a folder, by their paths relative to it."""
+    files: dict[str, Path] = {}
+    for directory, folders, names in os.walk(folder, onerror=_raise_unreadable):
+        visible = (name for name in folders if not name.startswith("."))
+        folders[:] = sorted(name for name in visible if not is_excluded(Path(directory, name)))
+        for name in sorted(names):
+            path = Path(directory, name)
+            has_suffix = _strip_gz_suffix(name).endswith(MANIFEST_SUFFIXES)
+            if (has_suffix or name == KUSTOMIZATION) and not is_excluded(path):
+                files[path.relative_to(folder).as_posix()] = path
+    return files
 
 
 def repository_around(folder: Path) -> Path | None:
-    """Return the root of the git repository that has a folder; None if there is none."""
-    return next((each for each in (folder, *folder.parents) if (each / ".git").exists()), None)
+    """Return the root of the git repository that contains a folder; None if there is none."""
+    return next((path for path in (folder, *folder.parents) if (path / ".git").exists()), None)
 
 
 def path_in_repository(name: str) -> str:
@@ -194,13 +215,16 @@ def example_names() -> list[str]:
 
 
 def _example_files() -> dict[str, str]:
-    files = [item.name for item in _EXAMPLES.iterdir()]
-    return {
-        _strip_gz_suffix(f).rpartition(".")[0]: f for f in files if f.endswith(MANIFEST_SUFFIXES)
-    }
+    """Return the file names of the bundled examples, by the example's name."""
+    file_by_name = {}
+    for path in _EXAMPLES.iterdir():
+        if path.name.endswith(MANIFEST_SUFFIXES):
+            example_name = _strip_gz_suffix(path.name).rpartition(".")[0]
+            file_by_name[example_name] = path.name
+    return file_by_name
 
 
-def _example(name: str) -> Document:
+def _read_example(name: str) -> Document:
     file = _example_files().get(name)
     if file is None:
         examples = ", ".join(example_names())
@@ -216,10 +240,10 @@ def _strip_gz_suffix(name: str) -> str:
 
 
 def _raise_unreadable(error: OSError) -> None:
-    raise _unreadable(error, str(error.filename)) from error
+    raise _unreadable_error(error, str(error.filename)) from error
 
 
-def _unreadable(error: OSError, name: str) -> KschedxError:
+def _unreadable_error(error: OSError, name: str) -> KschedxError:
     if isinstance(error, FileNotFoundError):
         return KschedxError("no-such-file", f"{name}: no such file or folder")
     reason = (error.strerror or str(error)).lower()
@@ -227,13 +251,14 @@ def _unreadable(error: OSError, name: str) -> KschedxError:
 
 
 def _read(path: Path, limit: ByteBudget, *, discovered: bool = False) -> bytes:
-    """Read a file.
+    """Read a file. `discovered` says that it was found in a folder, and not named by the user.
 
     A pipe may never end, so it is read only if the user named it explicitly.
     """
     try:
         status = path.stat()
         mode = status.st_mode
+        # A device such as /dev/zero never ends. /dev/null and terminals do.
         if stat.S_ISCHR(mode) and not path.samefile(os.devnull) and not _is_terminal(path):
             raise KschedxError("not-a-file", f"{path}: this is a device, not a file")
         if discovered and not stat.S_ISREG(mode) and not stat.S_ISCHR(mode):
@@ -241,7 +266,7 @@ def _read(path: Path, limit: ByteBudget, *, discovered: bool = False) -> bytes:
         with path.open("rb") as stream:
             return limit.read(stream, str(path), status.st_size)
     except OSError as error:
-        raise _unreadable(error, str(path)) from error
+        raise _unreadable_error(error, str(path)) from error
     except ValueError as error:  # a path with a NUL in it
         raise KschedxError("no-such-file", f"{str(path)!r}: no such file or folder") from error
 
@@ -255,10 +280,10 @@ def _read_stdin(limit: ByteBudget) -> bytes:
     try:
         return limit.read(sys.stdin.buffer, STDIN_NAME)
     except OSError as error:
-        raise _unreadable(error, STDIN_NAME) from error
+        raise _unreadable_error(error, STDIN_NAME) from error
 
 
-def _text(content: bytes, name: str, limit: ByteBudget) -> bytes:
+def _unpack_text(content: bytes, name: str, limit: ByteBudget) -> bytes:
     """Decompress the content and convert it to UTF-8. Raises KschedxError if it is broken."""
     if content.startswith(archives.GZIP_MAGIC):
         content = _gunzip(content, name, limit)
@@ -278,7 +303,7 @@ def in_utf_8(content: bytes, name: str) -> bytes:
         if content.startswith(start):
             problem = f"{name}: this file is encrypted with {program}"
             raise KschedxError("not-utf-8", problem, hint="decrypt it first")
-    encoding = _utf_16(content[:4])
+    encoding = _detect_utf_16(content[:4])
     if encoding is None:
         return content.removeprefix(codecs.BOM_UTF8)
     try:
@@ -289,7 +314,7 @@ def in_utf_8(content: bytes, name: str) -> bytes:
         ) from error
 
 
-def _utf_16(start: bytes) -> str | None:
+def _detect_utf_16(start: bytes) -> str | None:
     """Return the codec name if the text is UTF-16, which PowerShell writes, otherwise None."""
     first = start[:1]
     second = start[1:2]

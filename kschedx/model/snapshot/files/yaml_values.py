@@ -1,5 +1,9 @@
 """Parsing of YAML into plain values the way Kubernetes does, with the line of each object.
 
+PyYAML's own loaders read some scalars differently from kubectl: to them, 2024-01-01 is a date and
+1e3 is a string. So only PyYAML's parser is used, and `_Reader` builds dicts, lists and scalars from
+its events by the rules of the Go libraries.
+
 Upstream: sigs.k8s.io/yaml (v1.6.0) with go.yaml.in/yaml/v2 (v2.4.3), resolve.go and decode.go: no
 dates, no base 60, octal numbers with a leading 0, merge keys that override the keys above them.
 Differences: yes, no, on, off, y and n are booleans only for a caller that asks for it. Otherwise
@@ -29,7 +33,7 @@ MAX_ALIASED: Final = 1_000_000
 
 Scalar = str | int | float | bool | None
 
-_NAMED: Final[dict[str, Scalar]] = {
+_KEYWORDS: Final[dict[str, Scalar]] = {
     **dict.fromkeys(("", "~", "null", "Null", "NULL")),
     **dict.fromkeys(("true", "True", "TRUE"), True),
     **dict.fromkeys(("false", "False", "FALSE"), False),
@@ -40,13 +44,15 @@ _NAMED: Final[dict[str, Scalar]] = {
     },
     **dict.fromkeys((".nan", ".NaN", ".NAN"), float("nan")),
 }
+"""The unquoted words that are not strings, with their values."""
 _NUMERIC_START: Final = frozenset("+-.0123456789")
-_BETWEEN_DIGITS: Final = lazy_compile(r"(?<=[0-9])_(?=[0-9])")
+_UNDERSCORE_BETWEEN_DIGITS: Final = lazy_compile(r"(?<=[0-9])_(?=[0-9])")
 _FLOAT: Final = lazy_compile(r"[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?")
 _INTEGER: Final = lazy_compile(
     r"([-+]?)(?:0[xX]([0-9a-fA-F]+)|0[bB]([01]+)|0[oO]?([0-7]+)|(0|[1-9][0-9]*))"
 )
 _BASES: Final = (16, 2, 8, 10)
+"""The base of each group of digits in `_INTEGER`, in order."""
 _INT64: Final = 2**63
 _MAX_DIGITS: Final = 64
 """Maximum number of digits that a 64-bit integer can have in any base."""
@@ -72,12 +78,13 @@ LOADER: Final = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 @lru_cache(maxsize=16384)
 def resolve(text: str) -> Scalar:
     """Return the value of an unquoted YAML scalar. Infinity and NaN are returned as floats."""
-    if text in _NAMED:
-        return _NAMED[text]
+    if text in _KEYWORDS:
+        return _KEYWORDS[text]
     if text[0] not in _NUMERIC_START:
         return text
-    digits = _BETWEEN_DIGITS.sub("", text) if text[0] == "." else text.replace("_", "")
-    integer = _integer(digits)
+    # Numbers may have underscores: anywhere, but after a leading dot only between digits.
+    digits = _UNDERSCORE_BETWEEN_DIGITS.sub("", text) if text[0] == "." else text.replace("_", "")
+    integer = _parse_integer(digits)
     if integer is not None:
         return integer
     if _FLOAT.fullmatch(digits) is None:
@@ -88,20 +95,21 @@ def resolve(text: str) -> Scalar:
     return value if abs(value) != float("inf") else text
 
 
-def _integer(text: str) -> int | None:
+def _parse_integer(text: str) -> int | None:
     """Parse an integer like Go's ParseInt or ParseUint with base 0. Return None if both fail."""
     match = _INTEGER.fullmatch(text)
     if match is None:
         return None
-    sign, *digits = match.groups()
-    base, text = next((b, d) for d, b in zip(digits, _BASES, strict=True) if d)
-    text = text.lstrip("0") or "0"
-    if len(text) > _MAX_DIGITS:
+    sign, *groups = match.groups()
+    # Exactly one of the groups has matched.
+    base, digits = next((base, group) for base, group in zip(_BASES, groups, strict=True) if group)
+    digits = digits.lstrip("0") or "0"
+    if len(digits) > _MAX_DIGITS:
         return None
-    value = int(text, base)
+    value = int(digits, base)
     if sign == "-":
         value = -value
-    limit = _INT64 if sign else 2 * _INT64
+    limit = _INT64 if sign else 2 * _INT64  # ParseUint has twice the range, but takes no sign.
     return value if -_INT64 <= value < limit else None
 
 
@@ -156,9 +164,9 @@ def documents(
 
 
 def parse_fragment(text: str, max_depth: int) -> Any:
-    """Return the value of a part of a document, as written. Raises KschedxError.
+    """Parse a piece of a YAML document, as `documents` does with `as_written`.
 
-    Aliases are refused, because their limit applies to the whole file.
+    Raises KschedxError. Aliases are refused, because their limit applies to the whole file.
     """
     reader = _Reader(text, "", unique_keys=False, as_written=True)
     reader.max_depth = max_depth
@@ -193,11 +201,14 @@ class _Reader:
         self.words: dict[str, bool] = {}
         """The unquoted words that are booleans, besides true and false."""
         self._open: list[_Collection] = []
+        """The mappings and lists that have begun but not ended, with the innermost last."""
         self._at_key = False
         """Whether a key of a mapping comes next."""
         self._anchors: dict[str, tuple[Any, int] | None] = {}
         """Value and size of each YAML anchor; None while its collection is still being read."""
-        self._aliased = 0
+        self._aliased_count = 0
+        """The number of values that aliases have expanded to so far."""
+        # The value, first line and object positions of the current document.
         self._root: Any = None
         self._line = 1
         self._places: dict[int, tuple[int, int]] = {}
@@ -215,18 +226,19 @@ class _Reader:
             raise self.parser_error(error) from error
 
     def take(self, event: yaml.Event) -> None:
+        """Process the parser's next event."""
         if isinstance(event, yaml.ScalarEvent):
-            self._scalar(event)
+            self._take_scalar(event)
         elif isinstance(event, yaml.CollectionStartEvent):
-            self._start(event)
+            self._start_collection(event)
         elif isinstance(event, yaml.CollectionEndEvent):
             closed = self._open.pop()
             self._at_key = False
-            self._put(closed.value, closed.size, event, closed.anchor)
+            self._add_value(closed.value, closed.size, event, closed.anchor)
         elif isinstance(event, yaml.AliasEvent):
-            self._alias(event)
+            self._take_alias(event)
 
-    def _start(self, event: yaml.CollectionStartEvent) -> None:
+    def _start_collection(self, event: yaml.CollectionStartEvent) -> None:
         if self._at_key:
             raise self._error(event, "a key cannot be a mapping or a list")
         if len(self._open) >= self.max_depth:
@@ -242,7 +254,7 @@ class _Reader:
         self._open.append(_Collection(value, event.anchor))
         self._at_key = isinstance(value, dict)
 
-    def _scalar(self, event: yaml.ScalarEvent) -> None:
+    def _take_scalar(self, event: yaml.ScalarEvent) -> None:
         if not self._open:
             self._line = _line(event)
         text: str = event.value
@@ -251,15 +263,17 @@ class _Reader:
         if isinstance(value, float) and not math.isfinite(value):
             raise self._error(event, f"{text} is not a valid number in JSON")
         if self._at_key and text == "<<" and (unquoted or event.tag == f"{_TAG}merge"):
-            self._open[-1].key, self._at_key = None, False
+            self._open[-1].key = None
+            self._at_key = False
             return
-        kept: Scalar | Written = value
+        # With `as_written`, a number or boolean keeps its spelling, since a string may be meant.
+        result: Scalar | Written = value
         if unquoted and self._as_written and isinstance(value, int | float):
             if self._at_key:
-                kept = text
+                result = text
             elif usual_text(value) != text:
-                kept = Written(text, value)
-        self._put(kept, 1, event, event.anchor)
+                result = Written(text, value)
+        self._add_value(result, 1, event, event.anchor)
 
     def _resolve_tagged(self, event: yaml.ScalarEvent) -> Scalar:
         """Return the value of a scalar that has quotes or a tag."""
@@ -278,7 +292,7 @@ class _Reader:
                 raise self._error(event, "a !!binary value must be text in base64") from error
         return text
 
-    def _alias(self, event: yaml.AliasEvent) -> None:
+    def _take_alias(self, event: yaml.AliasEvent) -> None:
         if event.anchor not in self._anchors:
             # The name is not shown: it may be an unquoted password that begins with "*".
             raise self._error(event, "an alias has no anchor")
@@ -286,12 +300,14 @@ class _Reader:
         if anchored is None:
             raise self._error(event, f"the anchor &{event.anchor} contains itself")
         value, size = anchored
-        self._aliased += size
-        if self._aliased > self.max_aliased:
+        self._aliased_count += size
+        if self._aliased_count > self.max_aliased:
             raise self._error(event, f"the aliases expand to more than {self.max_aliased:,} values")
-        self._put(value, size, event)
+        self._add_value(value, size, event)
 
-    def _put(self, value: Any, size: int, event: yaml.Event, anchor: str | None = None) -> None:
+    def _add_value(
+        self, value: Any, size: int, event: yaml.Event, anchor: str | None = None
+    ) -> None:
         """Add a fully parsed value to the enclosing YAML list or mapping.
 
         In a mapping, the value becomes either the next key or the value of the current key.
@@ -317,6 +333,7 @@ class _Reader:
         self._at_key = True
 
     def _key(self, value: Any, event: yaml.Event) -> str:
+        """Return a mapping's key as a string, the only type of key that JSON has."""
         if isinstance(event, yaml.ScalarEvent) and event.implicit[0] and not self._as_written:
             value = BOOLEAN_WORDS.get(event.value, value)
         if value is None or isinstance(value, dict | list):
@@ -330,6 +347,7 @@ class _Reader:
         return key
 
     def _merge(self, target: dict[str, Any], value: Any, event: yaml.Event) -> None:
+        """Copy the mappings that a merge key ("<<") refers to into `target`."""
         maps = value if isinstance(value, list) else [value]
         if not all(isinstance(part, dict) for part in maps):
             raise self._error(event, "<< needs a mapping or a list of mappings")
@@ -338,28 +356,34 @@ class _Reader:
             target.update(part)
 
     def _refuse_duplicates(self, keys: Iterable[str], event: yaml.Event) -> None:
-        for key in keys if self._unique_keys else ():
+        if not self._unique_keys:
+            return
+        for key in keys:
             if key in self._open[-1].value:
                 where = f"{self._name}, line {_line(event)}"
                 raise KschedxError("duplicate-key", f"{where}: duplicate key {key!r}")
 
     def _error(self, event: yaml.Event, problem: str) -> KschedxError:
-        return self._error_in(_line(event), problem)
+        return self._error_at_line(_line(event), problem)
 
-    def _error_in(self, line: int, problem: str) -> KschedxError:
+    def _error_at_line(self, line: int, problem: str) -> KschedxError:
+        """Return the error for a problem in a line, which is counted from 1."""
         lines = self._text.splitlines()
-        if any("{{" in text for text in lines[max(line - 2, 0) : line + 1]):
-            first = next((n for n, text in enumerate(lines, 1) if "{{" in text), line)
-            return not_rendered(self._name, first)
+        # With "{{" in this line or next to it, the real cause is that the file is a template.
+        nearby = lines[max(line - 2, 0) : line + 1]
+        if any("{{" in text for text in nearby):
+            template_lines = (number for number, text in enumerate(lines, 1) if "{{" in text)
+            return not_rendered(self._name, next(template_lines, line))
         return KschedxError("not-yaml", f"{self._name}, line {line}: not YAML: {problem}")
 
     def parser_error(self, error: yaml.YAMLError) -> KschedxError:
+        """Convert an error of PyYAML to one for the user, with its line."""
         if isinstance(error, yaml.MarkedYAMLError):
             mark = error.problem_mark or error.context_mark
             problem = error.problem or error.context or "unexpected end"
-            return self._error_in(mark.line + 1 if mark else 1, " ".join(str(problem).split()))
+            return self._error_at_line(mark.line + 1 if mark else 1, " ".join(str(problem).split()))
         line = self._text.count("\n", 0, getattr(error, "position", 0)) + 1
-        return self._error_in(line, str(getattr(error, "reason", "unreadable")))
+        return self._error_at_line(line, str(getattr(error, "reason", "unreadable")))
 
 
 def not_rendered(name: str, line: int) -> KschedxError:

@@ -1,5 +1,9 @@
 """Choice of the cluster and credentials, from the kubeconfig, the options or the current pod.
 
+kschedx must talk to the same cluster as kubectl would with the same flags. If there is no
+kubeconfig and it runs in a pod, as in a CI job, it uses the pod's service account. The result of
+the choice is called the *target*: a server, a user and a default namespace.
+
 Upstream: client-go tools/clientcmd/merged_client_builder.go (v0.35.4).
 """
 
@@ -33,6 +37,7 @@ class ClusterOptions(Record):
     request_seconds: float | None = None
     """Timeout of each request in seconds. Infinity means no timeout."""
     overrides: Overrides = Overrides()
+    """The flags that replace single settings of the kubeconfig, such as --server."""
 
 
 class ClusterAccess:
@@ -45,24 +50,27 @@ class ClusterAccess:
     @cached_property
     def target(self) -> ResolvedContext:
         """The cluster that kubectl would use. Raises KschedxError if there is none."""
-        return _target(self._options)
+        return _resolve_target(self._options)
 
     def connect(self) -> ClusterConnection:
         """Connect to the cluster. Raises KschedxError without a cluster or usable credentials."""
+        # A command may connect again much later, when the kubeconfig has new credentials.
         if self._login is not None:
-            self._follow_kubeconfig()
+            self._reload_credentials()
         self._login = self._login or Login(self.target)
         return ClusterConnection(self.target, self._login, self._options.request_seconds)
 
-    def _follow_kubeconfig(self) -> None:
+    def _reload_credentials(self) -> None:
         """Reload the context's credentials from the kubeconfig.
 
         Keep the old credentials if the context now points to a different server.
         """
         with suppress(KschedxError):
-            now = _target(replace(self._options, context=self.target.context or None))
-            if now != self.target and now.server.server == self.target.server.server:
-                self.target = now
+            # Name the context, because the user may have switched the current one meanwhile.
+            reloaded = _resolve_target(replace(self._options, context=self.target.context or None))
+            has_same_server = reloaded.server.server == self.target.server.server
+            if reloaded != self.target and has_same_server:
+                self.target = reloaded
                 self._login = None
 
 
@@ -72,26 +80,30 @@ def context_names(options: ClusterOptions) -> list[str]:
     return [] if kubeconfig is None else kubeconfig.contexts
 
 
-def _target(options: ClusterOptions) -> ResolvedContext:
-    found = find_kubeconfig(options.kubeconfig)
+def _resolve_target(options: ClusterOptions) -> ResolvedContext:
+    """Return the server, user and namespace that kubectl would use. Raises KschedxError."""
+    existing = find_kubeconfig(options.kubeconfig)
     overrides = options.overrides
-    if found is None and options.context is not None:
+    if existing is None and options.context is not None:
         raise KschedxError("no-kubeconfig", "--context needs a kubeconfig, and there is none")
-    kubeconfig = found or Kubeconfig(())
-    chosen = options.context or kubeconfig.current or overrides.cluster or overrides.server.server
-    if not chosen and (found is None or _own_server()):
-        return overrides.apply_to(_own_cluster())
+    kubeconfig = existing or Kubeconfig(())
+    names_cluster = (
+        options.context or kubeconfig.current or overrides.cluster or overrides.server.server
+    )
+    if not names_cluster and (existing is None or _in_cluster_url()):
+        return overrides.apply_to(_in_cluster_target())
     # In a pod, kubectl falls back to the pod's namespace even if a kubeconfig names the cluster.
-    is_in_pod = _own_server() and _has_service_account()
-    default_namespace = _own_namespace() if is_in_pod else DEFAULT_NAMESPACE
+    is_in_pod = _in_cluster_url() and _has_service_account()
+    default_namespace = _pod_namespace() if is_in_pod else DEFAULT_NAMESPACE
     return kubeconfig.target(options.context, overrides, default_namespace)
 
 
 def _has_service_account() -> bool:
-    return os.path.isfile(_SERVICE_ACCOUNT / "token")  # noqa: PTH113 - Path raises without rights
+    # Path.is_file() would raise an error if the folder may not be read.
+    return os.path.isfile(_SERVICE_ACCOUNT / "token")  # noqa: PTH113 - see above
 
 
-def _own_namespace() -> str:
+def _pod_namespace() -> str:
     """Return the namespace of the pod in which kschedx runs, or "default" if nothing names it."""
     namespace = os.environ.get("POD_NAMESPACE")
     if not namespace:
@@ -100,19 +112,23 @@ def _own_namespace() -> str:
     return namespace or DEFAULT_NAMESPACE
 
 
-def _own_server() -> str:
+def _in_cluster_url() -> str:
     """Return the in-cluster URL of the API server, or "" if kschedx is not running in a pod."""
     host = os.environ.get("KUBERNETES_SERVICE_HOST")
     port = os.environ.get("KUBERNETES_SERVICE_PORT")
-    return f"https://{f'[{host}]' if ':' in host else host}:{port}" if host and port else ""
+    if not host or not port:
+        return ""
+    if ":" in host:  # An IPv6 address needs brackets in a URL.
+        host = f"[{host}]"
+    return f"https://{host}:{port}"
 
 
-def _own_cluster() -> ResolvedContext:
+def _in_cluster_target() -> ResolvedContext:
     """Return the in-cluster API server and the credentials of the pod's service account.
 
     Raises KschedxError if they are not available.
     """
-    if not _own_server():
+    if not _in_cluster_url():
         raise KschedxError(
             "no-cluster",
             "no kubeconfig, and this is not a pod with a service account",
@@ -130,8 +146,10 @@ def _own_cluster() -> ResolvedContext:
         )
     return ResolvedContext(
         "",
-        _own_namespace(),
-        ClusterEntry(server=_own_server(), certificate_authority=str(_SERVICE_ACCOUNT / "ca.crt")),
+        _pod_namespace(),
+        ClusterEntry(
+            server=_in_cluster_url(), certificate_authority=str(_SERVICE_ACCOUNT / "ca.crt")
+        ),
         User(token_file=str(_SERVICE_ACCOUNT / "token")),
         shown="this pod's cluster",
     )

@@ -1,7 +1,11 @@
 """The connection to a live cluster: TLS, proxies, and error messages that contain no secrets.
 
-The official client makes the connections; it loads slowly, so it is imported when one is needed.
-Every request but GET goes through `ClusterConnection.dry_run`, and so changes nothing.
+`ClusterConnection` sends single requests to the API server of `target`, the server and user that
+were chosen from the kubeconfig. Every request but GET goes through `ClusterConnection.dry_run`, and
+so changes nothing.
+
+The official Kubernetes client makes the connections. It loads slowly, so it is imported only when a
+connection is needed.
 """
 
 from __future__ import annotations
@@ -86,17 +90,19 @@ class ClusterConnection:
         """Name of the cluster in messages, such as "context prod"."""
         self._target = target
         self._login = login
-        address = _address(target.server.url, ("http", "https"))
+        address = _parse_url(target.server.url, ("http", "https"))
         if address is None:
             raise KschedxError(
                 "kubeconfig-unusable", f"{self.shown}: the server's address is not valid"
             )
         self._address = address
         proxy = _proxy(target, address)
-        self._server = f"{self.shown}: the API server at {_without_user(self._address)}"
-        self._through = f" through the proxy at {_without_user(proxy)}" if proxy else ""
-        self._client: Any = _client(target, login, proxy)
-        self._seconds = (request_seconds or _CONNECT_SECONDS, request_seconds or _READ_SECONDS)
+        # Phrases for error messages.
+        self._server_phrase = f"{self.shown}: the API server at {_without_user(self._address)}"
+        self._via_proxy = f" through the proxy at {_without_user(proxy)}" if proxy else ""
+        self._client: Any = _create_client(target, login, proxy)
+        self._timeouts = (request_seconds or _CONNECT_SECONDS, request_seconds or _READ_SECONDS)
+        """The timeouts for connecting and for reading. Infinity means no timeout."""
 
     def __repr__(self) -> str:
         return f"Cluster({self.shown})"
@@ -109,10 +115,11 @@ class ClusterConnection:
     ) -> HttpResponse:
         """Send one GET request. If the body exceeds PART_BYTES, the rest is in `HttpResponse.more`.
 
-        Raises NoAnswerError if a retry may succeed, otherwise KschedxError.
+        `seconds` replaces the connection's timeouts for this request. Raises NoAnswerError if a
+        retry may succeed, otherwise KschedxError.
         """
         headers = self._headers(accept)
-        response = self._response(self._target.server.url + path, headers, seconds)
+        response = self._send_get(self._target.server.url + path, headers, seconds)
         return self._read(response, headers)
 
     def dry_run(
@@ -122,28 +129,30 @@ class ClusterConnection:
         body: tuple[str, bytes],
         query: Mapping[str, str],
     ) -> HttpResponse:
-        """Send a write with dryRun=All, once. `body` is its type and its content.
+        """Send a write with dryRun=All, without retries. `body` is (content type, content).
 
-        A redirect is not followed, as it could drop the query. Raises like `get`.
+        A redirect is not followed, as it could drop the query and so make the write real. Raises
+        the same errors as `get`.
         """
         import urllib3
 
         headers = self._headers("application/json")
-        headers["Content-Type"] = body[0]
-        connect, read = (None if each == math.inf else each for each in self._seconds)
+        content_type, content = body
+        headers["Content-Type"] = content_type
+        connect, read = (None if seconds == math.inf else seconds for seconds in self._timeouts)
         try:
             response = self._client.pool_manager.request(
                 method,
                 f"{self._target.server.url}{path}?{urlencode({**query, 'dryRun': 'All'})}",
-                body=body[1],
+                body=content,
                 headers=headers,
                 timeout=urllib3.Timeout(connect=connect, read=read),
                 preload_content=False,
                 redirect=False,
                 retries=False,
             )
-        except Exception as error:  # of any type: its text may contain the request
-            raise self._no_answer(error) from None
+        except Exception as error:  # Hide any error: its text may contain the request.
+            raise self._no_answer_error(error) from None
         return self._read(response, headers)
 
     def _headers(self, accept: str) -> HTTPHeaderDict:
@@ -158,10 +167,15 @@ class ClusterConnection:
         return headers
 
     def _read(self, response: BaseHTTPResponse, headers: HTTPHeaderDict) -> HttpResponse:
+        """Read the first block of a response to a request with `headers`, and stream the rest.
+
+        Raises KschedxError if the server has rejected the credentials.
+        """
         more = self._blocks(response)
         body = next(more, b"")
-        if response.status not in _SUCCESS:  # some proxies repeat the request in their error page
+        if response.status not in _SUCCESS:
             more.close()
+            # Some proxies repeat the request in their error page, so blank the token.
             for secret in headers.getlist("Authorization"):
                 body = body.replace(secret.partition(" ")[2].encode(), b"...")
         if response.status == HTTPStatus.UNAUTHORIZED:
@@ -173,30 +187,30 @@ class ClusterConnection:
             )
         return HttpResponse(response.status, dict(response.headers), body, more)
 
-    def _response(
+    def _send_get(
         self, url: str, headers: HTTPHeaderDict, seconds: float | None
     ) -> BaseHTTPResponse:
         """Send a GET request and return the response, following redirects on the same server."""
-        limit = seconds or (None if math.inf in self._seconds else self._seconds)
+        timeout = seconds or (None if math.inf in self._timeouts else self._timeouts)
         for _ in range(_MAX_REDIRECTS):
             try:
                 response: BaseHTTPResponse = self._client.request(
-                    "GET", url, headers=headers, _request_timeout=limit
+                    "GET", url, headers=headers, _request_timeout=timeout
                 ).response
                 location = response.get_redirect_location()
                 if not location:
                     return response
                 response.close()
                 url = urljoin(url, location)
-            except Exception as error:  # of any type: its text may contain the request
-                raise self._no_answer(error) from None
+            except Exception as error:  # Hide any error: its text may contain the request.
+                raise self._no_answer_error(error) from None
             if not self._is_same_server(url):
                 raise KschedxError(
                     "api-failed",
-                    f"{self._server} redirects to another server, which gets no credentials",
+                    f"{self._server_phrase} redirects to another server, which gets no credentials",
                     hint="name that server in the kubeconfig, or log in to the gateway before it",
                 )
-        raise KschedxError("api-failed", f"{self._server} redirects without end")
+        raise KschedxError("api-failed", f"{self._server_phrase} redirects without end")
 
     def _is_same_server(self, url: str) -> bool:
         """Return whether the URL points to the same API server.
@@ -205,11 +219,11 @@ class ClusterConnection:
         is verified.
         """
         origin = self._address
-        other = _address(url, (self._address.scheme,))
+        other = _parse_url(url, (self._address.scheme,))
         if other is None or other.hostname != origin.hostname:
             return False
-        proved = origin.scheme == "https" and not self._target.server.insecure_skip_tls_verify
-        return proved or _port(other) == _port(origin)
+        is_verified = origin.scheme == "https" and not self._target.server.insecure_skip_tls_verify
+        return is_verified or _port(other) == _port(origin)
 
     def _blocks(self, response: BaseHTTPResponse) -> Generator[bytes, None, None]:
         """Yield the decompressed body in blocks.
@@ -224,15 +238,15 @@ class ClusterConnection:
                 size += len(block)
                 if size > MAX_ANSWER_BYTES:
                     raise KschedxError(
-                        "api-unusable", f"{self._server} sent more than 16 GiB in one answer"
+                        "api-unusable", f"{self._server_phrase} sent more than 16 GiB in one answer"
                     )
         except (KschedxError, GeneratorExit):
             response.close()
             raise
-        except Exception as error:  # of any type: its text may contain the request
-            raise self._no_answer(error) from None
+        except Exception as error:  # Hide any error: its text may contain the request.
+            raise self._no_answer_error(error) from None
 
-    def _no_answer(self, error: Exception) -> NoAnswerError:
+    def _no_answer_error(self, error: Exception) -> NoAnswerError:
         """Convert a connection error to a NoAnswerError whose message is safe to show.
 
         The original message is never used, because it may contain the request's credentials. For a
@@ -240,40 +254,47 @@ class ClusterConnection:
         """
         from urllib3 import exceptions
 
-        tls = next((e for e in _chain(error) if isinstance(e, exceptions.SSLError)), None)
-        if tls is not None:
-            match = _CERTIFICATE_PROBLEM.search(str(tls))
+        tls_error = next(
+            (cause for cause in _exception_chain(error) if isinstance(cause, exceptions.SSLError)),
+            None,
+        )
+        if tls_error is not None:
+            match = _CERTIFICATE_PROBLEM.search(str(tls_error))
             problem = match[1].strip() if match else "the TLS handshake failed"
             raise KschedxError(
                 "not-trusted",
-                f"{self._server}{self._through} is not trusted: {problem}",
+                f"{self._server_phrase}{self._via_proxy} is not trusted: {problem}",
                 hint="check certificate-authority in the kubeconfig",
             ) from None
         if isinstance(error, exceptions.ReadTimeoutError):
+            _, read_seconds = self._timeouts
             timeout = KschedxError(
                 "api-timeout",
-                f"{self._server} did not answer within {self._seconds[1]:g} s",
+                f"{self._server_phrase} did not answer within {read_seconds:g} s",
                 hint="--request-timeout 5m waits longer",
             )
             return NoAnswerError(timeout, timed_out=True)
+        # In urllib3, NewConnectionError is a subclass of ConnectTimeoutError.
         refused = isinstance(error, exceptions.NewConnectionError)
         return NoAnswerError(
             KschedxError(
                 "api-unreachable",
-                f"{self._server} cannot be reached{self._through}: {_cause(error)}",
+                f"{self._server_phrase} cannot be reached{self._via_proxy}: "
+                f"{_describe_failure(error)}",
                 hint="-f FILE reads a snapshot instead",
             ),
             timed_out=isinstance(error, exceptions.ConnectTimeoutError) and not refused,
         )
 
 
-def _chain(error: BaseException | None) -> Iterator[BaseException]:
+def _exception_chain(error: BaseException | None) -> Iterator[BaseException]:
+    """Yield an exception, and then the exceptions that caused it."""
     while error is not None:
         yield error
         error = error.__cause__ or error.__context__
 
 
-def _address(url: str, schemes: Collection[str]) -> SplitResult | None:
+def _parse_url(url: str, schemes: Collection[str]) -> SplitResult | None:
     """Parse a URL with one of these schemes, or return None if it is invalid.
 
     Error messages must not quote the URL, because it may contain a password.
@@ -295,13 +316,14 @@ def _without_user(address: SplitResult) -> str:
     return f"{address.scheme}://{address.netloc.rpartition('@')[2]}"
 
 
-def _cause(error: Exception) -> str:
+def _describe_failure(error: Exception) -> str:
+    """Return a phrase that says why a connection failed, without quoting the error's own text."""
     from urllib3 import exceptions
 
     if isinstance(error, exceptions.NameResolutionError):
         return "unknown host name"
     if isinstance(error, exceptions.NewConnectionError):
-        reasons = (getattr(inner, "strerror", None) for inner in _chain(error))
+        reasons = (getattr(inner, "strerror", None) for inner in _exception_chain(error))
         return next(filter(None, reasons), "no connection").lower()
     causes = (
         (exceptions.ConnectTimeoutError, "connection timed out"),
@@ -317,13 +339,13 @@ def _cause(error: Exception) -> str:
 def _proxy(target: ResolvedContext, server: SplitResult) -> SplitResult | None:
     """Return the proxy to use for the server, if any. Raises KschedxError if it is invalid."""
     url = target.server.proxy_url or proxy_for(server, os.environ)
-    proxy = _address(url, PORTS)
+    proxy = _parse_url(url, PORTS)
     if url and proxy is None:
-        raise _invalid_proxy(target)
+        raise _invalid_proxy_error(target)
     return proxy
 
 
-def _invalid_proxy(target: ResolvedContext) -> KschedxError:
+def _invalid_proxy_error(target: ResolvedContext) -> KschedxError:
     return KschedxError(
         "proxy-unusable",
         f"{target.shown}: the address of the proxy is not valid",
@@ -331,9 +353,11 @@ def _invalid_proxy(target: ResolvedContext) -> KschedxError:
     )
 
 
-def _client(target: ResolvedContext, login: Login, proxy: SplitResult | None) -> RESTClientObject:
+def _create_client(
+    target: ResolvedContext, login: Login, proxy: SplitResult | None
+) -> RESTClientObject:
     """Create the HTTP client for the server. Raises KschedxError."""
-    context = _tls(target, login)
+    context = _tls_context(target, login)
     for package in ("kubernetes", "kubernetes.client", "kubernetes.utils"):
         _skip_package_imports(package)
     import urllib3
@@ -353,28 +377,29 @@ def _client(target: ResolvedContext, login: Login, proxy: SplitResult | None) ->
         if proxy.username is not None:
             user = f"{unquote(proxy.username)}:{unquote(proxy.password or '')}"
             settings.proxy_headers = urllib3.make_headers(proxy_basic_auth=user)
-        if proxy.scheme == "https":  # kubectl trusts it as it trusts the server
-            settings.proxy_ssl_context = _tls(target, login)
+        if proxy.scheme == "https":  # kubectl verifies a proxy with the server's CAs too.
+            settings.proxy_ssl_context = _tls_context(target, login)
             settings.proxy_ssl_context.load_default_certs()
     try:
         client = RESTClientObject(settings)
     except (ValueError, urllib3.exceptions.HTTPError):
-        raise _invalid_proxy(target) from None
-    client.pool_manager.connection_pool_kw["ssl_context"] = context  # it would keep keys in files
+        raise _invalid_proxy_error(target) from None
+    # Pass a ready TLS context, because the official client would need the key to stay in a file.
+    client.pool_manager.connection_pool_kw["ssl_context"] = context
     return client
 
 
 def _skip_package_imports(name: str) -> None:
     """Register a package without running its `__init__`, so that only the used modules are loaded.
 
-    That of the official client imports OAuth, WebSockets and more, which takes longer than a
-    question.
+    The `__init__` of the official client imports OAuth, WebSockets and more, which takes longer
+    than kschedx needs to answer a question.
     """
     if name not in sys.modules and (spec := find_spec(name)) is not None:
         sys.modules[name] = module_from_spec(spec)
 
 
-def _tls(target: ResolvedContext, login: Login) -> ssl.SSLContext:
+def _tls_context(target: ResolvedContext, login: Login) -> ssl.SSLContext:
     """Create the TLS context with the trusted CAs and client certificate. Raises KschedxError."""
     try:
         context = _context_with_cas(target.server)
@@ -399,11 +424,13 @@ def _tls(target: ResolvedContext, login: Login) -> ssl.SSLContext:
 def _load_client_certificate(context: ssl.SSLContext, file: Path) -> None:
     """Load a client certificate and its key, without asking for a password. Raises OSError."""
     try:
+        # `str` is a callback that returns an empty password. Without one, OpenSSL would prompt.
         context.load_cert_chain(file, password=str)
     except ssl.SSLError as error:
         if error.reason != "EE_KEY_TOO_SMALL":
             raise
-        # Go accepts RSA keys from 1024 bits on, as OpenSSL does at level 1. The ciphers stay.
+        # Go accepts RSA keys from 1024 bits on, as OpenSSL does at security level 1. Lower
+        # the level, but keep the list of ciphers.
         ciphers = ":".join(cipher["name"] for cipher in context.get_ciphers())
         context.set_ciphers(f"{ciphers}:@SECLEVEL=1")
         context.load_cert_chain(file, password=str)
@@ -416,15 +443,15 @@ def _context_with_cas(server: ClusterEntry) -> ssl.SSLContext:
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE
     elif server.certificate_authority_data:
-        _trust(context, base64.b64decode(server.certificate_authority_data))
+        _trust_bundle(context, base64.b64decode(server.certificate_authority_data))
     elif server.certificate_authority:
-        _trust(context, Path(server.certificate_authority).read_bytes())
+        _trust_bundle(context, Path(server.certificate_authority).read_bytes())
     else:
         context.load_default_certs()
     return context
 
 
-def _trust(context: ssl.SSLContext, bundle: bytes) -> None:
+def _trust_bundle(context: ssl.SSLContext, bundle: bytes) -> None:
     """Trust the certificates of a PEM bundle. Raises ValueError if none of them is usable.
 
     Go skips a broken block, whereas OpenSSL would refuse the whole bundle.

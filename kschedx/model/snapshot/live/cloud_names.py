@@ -1,4 +1,9 @@
-"""What a kubeconfig that a cloud's tool has written tells about the cluster, such as its name."""
+"""Reads a cluster's name, region and similar values from a kubeconfig that a cloud's CLI wrote.
+
+For example, `aws eks update-kubeconfig` names the context by the cluster's ARN, and passes
+`--cluster-name` to the credentials plugin. With these values, the cloud commands that kschedx
+suggests need fewer placeholders. `CLOUDS` says where each cloud's tools put them.
+"""
 
 from itertools import pairwise
 
@@ -7,13 +12,25 @@ from kschedx.model.snapshot.live.kubeconfig import ResolvedContext
 
 
 def cloud_names(target: ResolvedContext) -> dict[str, Names]:
-    """Return the names for each cloud. Only those that the table asks for leave the plugin."""
+    """Return, by cloud, the values that the kubeconfig reveals, such as the cluster's name.
+
+    The arguments and variables of a credentials plugin may be secret, so only those that `CLOUDS`
+    asks for are returned.
+    """
     if not target.entries:
         return {}
-    texts = dict(target.entries)
-    texts["user/cluster"] = f"{texts['user']}/{texts['cluster']}"
-    if (plugin := target.user.exec) and "context" in texts:  # else it may be for another cluster
-        joined = (word.partition("=")[::2] for word in plugin.args if "=" in word)
-        variables = ((each.name, each.value) for each in plugin.env)
-        texts = dict((*pairwise(plugin.args), *joined, *variables)) | texts
+    entry_names = dict(target.entries)
+    entry_names["user/cluster"] = f"{entry_names['user']}/{entry_names['cluster']}"
+    plugin_settings: dict[str, str] = {}
+    plugin = target.user.exec
+    # Without a context that pairs the user with the cluster, the plugin may be for another cluster.
+    if plugin and "context" in entry_names:
+        plugin_settings.update(pairwise(plugin.args))  # --profile prod
+        for argument in plugin.args:
+            if "=" in argument:  # --profile=prod
+                option, _, value = argument.partition("=")
+                plugin_settings[option] = value
+        for variable in plugin.env:
+            plugin_settings[variable.name] = variable.value
+    texts = plugin_settings | entry_names
     return {cloud.name: names_in(texts, cloud.in_kubeconfig) for cloud in CLOUDS}

@@ -1,5 +1,9 @@
 """A user's credentials, from a token, a token file, a certificate or an exec plugin.
 
+`Login` turns the `user` entry of a kubeconfig into the headers and the client certificate for
+requests to the API server, as kubectl does. Throughout, `target` is the chosen server with its
+user, and `shown` is its name in error messages, such as "context prod".
+
 Upstream: client-go transport/token_source.go (v0.35.4).
 Differences: an expired oidc token is not renewed, because the new one would have to be written into
 the kubeconfig.
@@ -36,6 +40,7 @@ class Credentials(Record):
     certificate: bytes = b""
     """A client certificate and its key as PEM; empty if there is none."""
     expires_at: float = math.inf
+    """The Unix time at which the credentials must be read again."""
 
     def __repr__(self) -> str:
         return "Credentials(...)"
@@ -46,10 +51,12 @@ class Login:
 
     def __init__(self, target: ResolvedContext) -> None:
         secure = target.server.url.lower().startswith("https:")
-        self._user = target.user if secure else User()  # like kubectl, tell nobody who could listen
+        # Like kubectl, send no credentials over plain HTTP, where anyone could read them.
+        self._user = target.user if secure else User()
         self._impersonation = target.user
+        """The user entry for the Impersonate-* headers, which are sent even over plain HTTP."""
         self._shown = target.shown
-        self._read = _source(self._user, target)
+        self._read = _credentials_reader(self._user, target)
         self._lock = threading.Lock()
         self._current: Credentials | None = None
         provider = self._user.auth_provider
@@ -76,7 +83,8 @@ class Login:
         """Return the client certificate and its key as PEM, or b"". Raises KschedxError."""
         user = self._user
         if not (user.client_certificate or user.client_certificate_data):
-            return self.credentials().certificate
+            return self.credentials().certificate  # A plugin may supply one.
+        # A kubeconfig has each of the two either inline, in base64, or as the path of a file.
         parts = (
             (user.client_certificate_data, user.client_certificate),
             (user.client_key_data, user.client_key),
@@ -86,7 +94,7 @@ class Login:
                 base64.b64decode(data) if data else Path(path).read_bytes() for data, path in parts
             )
         except (OSError, ValueError):
-            _refuse(self._shown, "the client certificate or its key cannot be read")
+            _raise_no_credentials(self._shown, "the client certificate or its key cannot be read")
 
     def headers(self) -> list[tuple[str, str]]:
         """Return the authorization and impersonation headers. A header name may be repeated."""
@@ -105,7 +113,7 @@ class Login:
         return [(name, value) for name, value in headers if value]
 
 
-def _source(user: User, target: ResolvedContext) -> Callable[[], Credentials]:
+def _credentials_reader(user: User, target: ResolvedContext) -> Callable[[], Credentials]:
     """Return a function that gets the user's credentials.
 
     A credentials plugin is used only if the user has no token, password or client certificate.
@@ -115,23 +123,31 @@ def _source(user: User, target: ResolvedContext) -> Callable[[], Credentials]:
     if user.token_file:
         return _TokenFile(user.token_file, user.token, shown).read
     if user.token:
-        return lambda: Credentials(_bearer(user.token, shown))
+        return lambda: Credentials(_bearer_header(user.token, shown))
     if user.username or user.password:
         text = base64.b64encode(f"{user.username}:{user.password}".encode()).decode()
         return lambda: Credentials(f"Basic {text}")
     provider = user.auth_provider
     if provider is not None and provider.name == "oidc" and provider.config.get("id-token"):
-        return lambda: Credentials(_bearer(provider.config["id-token"], shown))
+        return lambda: Credentials(_bearer_header(provider.config["id-token"], shown))
     if user.client_certificate or user.client_certificate_data:
-        return Credentials
+        return _no_credentials  # `Login.certificate` reads the certificate itself.
     if user.exec is not None:
         plugin = user.exec
-        return lambda: _of_plugin(plugin, target)
+        return lambda: _credentials_from_plugin(plugin, target)
     if provider is None:
-        return Credentials
+        return _no_credentials
     if provider.name == "oidc":
-        return lambda: _refuse(shown, "the oidc provider has no id-token", _RENEW_OIDC)
-    return lambda: _refuse(shown, f"the auth provider {provider.name} is not supported")
+        return lambda: _raise_no_credentials(
+            shown, "the oidc provider has no id-token", _RENEW_OIDC
+        )
+    return lambda: _raise_no_credentials(
+        shown, f"the auth provider {provider.name} is not supported"
+    )
+
+
+def _no_credentials() -> Credentials:
+    return Credentials()
 
 
 class _TokenFile:
@@ -140,30 +156,32 @@ class _TokenFile:
     def __init__(self, path: str, token: str, shown: str) -> None:
         self._path = path
         self._shown = shown
-        self._last = token
+        self._last_token = token
 
     def read(self) -> Credentials:
         problem = "is empty"
         try:
-            self._last = Path(self._path).read_text("utf-8").strip() or self._last
+            self._last_token = Path(self._path).read_text("utf-8").strip() or self._last_token
         except OSError as error:
             problem = f"cannot be read: {(error.strerror or 'unknown error').lower()}"
         except UnicodeDecodeError:
             problem = "is not text"
-        if not self._last:
-            _refuse(self._shown, f"the token file {self._path} {problem}")
+        if not self._last_token:
+            _raise_no_credentials(self._shown, f"the token file {self._path} {problem}")
         return Credentials(
-            _bearer(self._last, self._shown), expires_at=time.time() + _TOKEN_FILE_SECONDS
+            _bearer_header(self._last_token, self._shown),
+            expires_at=time.time() + _TOKEN_FILE_SECONDS,
         )
 
 
-def _bearer(token: str, shown: str) -> str:
+def _bearer_header(token: str, shown: str) -> str:
+    """Return the Authorization header for a token. Raises KschedxError if it cannot be sent."""
     if not (token.isascii() and token.isprintable()):
-        _refuse(shown, "the token contains characters that a request cannot hold")
+        _raise_no_credentials(shown, "the token contains characters that a request cannot hold")
     return f"Bearer {token}"
 
 
-def _refuse(shown: str, problem: str, hint: str = "") -> NoReturn:
+def _raise_no_credentials(shown: str, problem: str, hint: str = "") -> NoReturn:
     raise KschedxError(
         "no-credentials",
         f"{shown}: no credentials: {problem}",
@@ -171,16 +189,20 @@ def _refuse(shown: str, problem: str, hint: str = "") -> NoReturn:
     )
 
 
-def _of_plugin(plugin: ExecConfig, target: ResolvedContext) -> Credentials:
+def _credentials_from_plugin(plugin: ExecConfig, target: ResolvedContext) -> Credentials:
+    """Run a credentials plugin, if the user's kuberc allows it. Raises KschedxError on failure."""
     shown = target.shown
     try:
         require_allowed(plugin.command, target.kuberc)
         status = run_plugin(plugin, target.server)
     except PluginError as error:
-        _refuse(shown, f"the credentials plugin {Path(plugin.command).name} {error}", error.hint)
+        _raise_no_credentials(
+            shown, f"the credentials plugin {Path(plugin.command).name} {error}", error.hint
+        )
     expiry = status.expiration_timestamp
+    certificate_and_key = f"{status.client_certificate_data or ''}\n{status.client_key_data or ''}"
     return Credentials(
-        _bearer(status.token, shown) if status.token else "",
-        f"{status.client_certificate_data or ''}\n{status.client_key_data or ''}".strip().encode(),
-        math.inf if expiry is None or expiry == _NO_EXPIRY else expiry.timestamp(),
+        authorization=_bearer_header(status.token, shown) if status.token else "",
+        certificate=certificate_and_key.strip().encode(),
+        expires_at=math.inf if expiry is None or expiry == _NO_EXPIRY else expiry.timestamp(),
     )
