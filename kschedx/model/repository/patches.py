@@ -1,4 +1,14 @@
-"""Finds the edits of a repository's files that change a rendered object in a given way."""
+"""Finds the edits of a repository's files that change a rendered object in a given way.
+
+A fix such as "lower this CPU request" is a JSON patch of the rendered Deployment, but the user must
+edit a values file, a manifest or a kustomization. This module tries likely edits in memory, renders
+each, and keeps the first that makes the wanted change and no other.
+
+The `subject` is the rendered object to change, and an `address` holds the keys and indexes that
+lead to a field. A *build* is one run of kustomize or Helm, or a set of plain manifests. A
+*declaration* is an object of Flux or Argo CD that stands for a build, such as a HelmRelease. The
+*base* is the git revision of --base-ref.
+"""
 
 from __future__ import annotations
 
@@ -53,28 +63,39 @@ from kschedx.model.snapshot.custom_resources import list_or_empty
 from kschedx.model.snapshot.files.field_path import Address
 from kschedx.model.snapshot.files.unrendered import CHART, KUSTOMIZATION
 
-_Try = tuple[str, str, bool]
-"""A file, its new text, and whether the change since the base has written what it replaces."""
+_CandidateEdit = tuple[str, str, bool]
+"""A file, its new text, and whether the text that is replaced is new since the base."""
+_Assignment = tuple[str, Address, Any]
+"""A file, an address in it that begins with the number of a document, and the value to write."""
 _Objects = Mapping[tuple[Name, Name], Any]
-"""Objects by the name of their build and their own."""
+"""Rendered manifests. The key is the name of the build and the name of the object."""
 _NESTED_MANIFESTS: Final = (
     (("items",), ()),
     (("patches",), ("patch",)),
     (("spec", "patches"), ("patch",)),
 )
-"""The lists that hold manifests, each with the key of the manifest in an item."""
+"""Where a document can hold further manifests: in a List, and in inline patches.
+
+Each pair is the address of a list, and the address of the manifest within an item of that list.
+"""
 _MAX_TRIES: Final = 10
-_CONTENT: Final = ("ConfigMap", "Secret")
+"""The most candidate edits that are rendered for one changed field."""
+_IGNORED_KINDS: Final = ("ConfigMap", "Secret")
+"""The kinds that are left out when the renderings before and after an edit are compared."""
 
 
 class Wish(Record):
-    """The JSON patches of a fix, and who else needs them."""
+    """The changes that one fix asks for in the rendered objects."""
 
     patches: Sequence[tuple[RenderedObject, Sequence[Operation]]]
+    """Each object to change, with its JSON patch."""
     users: int = 1
-    """The number of clusters that need them."""
+    """The number of clusters that need these patches."""
     companions: frozenset[tuple[str, str]] = frozenset()
-    """The kinds and names of the objects that need the same patch. One key may serve them all."""
+    """The kinds and names of the objects that need the same patch.
+
+    An edit may change these objects too, as when two workloads read one key of a chart's values.
+    """
 
 
 class Patcher:
@@ -85,241 +106,316 @@ class Patcher:
         self._renderer = renderer
 
     def edits_for(self, wish: Wish, edits: Edits) -> Edits | None:
-        """Return `edits` with those that fulfil a wish; None if a change has no edit."""
+        """Return `edits` plus the file edits that make all the changes of `wish`.
+
+        Return None if no edit is found for one of the changed fields.
+        """
         for subject, operations in wish.patches:
             goal = with_operations(subject.item.value, operations)
             for change in differences(subject.item.value, goal):
-                if (more := self._edits_for(subject, change, wish, edits)) is None:
+                extended_edits = self._add_edit_for(subject, change, wish, edits)
+                if extended_edits is None:
                     return None
-                edits = more
+                edits = extended_edits
         return edits
 
-    def _edits_for(
+    def _add_edit_for(
         self, subject: RenderedObject, change: NewValue, wish: Wish, edits: Edits
     ) -> Edits | None:
-        if (now := self._origins.value(subject, (), edits)) is ABSENT:
+        """Return `edits` plus an edit that changes one field; None if no candidate works."""
+        manifest = self._origins.value(subject, (), edits)
+        if manifest is ABSENT:
             return None
-        if _is_same(now, with_part(now, *change)):  # it was made for another finding
+        if _is_same(manifest, with_part(manifest, *change)):  # an earlier edit has made the change
             return edits
-        subject = RenderedObject(subject.part, replace(subject.item, value=now))
-        for file, text in islice(self._tries(subject, *change, edits, wish.users), _MAX_TRIES):
-            more = {**edits, file: text.encode(errors="surrogateescape")}
-            old, new = (self._origins.rendering(subject, each) for each in (edits, more))
+        subject = RenderedObject(subject.part, replace(subject.item, value=manifest))
+        candidates = self._candidate_edits(subject, *change, edits, wish.users)
+        for file, text in islice(candidates, _MAX_TRIES):
+            extended_edits = {**edits, file: text.encode(errors="surrogateescape")}
+            old = self._origins.rendering(subject, edits)
+            new = self._origins.rendering(subject, extended_edits)
             run_changed(new, old, partial(charts_around, new.tree, file))
-            if _is_as_wanted(_objects(old), _objects(new), subject, change, wish):
-                return more
+            if _is_as_wanted(
+                _objects_to_compare(old), _objects_to_compare(new), subject, change, wish
+            ):
+                return extended_edits
         return None
 
-    def _tries(
+    def _candidate_edits(
         self, subject: RenderedObject, address: Address, value: Any, edits: Edits, users: int
     ) -> Iterator[tuple[str, str]]:
-        """Yield edits that may make one change. Old lines that other clusters use come last."""
-        later = []
+        """Yield each file with a new text that may set the field at `address` to `value`.
+
+        `users` is the number of clusters that need the change. An edit of a file that other
+        clusters share comes last, unless it corrects a line that is new since the base.
+        """
+        in_shared_files = []
         build = subject.chain[0]
         for file, text, is_new in chain(
-            self._in_place(subject, address, value, edits),
-            self._structured(subject, address, value, edits),
+            self._replace_scalar_in_place(subject, address, value, edits),
+            self._edit_yaml_structure(subject, address, value, edits),
         ):
             if is_new or not self._is_shared(file, build, users):
                 yield file, text
             else:
-                later.append((file, text))
-        yield from later
+                in_shared_files.append((file, text))
+        yield from in_shared_files
 
-    def _in_place(
+    def _replace_scalar_in_place(
         self, subject: RenderedObject, address: Address, value: Any, edits: Edits
-    ) -> Iterator[_Try]:
-        """Yield the edit of a scalar where it is written, which may be a template or a variable."""
-        old = value_in(subject.item.value, address)
-        is_scalar = all(list(scalar_addresses(each)) == [()] for each in (old, value))
-        if is_scalar and (place := self._origins.place_of(subject, address, edits)):
-            text = self._origins.text(place.file, edits)
-            quotes = place.before.endswith(("'", '"'))
-            start = place.start - quotes
-            end = place.end + quotes
-            changed = text[:start] + scalar_like(text[start:end], value, text) + text[end:]
-            if "\nsops:" not in text:
-                yield place.file, changed, self._origins.is_new(place, format_scalar(old))
+    ) -> Iterator[_CandidateEdit]:
+        """Yield the edit that replaces a scalar's text in the line that sets it, if one is found.
 
-    def _structured(
+        The file is not parsed, so this also works in a Helm template or in a variable's default.
+        """
+        old_value = value_in(subject.item.value, address)
+        if not (_is_scalar(old_value) and _is_scalar(value)):
+            return
+        place = self._origins.place_of(subject, address, edits)
+        if place is None:
+            return
+        text = self._origins.text(place.file, edits)
+        quote_length = 1 if place.before.endswith(("'", '"')) else 0
+        start = place.start - quote_length
+        end = place.end + quote_length
+        changed = text[:start] + scalar_like(text[start:end], value, text) + text[end:]
+        if "\nsops:" not in text:  # the checksum of a SOPS file covers all its values
+            yield place.file, changed, self._origins.is_new(place, format_scalar(old_value))
+
+    def _edit_yaml_structure(
         self, subject: RenderedObject, address: Address, value: Any, edits: Edits
-    ) -> Iterator[_Try]:
-        for file, place, new in self._homes(subject, address, value, edits):
+    ) -> Iterator[_CandidateEdit]:
+        """Yield the edits that set, add or remove an entry in a YAML file."""
+        for file, file_address, file_value in self._assignments(subject, address, value, edits):
             with suppress(NotEditableError):
                 text = self._origins.text(file, edits)
-                if (changed := with_value(text, place, new)) != text:
-                    yield file, changed, self._has_changed(file, place[:-1])
+                changed = with_value(text, file_address, file_value)
+                if changed != text:
+                    yield file, changed, self._differs_from_base(file, file_address[:-1])
 
-    def _has_changed(self, file: str, address: Address) -> bool:
-        """Return whether the change since the base has touched this part of a file."""
+    def _differs_from_base(self, file: str, address: Address) -> bool:
+        """Return whether the part of a file at `address` has changed; False without a base."""
         base = self._origins.repository.base
-        old = None
+        old_file = None
         with suppress(NotRenderedError):
-            old = base.file(file) if base else None
-        texts = old.content.decode(errors="replace") if old else "", self._origins.text(file, {})
-        before, now = (value_in(documents_of(text).value, address) for text in texts)
-        return base is not None and before != now
+            old_file = base.file(file) if base else None
+        old_text = old_file.content.decode(errors="replace") if old_file else ""
+        new_text = self._origins.text(file, {})
+        old_value = value_in(documents_of(old_text).value, address)
+        new_value = value_in(documents_of(new_text).value, address)
+        return base is not None and old_value != new_value
 
-    def _homes(
+    def _assignments(
         self, subject: RenderedObject, address: Address, value: Any, edits: Edits
-    ) -> Iterator[tuple[str, Address, Any]]:
-        """Yield each file and address at which a value may make the change, with that value."""
+    ) -> Iterator[_Assignment]:
+        """Yield what could be written where, so that the field at `address` becomes `value`."""
         build = subject.chain[0]
         if isinstance(build, HelmBuild):
-            yield from self._in_values(subject, build, address, value, edits)
+            yield from self._assignments_in_helm_values(subject, build, address, value, edits)
             return
         for file in build.origins:
             text = self._origins.text(file, edits)
-            for start, manifest in _manifests_in(text, subject.item):
-                place, new = _within(manifest, subject.item.value, address, value)
-                yield file, (*start, *place), new
+            for manifest_address, manifest in _manifests_in(text, subject.item):
+                field, field_value = _translate_change(manifest, subject.item.value, address, value)
+                yield file, (*manifest_address, *field), field_value
+        # The last resort is a new JSON patch at the end of the kustomization's `patches`.
         if isinstance(build, KustomizeBuild) and (file := build.own_file):
             patches = documents_of(self._origins.text(file, edits)).get(0, "patches")
-            name = self._name_before(subject.item, edits)
+            name = self._name_in_source_file(subject.item, edits)
             patch = {
                 "target": {"kind": subject.item.name.kind, "name": name},
-                "patch": Block([_operation(subject.item.value, address, value)]),
+                "patch": Block([_json_patch_operation(subject.item.value, address, value)]),
             }
-            yield file, (0, "patches", len(patches.parts) if patches else 0), patch
+            patch_count = len(patches.parts) if patches else 0
+            yield file, (0, "patches", patch_count), patch
 
-    def _name_before(self, item: Item, edits: Edits) -> str:
-        """Return an object's name in its own file, as a patch comes before the prefix is added."""
+    def _name_in_source_file(self, item: Item, edits: Edits) -> str:
+        """Return the name that an object has in the manifest that it comes from.
+
+        A patch must target that name, as kustomize applies patches before it adds `namePrefix`.
+        """
         text = self._origins.text(item.source.file, edits) if item.source else ""
-        names = [text_at(found, "metadata.name") for _, found in _manifests_in(text, item)]
+        names = [text_at(manifest, "metadata.name") for _, manifest in _manifests_in(text, item)]
         return max(names, key=len, default=item.name.name)
 
-    def _in_values(
+    def _assignments_in_helm_values(
         self, subject: RenderedObject, build: HelmBuild, address: Address, value: Any, edits: Edits
-    ) -> Iterator[tuple[str, Address, Any]]:
-        if (field := offered_field(address)) is None:
+    ) -> Iterator[_Assignment]:
+        """Yield an assignment for each key of a chart's values that may set the field."""
+        # Charts offer some fields as a whole, such as `resources` or `tolerations`.
+        field = offered_field(address)
+        if field is None:
             return
         # A value replaces the defaults and presets of its key, so the whole field is written.
-        old = subject.item.value
-        new = value_in(with_part(old, address, value), field)
-        new = type(value_in(old, field))() if new is ABSENT else new
+        manifest = subject.item.value
+        field_value = value_in(with_part(manifest, address, value), field)
+        if field_value is ABSENT:  # a removal is written as an empty value, such as {} or []
+            field_value = type(value_in(manifest, field))()
         with suppress(NotRenderedError):
-            for key in self._keys(subject, build, field):
-                yield from self._holders(subject, build, key, new, edits)
+            for key in self._likely_value_keys(subject, build, field):
+                yield from self._assignments_of_key(subject, build, key, field_value, edits)
 
-    def _keys(self, subject: RenderedObject, build: HelmBuild, field: Address) -> list[Address]:
+    def _likely_value_keys(
+        self, subject: RenderedObject, build: HelmBuild, field: Address
+    ) -> list[Address]:
         """Return the keys of the values that may set a field, the most likely first."""
-        given = build.given_values()
+        given_values = build.given_values()
         item = subject.item
-        defaults = _default_values(build.chart.complete(self._renderer.tools.downloads, given))
-        about = f"{item.name.name} {item.template}"
-        return likely_keys(merge_values((*defaults, given)), item.value, field, about)
+        defaults = _default_values(
+            build.chart.complete(self._renderer.tools.downloads, given_values)
+        )
+        description = f"{item.name.name} {item.template}"
+        return likely_keys(merge_values((*defaults, given_values)), item.value, field, description)
 
-    def _holders(
+    def _assignments_of_key(
         self, subject: RenderedObject, build: HelmBuild, key: Address, value: Any, edits: Edits
-    ) -> Iterator[tuple[str, Address, Any]]:
-        """Yield the place for a value in the file of values that ranks highest."""
+    ) -> Iterator[_Assignment]:
+        """Yield the assignments that set a key in the chart's values of the highest precedence."""
         declaration = subject.part.rendered.new.declarations.get(build.name)
         if declaration and build.values_field:
-            owner = RenderedObject(
-                Part(subject.part.rendered, declaration.parent), declaration.item
+            # The values are a field of a declaration, which is a rendered object itself.
+            declaring_part = Part(subject.part.rendered, declaration.parent)
+            declaring_object = RenderedObject(declaring_part, declaration.item)
+            yield from self._assignments(
+                declaring_object, (*build.values_field, *key), value, edits
             )
-            yield from self._homes(owner, (*build.values_field, *key), value, edits)
         elif build.values_file:
             yield build.values_file, (0, *key), value
 
     def _is_shared(self, file: str, build: Build, users: int) -> bool:
-        """Return whether a file also decides objects that do not need the change."""
-        if isinstance(build, HelmBuild) and any(
-            f.origin == file for f in build.chart.files.values()
-        ):
-            return build.name.kind != CHART or any(each.origin for each in build.values)
+        """Return whether a file may affect more than the `users` clusters that need the change."""
+        if isinstance(build, HelmBuild):
+            is_chart_file = any(each.origin == file for each in build.chart.files.values())
+            if is_chart_file:
+                # A release that is declared, or has a values file, has a place for its own values.
+                is_declared = build.name.kind != CHART
+                return is_declared or any(values_file.origin for values_file in build.values)
         return len(self.users_of(file)) > users
 
     def users_of(self, file: str) -> list[str]:
         """Return the folders of all outermost kustomizations in the repository that read a file."""
-        return [folder for folder, files in self._overlays.items() if file in files]
+        return [folder for folder, files in self._files_by_overlay.items() if file in files]
 
     @cached_property
-    def _overlays(self) -> dict[str, set[str]]:
+    def _files_by_overlay(self) -> dict[str, set[str]]:
+        """The files that each outermost kustomization reads, by the kustomization's folder."""
         tree = self._origins.repository.tree
         tools = self._renderer.tools
-        roots = (r for r in find_roots(tree, manifest_paths(tree))[0] if r.tool == KUSTOMIZATION)
-        builds = ((r, b) for r in roots for b in r.builds(tree, tree, tools, ChartOptions()))
-        return {root.folder: set(build.origins) for root, build in builds}
+        roots, _ = find_roots(tree, manifest_paths(tree))
+        files_by_folder: dict[str, set[str]] = {}
+        for root in roots:
+            if root.tool == KUSTOMIZATION:
+                for build in root.builds(tree, tree, tools, ChartOptions()):
+                    files_by_folder[root.folder] = set(build.origins)
+        return files_by_folder
 
 
-def _objects(rendering: Rendering) -> _Objects:
-    """Return the objects that matter. A declaration does only if its own objects are unknown."""
-    known = {name for name in rendering.builds if not rendering.outputs.get(name, Output()).error}
+def _is_scalar(value: Any) -> bool:
+    """Return whether a value is a number, a boolean or a string that is not empty."""
+    return list(scalar_addresses(value)) == [()]
+
+
+def _objects_to_compare(rendering: Rendering) -> _Objects:
+    """Return the objects of a rendering by which an edit is judged.
+
+    A declaration is left out unless its build fails, because an edit of a HelmRelease's values,
+    for example, is judged by the objects of the release.
+    """
+    working_builds = {
+        name for name in rendering.builds if not rendering.outputs.get(name, Output()).error
+    }
     return {
         (build, item.name): item.value
         for build, output in rendering.outputs.items()
         for item in output.items
-        if item.name.kind not in _CONTENT and item.name not in known
+        if item.name.kind not in _IGNORED_KINDS and item.name not in working_builds
     }
 
 
 def _is_as_wanted(
     old: _Objects, new: _Objects, subject: RenderedObject, change: NewValue, wish: Wish
 ) -> bool:
-    """Return whether the subject has only this change, and no object but its companions any."""
-    own = subject.part.name, subject.item.name
-    for key in {own, *old, *new}:
+    """Return whether an edit has made exactly `change` in `subject`, and no unwanted change.
+
+    The objects in `wish.companions` may have the same change. All others must be unchanged.
+    """
+    subject_key = subject.part.name, subject.item.name
+    for key in {subject_key, *old, *new}:
         before = old.get(key)
         after = new.get(key)
-        (_, name) = key
-        may_change = key == own or (name.kind, name.name) in wish.companions
-        has_change = may_change and _is_same(with_part(before, *change), after)
-        if not (has_change or (key != own and _is_same(before, after))):
+        _, name = key
+        may_change = key == subject_key or (name.kind, name.name) in wish.companions
+        if may_change and _is_same(with_part(before, *change), after):
+            continue
+        if key == subject_key or not _is_same(before, after):
             return False
     return True
 
 
 def _is_same(old: Any, new: Any) -> bool:
-    """Return whether two objects differ at most in the checksums of their settings."""
-    addresses = (address for address, _ in differences(old, new)) if old != new else ()
+    """Return whether two objects are equal, apart from annotations such as `checksum/config`."""
+    if old == new:
+        return True
+    addresses = (address for address, _ in differences(old, new))
     return all("annotations" in address and "sum" in str(address[-1]) for address in addresses)
 
 
 def _default_values(chart: Mapping[str, File]) -> Iterator[dict[str, Any]]:
-    """Yield the values of each dependency below its name, and then those of the chart."""
+    """Yield the default values of each subchart, nested under its name, and then the chart's."""
     for path in sorted(chart, key=len, reverse=True):
         if re.fullmatch(rf"(charts/[^/]+/)*{VALUES_FILE}", path):
-            yield with_part({}, tuple(path.split("/")[1::2]), first_mapping(chart[path], path))
+            subcharts = tuple(path.split("/")[1::2])  # ("db",) for charts/db/values.yaml
+            yield with_part({}, subcharts, first_mapping(chart[path], path))
 
 
 def _manifests_in(text: str, item: Item) -> Iterator[tuple[Address, Any]]:
-    """Yield the manifests and merge patches in a file that may be for this object."""
+    """Yield each manifest or merge patch in `text` that may be for `item`, after its address."""
     documents = documents_of(text).value if item.name.kind in text else []
     for number in range(len(documents)):
-        places: list[Address] = [(number,)]
-        for start, last in _NESTED_MANIFESTS:
-            count = len(list_or_empty(value_in(documents, (number, *start))))
-            places += ((number, *start, index, *last) for index in reversed(range(count)))
-        for place in places:
-            found = mapping_or_empty(value_in(documents, place))
-            name = text_at(found, "metadata.name")
-            if found.get("kind") == item.name.kind and name and name in item.name.name:
-                yield place, found
+        addresses: list[Address] = [(number,)]
+        for list_address, within_item in _NESTED_MANIFESTS:
+            count = len(list_or_empty(value_in(documents, (number, *list_address))))
+            for index in reversed(range(count)):  # a later patch overrides an earlier one
+                addresses.append((number, *list_address, index, *within_item))
+        for address in addresses:
+            manifest = mapping_or_empty(value_in(documents, address))
+            name = text_at(manifest, "metadata.name")
+            # kustomize may have added a prefix or a suffix to the rendered name.
+            if manifest.get("kind") == item.name.kind and name and name in item.name.name:
+                yield address, manifest
 
 
-def _within(manifest: Any, rendered: Any, address: Address, value: Any) -> NewValue:
-    """Translate a change into a manifest or patch, whose containers may be in another order."""
-    place: Address = ()
+def _translate_change(manifest: Any, rendered: Any, address: Address, value: Any) -> NewValue:
+    """Return the address and value in `manifest` that set `address` in the `rendered` object.
+
+    `manifest` is a source manifest or a merge patch. It may list the containers in another order
+    or lack some of them, so the items of a list are matched by their `name`.
+    """
+    translated: Address = ()
     for depth, step in enumerate(address):
-        name = value_in(rendered, (*address[: depth + 1], "name"))
-        here = value_in(manifest, place)
-        if isinstance(step, int) and isinstance(name, str):
-            names = [mapping_or_empty(item).get("name") for item in list_or_empty(here)]
-            if name not in names:
-                return (*place, len(names)), with_part({"name": name}, address[depth + 1 :], value)
-            place += (names.index(name),)
-        elif isinstance(step, int) and here is ABSENT:  # a patch replaces such a list
-            return place, with_part(value_in(rendered, address[:depth]), address[depth:], value)
+        item_name = value_in(rendered, (*address[: depth + 1], "name"))
+        written = value_in(manifest, translated)
+        if isinstance(step, int) and isinstance(item_name, str):
+            names = [mapping_or_empty(item).get("name") for item in list_or_empty(written)]
+            if item_name not in names:
+                new_item = with_part({"name": item_name}, address[depth + 1 :], value)
+                return (*translated, len(names)), new_item
+            translated += (names.index(item_name),)
+        elif isinstance(step, int) and written is ABSENT:
+            # A merge patch replaces a list of unnamed items, so it must have the whole list.
+            rendered_list = value_in(rendered, address[:depth])
+            return translated, with_part(rendered_list, address[depth:], value)
         else:
-            place += (step,)
-    return place, value
+            translated += (step,)
+    return translated, value
 
 
-def _operation(rendered: Any, address: Address, value: Any) -> dict[str, Any]:
+def _json_patch_operation(rendered: Any, address: Address, value: Any) -> dict[str, Any]:
+    """Return the operation that sets a field of `rendered`, or removes it if `value` is ABSENT."""
     path = "".join(f"/{escape_key(str(step))}" for step in address)
     if value is ABSENT:
         return {"op": "remove", "path": path}
+    # A JSON patch cannot add below a missing parent, so the parents become part of the value.
     while value_in(rendered, address[:-1]) is ABSENT:
         value = with_part(None, address[-1:], value)
         address = address[:-1]
@@ -330,14 +426,23 @@ def _operation(rendered: Any, address: Address, value: Any) -> dict[str, Any]:
 
 def unified_diff(path: str, old: bytes, new: bytes) -> str | None:
     """Return a patch for `git apply`; None if even its shortest context would show a secret."""
-    before, after = (text.decode(errors="surrogateescape") for text in (old, new))
-    old_lines, new_lines = (re.findall(r"[^\n]*\n|[^\n]+", text) for text in (before, after))
-    secrets = secrets_in(before)
-    for context in (3, 1):
-        hunks = list(difflib.unified_diff(old_lines, new_lines, n=context))[2:]
+    old_text = old.decode(errors="surrogateescape")
+    new_text = new.decode(errors="surrogateescape")
+    old_lines = _split_lines(old_text)
+    new_lines = _split_lines(new_text)
+    secrets = secrets_in(old_text)
+    for context_lines in (3, 1):
+        # The first two lines are difflib's header, which is replaced by that of git.
+        diff_lines = list(difflib.unified_diff(old_lines, new_lines, n=context_lines))[2:]
         body = "".join(
-            h if h.endswith("\n") else f"{h}\n\\ No newline at end of file\n" for h in hunks
+            line if line.endswith("\n") else f"{line}\n\\ No newline at end of file\n"
+            for line in diff_lines
         )
         if masked(body, secrets) == body:
             return f"diff --git a/{path} b/{path}\n--- a/{path}\n+++ b/{path}\n{body}"
     return None
+
+
+def _split_lines(text: str) -> list[str]:
+    """Return the lines of a text with their ends. As in git, only a line feed ends a line."""
+    return re.findall(r"[^\n]*\n|[^\n]+", text)

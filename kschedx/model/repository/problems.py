@@ -1,4 +1,8 @@
-"""The reasons for which a part of a repository gives no manifests."""
+"""The errors that say why a chart, a kustomization or a GitOps object could not be rendered.
+
+The class of the error decides what `kschedx check` reports: the error `not-rendered`, the note
+`not-checked`, or no finding at all.
+"""
 
 from typing import Final
 
@@ -8,19 +12,25 @@ UNKNOWN_VARIABLE: Final = "the value of a variable is not known"
 
 
 class NotRenderedError(Exception):
-    """Base class of these errors. The message is a clause that says why."""
+    """Base class of all reasons why something is not rendered.
+
+    The message is a clause for the user, such as "helm is not installed".
+    """
 
 
 class OutOfReachError(NotRenderedError):
-    """The input needs what kschedx must not or cannot read. That is `not-checked`."""
+    """Rendering needs something that kschedx must not or cannot read, such as an encrypted file.
+
+    The input may well be correct, so `check` reports it as `not-checked`.
+    """
 
 
 class ExcludedError(NotRenderedError):
-    """The user has excluded it. That is no finding."""
+    """The user has excluded the file or folder from the check, so no finding is reported."""
 
 
 class RenderError(NotRenderedError):
-    """A program is missing or has failed. That is the error `not-rendered`."""
+    """Rendering has failed, for example in helm. `check` reports the error `not-rendered`."""
 
 
 class ParseError(RenderError):
@@ -32,4 +42,8 @@ class ParseError(RenderError):
 
 
 class SetupError(RenderError):
-    """A program is missing or too old. The base then fails too, but that excuses nothing."""
+    """A program such as helm is missing, is too old or cannot be started.
+
+    With --base-ref, a failure that the base revision has too is usually not an error. This failure
+    is an error all the same, because nothing could be checked.
+    """

@@ -1,4 +1,13 @@
-"""Renders the input of `check`, and sorts the builds into the clusters that get them."""
+"""Finds what to render in the paths that the user gives to `kschedx check`, and renders it.
+
+`Repository` finds the *roots*: the kustomizations, charts and folders of manifests that nothing
+else includes. A root gives *builds*, each of which is one run of kustomize or Helm, or a set of
+plain manifests. Their output may contain *declarations*: objects of Flux or Argo CD, such as a
+HelmRelease, that stand for further builds.
+
+With --base-ref, each root is also rendered at that git revision, the *base*, and builds that are
+the same in both versions are skipped where possible.
+"""
 
 from __future__ import annotations
 
@@ -69,93 +78,124 @@ class RepositoryOptions(Record):
     base_ref: str | None = None
     download: bool = False
     values: Sequence[Document] = ()
+    """The files of --values."""
     settings: Sequence[str] = ()
+    """The arguments of --set."""
     release: str = ""
+    """The name of the Helm release, from --release."""
     exclusions: Exclusions = Exclusions()
 
 
 class Rendered(Record):
-    """One root, as it is now and as it was in the base."""
+    """One root, rendered as it is now (`new`) and as it was in the base (`old`), if any."""
 
     root: Root
     new: Rendering
     old: Rendering | None = None
 
     def touched(self) -> list[Name]:
-        """Return the builds that the change touches; all, if there is no base."""
+        """Return the names of the builds that differ from the base; all, if there is no base."""
         if self.old is None:
             return list(self.new.builds)
         names = dict.fromkeys((*self.new.builds, *self.old.builds))
         return [name for name in names if _differs(name, self.new, self.old)]
 
     def is_unknown(self, name: Name) -> bool:
-        """Return whether a build of the base is not deleted, but gives no objects any more."""
+        """Return whether the current objects of a build are unknown because rendering fails.
+
+        A build that only the base has counts too if a build that it depended on now fails. It may
+        only seem to be deleted.
+        """
         chain = self.old.chain(name) if self.old and name not in self.new.builds else [name]
-        return any(self.new.outputs.get(each, Output()).error for each in chain)
+        return any(self.new.outputs.get(build, Output()).error for build in chain)
 
 
 def _differs(name: Name, new: Rendering, old: Rendering) -> bool:
+    """Return whether the build with this name has to be checked as changed."""
     build = new.builds.get(name)
-    before = old.builds.get(name)
-    if build is None or before is None:
+    old_build = old.builds.get(name)
+    if build is None or old_build is None:
         return True
-    output, earlier = (each.outputs.get(name, Output()) for each in (new, old))
-    if build.is_like(before):  # one that fails may hide a build that has changed
+    output = new.outputs.get(name, Output())
+    old_output = old.outputs.get(name, Output())
+    if build.is_like(old_build):
+        # If its program is missing, an unchanged build may hide a declared one that has changed.
         return isinstance(output.error, SetupError) and build.may_declare_builds
-    values = [[item.value for item in each.items] for each in (output, earlier)]
-    is_unknown = output.error or build.gaps or isinstance(build, PlainFiles)
-    return bool(is_unknown) or values[0] != values[1]
+    if output.error or build.gaps or isinstance(build, PlainFiles):
+        return True
+    return [item.value for item in output.items] != [item.value for item in old_output.items]
 
 
 class _Referrer(Record):
-    """A helmfile or a declaration, and the paths that it may refer to."""
+    """A helmfile or a declaration, and the patterns of the paths that it may deploy."""
 
     name: str
     file: str
+    """The file that has the declaration; empty for a helmfile and for a rendered declaration."""
     patterns: Sequence[str]
 
 
 class Repository:
-    """The repository that holds the files which the user has named."""
+    """The repository that holds the files which the user has named.
+
+    Unless a docstring says otherwise, a path is relative to `folder`, the repository's root.
+    """
 
     def __init__(
-        self, paths: Sequence[str], found: Iterable[Document], options: RepositoryOptions
+        self, paths: Sequence[str], documents: Iterable[Document], options: RepositoryOptions
     ) -> None:
-        """Find the roots. Raises KschedxError if the base cannot be read."""
-        self._is_absolute = all(Path(path).is_absolute() for path in paths)
+        """Find the roots. Raises KschedxError if the base cannot be read.
+
+        `paths` are the arguments as the user typed them, and `documents` the files found there.
+        """
+        self._shows_absolute_paths = all(Path(path).is_absolute() for path in paths)
         self.folder = _folder_around(paths)
-        self._is_current = self.folder == Path.cwd()
+        self._is_working_directory = self.folder == Path.cwd()
         self.tree: Tree = WorkTree(self.folder)
-        self._folders: dict[str, str | None] = {}
+        self._folder_paths: dict[str, str | None] = {}
         self.named = set(filter(None, map(self._path_of, paths)))
-        placed = [(self._path_of(document.name), document) for document in found]
-        self.others = [document for path, document in placed if path is None or document.gap]
-        """The documents that are no files of the repository, or cannot be read."""
-        own = [path for path, document in placed if path is not None and not document.gap]
+        """The files and folders of the repository that the user has named."""
         self.options = options
-        folders = filter(self._path_of, paths)
-        covers = options.exclusions.covers
-        named = (name for folder in folders for name in marker_files(folder, covers))
-        marked = list(filter(None, map(self._path_of, named)))
-        # A template of helmfile is no document.
-        own += (p for p in marked if p.endswith(".gotmpl") and not self.is_excluded(p))
-        self._files = list(dict.fromkeys(own))
-        self.roots, self.unlisted = find_roots(self.tree, self._files)
-        tools = {path: tool_for(path, content_of(self.tree, path)) for path in (*own, *marked)}
-        self.markers = {path: tool for path, tool in tools.items() if tool}
-        """The file of each kustomization, chart and helmfile in the input, with which it is."""
-        others = (path for path, tool in tools.items() if not tool)
-        self.declaring = [path for path in others if declared_kinds(content_of(self.tree, path))]
-        """The other files with objects of Flux or Argo CD that stand for builds."""
+
+        self.others: list[Document] = []
+        """The documents that are not files of the repository, or cannot be read."""
+        input_files: list[str] = []
+        for document in documents:
+            document_path = self._path_of(document.name)
+            if document_path is None or document.gap:
+                self.others.append(document)
+            else:
+                input_files.append(document_path)
+        marker_paths = self._find_marker_files(paths)
+        # A helmfile that ends in .gotmpl is not among the documents.
+        input_files += (
+            path for path in marker_paths if path.endswith(".gotmpl") and not self.is_excluded(path)
+        )
+        self._input_files = list(dict.fromkeys(input_files))
+
+        roots, unlisted = find_roots(self.tree, self._input_files)
+        self.roots = roots
+        self.unlisted = unlisted
+        """The manifests that lie beside a kustomization, but that it does not list."""
+        tool_by_path = {
+            path: tool_for(path, content_of(self.tree, path))
+            for path in (*input_files, *marker_paths)
+        }
+        self.markers = {path: tool for path, tool in tool_by_path.items() if tool}
+        """Each kustomization file, Chart.yaml and helmfile in the input, and its tool."""
+        unmarked = (path for path, tool in tool_by_path.items() if not tool)
+        self.declaring = [path for path in unmarked if declared_kinds(content_of(self.tree, path))]
+        """The other files that contain declarations."""
+
         values = [File(each.content, self._path_of(each.name) or "") for each in options.values]
         self.release = options.release
         self._chart_options = ChartOptions(values, options.settings, options.release)
-        self._collected: dict[Root, list[Build]] = {}
-        self._changes: dict[str, bool] = {}
+        self._work_tree_builds: dict[Root, list[Build]] = {}
+        self._is_changed_by_path: dict[str, bool] = {}
         self.base: Commit | None = None
         if options.base_ref is not None:
             self.base = base_commit(self.folder, options.base_ref, self.tree)
-            self.others = [each for each in self.others if self._is_changed(each, self.base)]
+            self.others = [each for each in self.others if self._has_unread_change(each, self.base)]
         charts = [self.shown(root.folder) for root in self.roots if root.tool == CHART]
         if self._chart_options.is_given and len(charts) != 1:
             raise UsageError(
@@ -164,33 +204,51 @@ class Repository:
                 hint=printable(f"name its folder, such as {charts[0]}") if charts else None,
             )
 
+    def _find_marker_files(self, user_paths: Sequence[str]) -> list[str]:
+        """Return the files below `user_paths` that mark a kustomization, a chart or a helmfile."""
+        folders = filter(self._path_of, user_paths)
+        is_excluded = self.options.exclusions.covers
+        names = (name for folder in folders for name in marker_files(folder, is_excluded))
+        return list(filter(None, map(self._path_of, names)))
+
     def _path_of(self, name: str) -> str | None:
-        """Return the path in the repository of a regular file or folder; None for other input."""
-        folder, last = os.path.split(name)
-        if (start := self._folder_of(folder)) is not None and not name.endswith(".gz"):
+        """Convert a path as the user would write it into a path of the repository.
+
+        Return None for anything but an uncompressed regular file or a folder in the repository.
+        """
+        folder, file_name = os.path.split(name)
+        folder_path = self._folder_path_of(folder)
+        if folder_path is not None and not name.endswith(".gz"):
             # The listing of the folder saves several system calls for each of thousands of files.
             with suppress(NotRenderedError):
-                if self.tree.entries(start).get(last) is TreeEntry.FILE:
-                    return within(start, last)
+                if self.tree.entries(folder_path).get(file_name) is TreeEntry.FILE:
+                    return within(folder_path, file_name)
         path = Path(name)
         if name.endswith(".gz") or not (path.is_file() or path.is_dir()):
             return None
+        # A file that is a symbolic link keeps its own name, but its target must be inside too.
         real = path.resolve() if path.is_dir() else path.parent.resolve() / path.name
         is_inside = real.is_relative_to(self.folder) and real.resolve().is_relative_to(self.folder)
         return real.relative_to(self.folder).as_posix() if is_inside else None
 
-    def _folder_of(self, name: str) -> str | None:
-        if name not in self._folders:
+    def _folder_path_of(self, name: str) -> str | None:
+        """Return a folder's path in the repository; None if it is outside, or within `.git`."""
+        if name not in self._folder_paths:
             real = Path(name).resolve()
             is_inside = real.is_relative_to(self.folder) and ".git" not in real.parts
-            self._folders[name] = real.relative_to(self.folder).as_posix() if is_inside else None
-        return self._folders[name]
+            self._folder_paths[name] = (
+                real.relative_to(self.folder).as_posix() if is_inside else None
+            )
+        return self._folder_paths[name]
 
     def is_excluded(self, path: str) -> bool:
         return self.options.exclusions.covers(self.folder / path)
 
-    def _is_changed(self, document: Document, base: Tree) -> bool:
-        """Return whether an unread file differs from the base. Raises UsageError for a pipe."""
+    def _has_unread_change(self, document: Document, base: Tree) -> bool:
+        """Return whether a document that could not be read differs from the base.
+
+        Raises UsageError for input such as a pipe, which has no version in the base.
+        """
         if not document.gap:
             problem = f"--base-ref compares files of one repository, and {document.name} is none"
             raise UsageError("options-contradict", printable(problem), hint="use --base")
@@ -199,17 +257,24 @@ class Repository:
 
     def shown(self, path: str) -> str:
         """Return a path of the repository as the user would write it."""
-        if self._is_current and not self._is_absolute:
+        if self._is_working_directory and not self._shows_absolute_paths:
             return path
-        whole = self.folder / path
-        return str(whole) if self._is_absolute else Path(os.path.relpath(whole)).as_posix()
+        absolute = self.folder / path
+        if self._shows_absolute_paths:
+            return str(absolute)
+        return Path(os.path.relpath(absolute)).as_posix()
 
     def renderer(self, server: Release, namespace: str) -> Renderer:
-        remotes = cache(lambda: remotes_of(self.folder))
-        index = cache(sources_in)
+        """Return a renderer for this repository and for the Kubernetes release `server`.
 
-        def source(tree: Tree, name: Name) -> Item | None:
-            return common_definition(index(tree).get(name._replace(namespace=""), []))
+        `namespace` is for the objects that state none.
+        """
+        # What needs git or a search of all files is computed on first use, and only once.
+        remotes = cache(lambda: remotes_of(self.folder))
+        flux_sources_in = cache(sources_in)
+
+        def find_flux_source(tree: Tree, name: Name) -> Item | None:
+            return common_definition(flux_sources_in(tree).get(name._replace(namespace=""), []))
 
         downloads = Downloads(allowed=self.options.download)
         branches = cache(lambda: own_branches(self.folder, self.options.base_ref))
@@ -218,68 +283,89 @@ class Repository:
         tools = BuildTools(
             downloads, server, namespace, remotes, branches, self.is_excluded, has_base, absent
         )
-        return Renderer(
-            replace(tools, unread_changes=cache(lambda: self._unread_changes(tools))), source
-        )
+        unread_changes = cache(lambda: self._unread_changes(tools))
+        return Renderer(replace(tools, unread_changes=unread_changes), find_flux_source)
 
     def start(self, renderer: Renderer, root: Root, tree: Tree) -> Rendering:
-        """Return the rendering of a root, in which only the necessary builds have run."""
+        """Start to render a root in `tree`. Only the builds that lead to other builds are run."""
         return Rendering(renderer, tree, self._builds(root, tree, renderer.tools))
 
     def _builds(self, root: Root, tree: Tree, tools: BuildTools) -> list[Build]:
-        """Return a root's builds. Those of the work tree are collected once, and serve the base."""
-        if tree is not self.tree and tree is not self.base:
+        """Return the builds of a root in `tree`, which is one version of the repository.
+
+        The builds of the work tree are cached, and are reused for the base if nothing has changed.
+        """
+        is_edited_tree = tree is not self.tree and tree is not self.base
+        if is_edited_tree:
             return root.builds(tree, self.tree, tools, self._chart_options)
-        if root not in self._collected:
-            self._collected[root] = root.builds(self.tree, self.tree, tools, self._chart_options)
-        builds = self._collected[root]
+        if root not in self._work_tree_builds:
+            self._work_tree_builds[root] = root.builds(
+                self.tree, self.tree, tools, self._chart_options
+            )
+        builds = self._work_tree_builds[root]
         if tree is self.tree or (builds and all(map(self._is_as_in_base, builds))):
             return builds
         return root.builds(tree, self.tree, tools, self._chart_options)
 
     def _is_as_in_base(self, build: Build) -> bool:
-        """Return whether a kustomization names all its files, and none of them has changed."""
+        """Return whether `build` is a kustomization whose files are all local and unchanged."""
         if not isinstance(build, KustomizeBuild) or build.refusal or build.charts:
             return False
-        return all(f.origin and not self._has_changed(path) for path, f in build.files.items())
+        return all(
+            file.origin and not self._has_changed(path) for path, file in build.files.items()
+        )
 
     def edited(self, edits: Mapping[str, bytes]) -> Tree:
+        """Return the work tree with new contents for some files. Nothing is written to disk."""
         return EditedTree(self.tree, edits) if edits else self.tree
 
     def render(self, renderer: Renderer, tree: Tree, on_progress: OnProgress) -> list[Rendered]:
-        """Render each root that no other one includes, or what the change touches of it."""
+        """Render each root that no other root includes, and return them sorted by folder.
+
+        With a base, the builds that are the same in both versions are left pending.
+        """
+        # Each rendered root, with the files that it deploys.
         done: dict[Root, tuple[Rendered, set[str]]] = {}
         charts = cache(lambda: changed_charts(tree, self.base or tree))
-        written = cache(lambda: list(self._written_references(renderer.tools)))
-        used = set[str]()
-        for number, root in enumerate(self._outermost_first(renderer)):
+        written_referrers = cache(lambda: list(self._written_referrers(renderer.tools)))
+        used_files = set[str]()
+        for number, candidate in enumerate(self._roots_outermost_first(renderer)):
             on_progress("folders", number, len(self.roots))
-            if not (rest := tuple(path for path in root.files if path not in used)):
+            unused_files = tuple(path for path in candidate.files if path not in used_files)
+            if not unused_files:  # an earlier root includes this one
                 continue
-            own = replace(root, files=rest)
+            root = replace(candidate, files=unused_files)
             if root.tool == CHART and not self._chart_options.is_given:
-                failed = _failed_references((each.new for each, _ in done.values()), renderer.tools)
-                own = _unless_referred_to(own, chain(written(), failed))
-            rendered = self._rendered(renderer, own, tree, charts)
-            files = _used_files(rendered.new)
-            if covered := [other for other in done if files.issuperset(other.files)]:
-                done = {other: each for other, each in done.items() if other not in covered}
-                used = set[str]().union(*(files for _, files in done.values()))
-            done[own] = rendered, files
-            used |= files
-        roots = [each for each, _ in done.values()]
-        roots += (self._rendered(renderer, root, tree, charts) for root in self._left_out(roots))
-        return sorted(roots, key=lambda each: each.root.folder)
+                renderings = (earlier.new for earlier, _ in done.values())
+                failed_referrers = _unreachable_referrers(renderings, renderer.tools)
+                root = _skip_chart_if_referred_to(
+                    root, chain(written_referrers(), failed_referrers)
+                )
+            rendered = self._render_root(renderer, root, tree, charts)
+            root_files = _used_files(rendered.new)
+            # The order of the roots is only a guess, so this root may include earlier ones.
+            if included := [other for other in done if root_files.issuperset(other.files)]:
+                done = {other: result for other, result in done.items() if other not in included}
+                used_files = set[str]().union(*(files for _, files in done.values()))
+            done[root] = rendered, root_files
+            used_files |= root_files
+        results = [result for result, _ in done.values()]
+        for root in self._roots_for_left_out_files(results):
+            results.append(self._render_root(renderer, root, tree, charts))
+        return sorted(results, key=lambda result: result.root.folder)
 
-    def _rendered(
+    def _render_root(
         self, renderer: Renderer, root: Root, tree: Tree, charts: Callable[[], Iterable[str]]
     ) -> Rendered:
+        """Render a root in `tree` and in the base. `charts` returns the changed charts' names."""
         new = self.start(renderer, root, tree)
         if self.base is None:
             new.run_all()
             return Rendered(root, new)
         old = self.start(renderer, root, self.base)
-        if renderer.tools.unread_changes() != []:  # a set that is not expanded may refer to them
+        # A changed file that no root reads may be deployed by an ApplicationSet that is not known
+        # yet. None means that there may be such files.
+        if renderer.tools.unread_changes() != []:
             for version in (new, old):
                 version.run([build for build in version.pending if build.may_have_application_sets])
         run_changed(new, old, charts)
@@ -287,70 +373,95 @@ class Repository:
 
     def references(self, roots: Sequence[Rendered], tools: BuildTools) -> set[str]:
         """Return the patterns of all paths that a helmfile or a declaration may deploy."""
-        failed = _failed_references((each.new for each in roots), tools)
+        failed = _unreachable_referrers((rendered.new for rendered in roots), tools)
         unlisted = set(self.unlisted)
-        written = (each for each in self._written_references(tools) if each.file not in unlisted)
+        written = (each for each in self._written_referrers(tools) if each.file not in unlisted)
         referrers = chain(written, failed)
         return {pattern for referrer in referrers for pattern in referrer.patterns}
 
-    def _written_references(self, tools: BuildTools) -> Iterator[_Referrer]:
-        """Yield each helmfile and each declaration as it is written, with what it refers to."""
-        for root in (root for root in self.roots if root.tool == HELMFILE):
-            yield _Referrer(HELMFILE, "", root.references(self.tree, tools))
+    def _written_referrers(self, tools: BuildTools) -> Iterator[_Referrer]:
+        """Yield each helmfile and each declaration as it stands in the files, before rendering."""
+        for root in self.roots:
+            if root.tool == HELMFILE:
+                yield _Referrer(HELMFILE, "", root.references(self.tree, tools))
         for path in self.declaring:
-            if not (items := objects_in(self.tree, path)):
+            items = objects_in(self.tree, path)
+            if not items:  # the file is not valid YAML, so it is probably a template
                 name = f"the template {self.shown(path)}"
                 yield _Referrer(name, path, references_of_template(content_of(self.tree, path)))
-            for item in (item for item in items if (item.group, item.name.kind) in DECLARATIONS):
-                yield _Referrer(str(item.name), path, references_of(item, self.tree, tools))
+            for item in items:
+                if (item.group, item.name.kind) in DECLARATIONS:
+                    yield _Referrer(str(item.name), path, references_of(item, self.tree, tools))
 
     def _unread_changes(self, tools: BuildTools) -> list[str] | None:
-        """Return the changed documents that no root renders; None if the input is only a part."""
+        """Return the changed input files that no kustomization or chart among the roots reads.
+
+        Return None if there is no base, or if the user has named only a part of the repository.
+        """
         if self.base is None or ROOT not in self.named:
             return None
         roots = (root for root in self.roots if root.tool != FOLDER)
         builds = (build for root in roots for build in self._builds(root, self.tree, tools))
         read = {path for build in builds for path in build.origins}
-        return [path for path in self._files if path not in read and self._has_changed(path)]
+        return [path for path in self._input_files if path not in read and self._has_changed(path)]
 
     def _has_changed(self, path: str) -> bool:
-        if path not in self._changes:
-            self._changes[path] = _file(self.tree, path) != _file(self.base or self.tree, path)
-        return self._changes[path]
+        """Return whether a file differs from its version in the base."""
+        if path not in self._is_changed_by_path:
+            new_file = _file_or_none(self.tree, path)
+            old_file = _file_or_none(self.base or self.tree, path)
+            self._is_changed_by_path[path] = new_file != old_file
+        return self._is_changed_by_path[path]
 
-    def _left_out(self, roots: Sequence[Rendered]) -> Iterator[Root]:
-        """Yield a root for each part of the input that none of these accounts for."""
-        known = {path for each in roots if each.root.tool != FOLDER for path in each.root.files}
-        for rendering in (each.new for each in roots):
-            known.update(rendering.declaring_files, *(b.used for b in rendering.builds.values()))
-        for path, tool in (self.markers | dict.fromkeys(self.declaring, FILE)).items():
-            if path not in known and not self.is_excluded(path):
+    def _roots_for_left_out_files(self, roots: Sequence[Rendered]) -> Iterator[Root]:
+        """Yield a root for each chart, kustomization, helmfile or declaration that `roots` omit.
+
+        Such a root is not rendered. It only tells the user why its file is not checked.
+        """
+        accounted_for: set[str] = set()
+        for rendered in roots:
+            if rendered.root.tool != FOLDER:
+                accounted_for.update(rendered.root.files)
+            accounted_for.update(rendered.new.declaring_files)
+            for build in rendered.new.builds.values():
+                accounted_for.update(build.used)
+        tool_by_path = self.markers | dict.fromkeys(self.declaring, FILE)
+        for path, tool in tool_by_path.items():
+            if path not in accounted_for and not self.is_excluded(path):
                 yield left_out(self.tree, path, tool)
 
-    def _outermost_first(self, renderer: Renderer) -> list[Root]:
-        """Order the roots so that one which another may declare comes after it."""
-        paths: dict[Root, set[str]] = {}
+    def _roots_outermost_first(self, renderer: Renderer) -> list[Root]:
+        """Return the roots, ordered so that each comes after the roots that may declare it."""
+        declared_paths: dict[Root, set[str]] = {}
         for root in self.roots:
             builds = self._builds(root, self.tree, renderer.tools)
             if declaring := [build for build in builds if build.may_declare_builds]:
-                paths[root] = {path for build in declaring for path in build.declared_paths}
+                declared_paths[root] = {
+                    path for build in declaring for path in build.declared_paths
+                }
 
-        def order(root: Root) -> tuple[bool, int, bool, bool]:
-            others = (targets for other, targets in paths.items() if other is not root)
-            users = sum(any(is_below(root.folder, p) for p in targets) for targets in others)
-            return root not in paths, users, root.tool == FOLDER, root.tool == CHART
+        def sort_key(root: Root) -> tuple[bool, int, bool, bool]:
+            declares_nothing = root not in declared_paths
+            declarer_count = 0
+            for other, paths in declared_paths.items():
+                if other is not root and any(is_below(root.folder, path) for path in paths):
+                    declarer_count += 1
+            return declares_nothing, declarer_count, root.tool == FOLDER, root.tool == CHART
 
-        return sorted(self.roots, key=order)
+        return sorted(self.roots, key=sort_key)
 
 
-def _file(tree: Tree, path: str) -> File | None:
+def _file_or_none(tree: Tree, path: str) -> File | None:
+    """Return a file; None if it does not exist or cannot be read."""
     with suppress(NotRenderedError):
         return tree.file(path)
     return None
 
 
-def _failed_references(renderings: Iterable[Rendering], tools: BuildTools) -> Iterator[_Referrer]:
-    """Yield each rendered declaration that has no build, with what it refers to."""
+def _unreachable_referrers(
+    renderings: Iterable[Rendering], tools: BuildTools
+) -> Iterator[_Referrer]:
+    """Yield each declaration in the output of `renderings` that could not be rendered itself."""
     for rendering in renderings:
         for name, declaration in rendering.declarations.items():
             if isinstance(rendering.builds[name], Unreachable):
@@ -358,17 +469,30 @@ def _failed_references(renderings: Iterable[Rendering], tools: BuildTools) -> It
                 yield _Referrer(str(name), "", patterns)
 
 
-def _unless_referred_to(chart: Root, referrers: Iterable[_Referrer]) -> Root:
-    """Keep a chart from being judged by its defaults, if what deploys it is not checked."""
+def _skip_chart_if_referred_to(chart: Root, referrers: Iterable[_Referrer]) -> Root:
+    """Return `chart`, marked as not to be rendered if one of `referrers` may deploy it.
+
+    The chart then gets its values from that referrer, so its defaults would give a wrong answer.
+    """
     templates = within(chart.folder, "templates")
-    others = (each for each in referrers if not is_below(each.file, templates))
-    user = next((each.name for each in others if refers_to(each.patterns, chart.folder)), "")
-    why = printable(f"it gets its values from {user}, which is not checked")
-    return replace(chart, why=OF_HELMFILES if user == HELMFILE else why) if user else chart
+    from_outside = (each for each in referrers if not is_below(each.file, templates))
+    deployers = (each.name for each in from_outside if refers_to(each.patterns, chart.folder))
+    deployer = next(deployers, "")
+    if not deployer:
+        return chart
+    if deployer == HELMFILE:
+        return replace(chart, why=OF_HELMFILES)
+    return replace(
+        chart, why=printable(f"it gets its values from {deployer}, which is not checked")
+    )
 
 
 def _used_files(rendering: Rendering) -> set[str]:
-    """Return the files that need no check of their own. A chart's dependencies do need one."""
+    """Return the files that `rendering` deploys, and that therefore need no check of their own.
+
+    A root that is a chart adds none, because its dependencies are also checked by themselves. A
+    root of plain files adds none either.
+    """
     return {
         path
         for name, build in rendering.builds.items()
@@ -379,10 +503,15 @@ def _used_files(rendering: Rendering) -> set[str]:
 
 def _folder_around(paths: Sequence[str]) -> Path:
     """Return the root of the git repository, or else the folder that has all these paths."""
-    places = [Path(path) for path in paths if Path(path).exists()] or [Path()]
-    folders = [(place if place.is_dir() else place.parent).resolve() for place in places]
+    existing_paths = [Path(path) for path in paths if Path(path).exists()] or [Path()]
+    folders = [
+        (existing if existing.is_dir() else existing.parent).resolve()
+        for existing in existing_paths
+    ]
     if (root := repository_around(folders[0])) is not None:
         return root
-    if not places[0].is_absolute() and all(f.is_relative_to(Path.cwd()) for f in folders):
+    if not existing_paths[0].is_absolute() and all(
+        folder.is_relative_to(Path.cwd()) for folder in folders
+    ):
         return Path.cwd()
     return Path(os.path.commonpath(folders))

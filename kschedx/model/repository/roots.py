@@ -1,4 +1,11 @@
-"""The kustomizations, charts and plain files from which the rendering of a repository starts."""
+"""Finds the roots of a repository: the places from which `kschedx check` starts to render.
+
+A *root* is a kustomization, a chart, a helmfile or a set of plain manifests that nothing else in
+the input includes. With `base/` and `overlays/prod/`, only the overlay is a root. A root gives
+*builds*, each of which is one run of kustomize or Helm, or a folder of manifests. A *declaration*
+is an object of Flux or Argo CD that stands for further builds, and a `Tree` is one version of the
+repository's files.
+"""
 
 from __future__ import annotations
 
@@ -46,17 +53,22 @@ from kschedx.model.snapshot.files.unrendered import (
 from kschedx.model.snapshot.snapshot import Source
 
 FOLDER: Final = "folder"
+"""The `Root.tool` of plain manifests, which need no program."""
 FILE: Final = "file"
+"""The `Root.tool` of a file with declarations that nothing renders."""
 OF_HELMFILES: Final = "helmfiles can run programs, so they and their charts are not rendered"
+"""The reason that the user is given for a helmfile, and for a chart that it deploys."""
 
 
 class ChartOptions(Record):
     """The user's options for a chart that no deploy tool declares."""
 
     values: Sequence[File] = ()
-    """The files of --values. One with an origin is read from each version of the repository."""
+    """The files of --values. A file of the repository is read anew from each of its versions."""
     settings: Sequence[str] = ()
+    """The arguments of --set."""
     release: str = ""
+    """The name of the release, from --release; empty for the name of the chart."""
 
     @property
     def is_given(self) -> bool:
@@ -71,55 +83,74 @@ class Root(Record):
     folder: str
     """The folder, or for HELMFILE and FILE the file."""
     files: tuple[str, ...]
-    """The file that marks the folder, or the plain files."""
+    """The file that marks the root, such as its Chart.yaml, or for FOLDER all the manifests."""
     why: str = ""
-    """Why it is not rendered; empty if it is."""
+    """The reason why the root is not rendered; empty if it is rendered."""
 
     def builds(
         self, tree: Tree, head: Tree, tools: BuildTools, options: ChartOptions
     ) -> list[Build]:
-        """Return its builds in a version of the repository. The roots were found in `head`."""
+        """Return the root's builds in `tree`; none if that version lacks the root.
+
+        `head` is the current version, in which the root was found. A root that cannot be rendered
+        gives one `Unreachable` build, which holds the error.
+        """
         name = Name(self.tool, "", self.folder)
         source = Source(self.files[0], 1, 1)
         try:
             if self.why:
-                patterns = self.references(tree, tools) if tools.has_base else []
-                files, refusal = referred_files(patterns, tree, tools), OutOfReachError(self.why)
-                if self.tool != CHART:
-                    return [Unreachable(name=name, source=source, files=files, error=refusal)]
-                chart = self._chart(tree, tools, options)
-                return [
-                    ChartWithoutValues(
-                        name=name,
-                        source=source,
-                        files=files,
-                        error=refusal,
-                        inner=chart.chart.deployed_files,
-                        with_defaults=chart,
-                    )
-                ]
+                return [self._unrendered_build(name, source, tree, tools, options)]
             if self.tool == FOLDER:
-                return list(self._plain_files(tree, head))
+                return list(self._plain_file_builds(tree, head))
             if self.tool == CHART and tree.file(self.files[0]):
-                return [self._chart(tree, tools, options)]
-            if self.tool == KUSTOMIZATION and (found := kustomization_in(tree, self.folder)):
+                return [self._helm_build(tree, tools, options)]
+            if self.tool == KUSTOMIZATION and (
+                kustomization := kustomization_in(tree, self.folder)
+            ):
+                _, content = kustomization
                 collector = Collector(tools.downloads, tools.server, absent=tools.absent_files)
-                return [collector.build(tree, self.folder, found[1], name, source)]
+                return [collector.build(tree, self.folder, content, name, source)]
         except NotRenderedError as error:
             files = referred_files([self.folder] if tools.has_base else [], tree, tools)
             return [Unreachable(name=name, source=source, files=files, error=error)]
         return []
 
+    def _unrendered_build(
+        self, name: Name, source: Source, tree: Tree, tools: BuildTools, options: ChartOptions
+    ) -> Build:
+        """Return a build that gives no objects, and that reports `why` instead."""
+        # With --base-ref, these files show whether the user's change affects the root.
+        patterns = self.references(tree, tools) if tools.has_base else []
+        files = referred_files(patterns, tree, tools)
+        error = OutOfReachError(self.why)
+        if self.tool != CHART:
+            return Unreachable(name=name, source=source, files=files, error=error)
+        # The syntax of a chart can be checked even if its values are unknown.
+        with_defaults = self._helm_build(tree, tools, options)
+        return ChartWithoutValues(
+            name=name,
+            source=source,
+            files=files,
+            error=error,
+            inner=with_defaults.chart.deployed_files,
+            with_defaults=with_defaults,
+        )
+
     def references(self, tree: Tree, tools: BuildTools) -> list[str]:
-        """Return the patterns of the paths that it would read if it were rendered."""
+        """Return the patterns of the paths that the root would read if it were rendered."""
         if self.tool == HELMFILE:
             return references_of_helmfile(tree, self.folder)
-        items = objects_in(tree, self.folder) if self.tool == FILE else []
-        return [self.folder, *(p for item in items for p in references_of(item, tree, tools))]
+        patterns = [self.folder]
+        if self.tool == FILE:
+            for item in objects_in(tree, self.folder):
+                patterns += references_of(item, tree, tools)
+        return patterns
 
-    def _chart(self, tree: Tree, tools: BuildTools, options: ChartOptions) -> HelmBuild:
-        about = first_mapping(tree.file(self.files[0]), self.files[0])
-        release = options.release or re.sub(r"[^a-z0-9.]", "-", text_at(about, "name").lower())
+    def _helm_build(self, tree: Tree, tools: BuildTools, options: ChartOptions) -> HelmBuild:
+        """Return the build that renders the root's chart with the user's `options`."""
+        chart_yaml = first_mapping(tree.file(self.files[0]), self.files[0])
+        chart_name = text_at(chart_yaml, "name")
+        release = options.release or re.sub(r"[^a-z0-9.]", "-", chart_name.lower())
         values = (tree.file(file.origin) if file.origin else file for file in options.values)
         return HelmBuild(
             name=Name(CHART, "", self.folder),
@@ -130,54 +161,85 @@ class Root(Record):
             server=tools.server,
             values=list(filter(None, values)),
             options=[f"--set={setting}" for setting in options.settings],
+            # Any value of --set may be a secret, so it is masked in helm's error messages.
             secrets=frozenset(re.findall(r"=([^,]*)", ",".join(options.settings))),
             checks_schema=bool(options.values or options.settings),  # defaults may be incomplete
             prunes=True,
             annotations={RELEASE_NAME: release},
         ).with_files()
 
-    def _plain_files(self, tree: Tree, head: Tree) -> Iterator[Build]:
-        """Yield one build for each folder, so that a change touches only that."""
+    def _plain_file_builds(self, tree: Tree, head: Tree) -> Iterator[Build]:
+        """Yield one build for each folder of manifests, so that a change affects no other one."""
         by_folder: dict[str, list[str]] = {}
         for path in self.files:
             by_folder.setdefault(parent_folder(path), []).append(path)
         for folder, paths in by_folder.items():
+            # An older version also has the manifests that have been deleted since.
             deleted = sorted(set(tree.names(folder)).difference(head.names(folder)))
-            paths += (within(folder, n) for n in deleted if n.endswith(MANIFEST_SUFFIXES))
-            files = {p: f for p in paths if (f := tree.file(p)) and not is_encrypted(f.content)}
+            paths += (within(folder, each) for each in deleted if each.endswith(MANIFEST_SUFFIXES))
+            files: dict[str, File] = {}
+            for path in paths:
+                file = tree.file(path)
+                if file and not is_encrypted(file.content):
+                    files[path] = file
             name = Name(FOLDER, "", folder)
             source = Source(paths[0], 1, 1)
             yield PlainFiles(name=name, source=source, files=files, is_as_written=True)
 
 
 def find_roots(tree: Tree, paths: Sequence[str]) -> tuple[list[Root], list[str]]:
-    """Return the roots among these files, and the manifests that their kustomization leaves out.
+    """Return the roots among the files at `paths`, and the unlisted manifests.
 
-    Each folder with objects of Flux or Argo CD is a root, and all other plain files are one.
+    A manifest is unlisted if it lies beside a kustomization that does not include it.
     """
     helmfiles = {path: None for path in paths if tool_for(path, content_of(tree, path)) == HELMFILE}
-    others = (Document(path, b"") for path in paths if path not in helmfiles)
-    plain, unrendered = split(others, lambda document: _if_valid(tree, document.name))
-    roots = [
-        Root(each.tool, each.folder, (each.source.file,))
-        for each in unrendered
-        if each.tool != CHART or _if_valid(tree, each.source.file).get("type") != "library"
-    ]
+    documents = (Document(path, b"") for path in paths if path not in helmfiles)
+    manifests, charts_and_kustomizations = split(
+        documents, lambda document: _mapping_in_file(tree, document.name)
+    )
+    roots = []
+    for outermost in charts_and_kustomizations:
+        marker = outermost.source.file
+        # A library chart cannot be installed by itself.
+        is_library = (
+            outermost.tool == CHART and _mapping_in_file(tree, marker).get("type") == "library"
+        )
+        if not is_library:
+            roots.append(Root(outermost.tool, outermost.folder, (marker,)))
     roots += (Root(HELMFILE, path, (path,), OF_HELMFILES) for path in helmfiles)
-    with_kustomization = {
-        parent_folder(p) for p in paths if p.rpartition("/")[2] in KUSTOMIZATION_FILES
+
+    kustomization_folders = {
+        parent_folder(path) for path in paths if path.rpartition("/")[2] in KUSTOMIZATION_FILES
     }
-    unlisted = [each.name for each in plain if parent_folder(each.name) in with_kustomization]
-    loose = [each.name for each in plain if parent_folder(each.name) not in with_kustomization]
-    entries = dict.fromkeys(parent_folder(p) for p in loose if declares_builds(content_of(tree, p)))
-    roots += (Root(FOLDER, f, tuple(p for p in loose if parent_folder(p) == f)) for f in entries)
-    if rest := tuple(path for path in loose if parent_folder(path) not in entries):
-        roots.append(Root(FOLDER, ROOT, rest))
+    unlisted = []
+    standalone = []
+    for manifest in manifests:
+        if parent_folder(manifest.name) in kustomization_folders:
+            unlisted.append(manifest.name)
+        else:
+            standalone.append(manifest.name)
+    roots += _roots_of_plain_files(tree, standalone)
     return roots, unlisted
 
 
+def _roots_of_plain_files(tree: Tree, paths: Sequence[str]) -> Iterator[Root]:
+    """Yield a root for each folder that has declarations, and one root for all other files."""
+    declaring_folders = dict.fromkeys(
+        parent_folder(path) for path in paths if declares_builds(content_of(tree, path))
+    )
+    for folder in declaring_folders:
+        yield Root(FOLDER, folder, tuple(path for path in paths if parent_folder(path) == folder))
+    other_files = tuple(path for path in paths if parent_folder(path) not in declaring_folders)
+    if other_files:
+        yield Root(FOLDER, ROOT, other_files)
+
+
 def left_out(tree: Tree, path: str, tool: str) -> Root:
-    """Return the root that says why nothing renders a marker file, or one with declarations."""
+    """Return a root whose `why` explains why nothing renders the file at `path`.
+
+    The file is a kustomization, a Chart.yaml, a helmfile or a file with declarations. `tool` says
+    which.
+    """
     folder = parent_folder(path)
     if hidden_folder_in(folder):
         why = "it is in a hidden folder, and nothing includes it"
@@ -193,14 +255,14 @@ def left_out(tree: Tree, path: str, tool: str) -> Root:
 
 
 def objects_in(tree: Tree, path: str) -> list[Item]:
-    """Return the objects of a file as it is written; none if it is not valid."""
+    """Return the objects of a file as it is written; none if the file is not valid YAML."""
     with suppress(NotRenderedError):
         return list(items_in(content_of(tree, path), path, path))
     return []
 
 
-def _if_valid(tree: Tree, path: str) -> dict[str, Any]:
-    """Return the mapping in a file. An invalid one fails when it is rendered."""
+def _mapping_in_file(tree: Tree, path: str) -> dict[str, Any]:
+    """Return the YAML mapping in a file; empty if it is invalid, which rendering reports later."""
     with suppress(NotRenderedError):
         return first_mapping(tree.file(path), path)
     return {}
@@ -209,20 +271,24 @@ def _if_valid(tree: Tree, path: str) -> dict[str, Any]:
 def manifest_paths(tree: Tree) -> list[str]:
     """Return all files of a repository that may be manifests; none if it has too many."""
     with suppress(NotRenderedError):
-        names = (*MANIFEST_SUFFIXES, f"/{KUSTOMIZATION_FILES[-1]}")
-        return [path for path in tree.below(ROOT) if f"/{path}".endswith(names)]
+        # A kustomization's file may also be called "Kustomization", without a suffix.
+        endings = (*MANIFEST_SUFFIXES, f"/{KUSTOMIZATION_FILES[-1]}")
+        return [path for path in tree.below(ROOT) if f"/{path}".endswith(endings)]
     return []
 
 
 def sources_in(tree: Tree) -> dict[Name, list[Item]]:
-    """Return the sources of Flux in all files of a repository."""
-    found: dict[Name, list[Item]] = {}
+    """Return the objects of all files that mention Flux's sources, such as a GitRepository.
+
+    The key is the object's kind and name, with an empty namespace.
+    """
+    objects: dict[Name, list[Item]] = {}
     for path in manifest_paths(tree):
         content = content_of(tree, path)
         if b"source.toolkit.fluxcd.io/v" in content and b"CustomResourceDefinition" not in content:
             for item in objects_in(tree, path):
-                found.setdefault(item.name._replace(namespace=""), []).append(item)
-    return found
+                objects.setdefault(item.name._replace(namespace=""), []).append(item)
+    return objects
 
 
 def changed_charts(new: Tree, old: Tree) -> set[str]:
@@ -234,17 +300,21 @@ def changed_charts(new: Tree, old: Tree) -> set[str]:
         except NotRenderedError:
             is_same = False
         if not is_same:
-            changed.add(_chart_word(folder))
+            changed.add(_search_word_for_chart(folder))
     return changed
 
 
 def charts_around(tree: Tree, path: str) -> Iterator[str]:
-    """Yield the folder names of the charts that hold a file."""
+    """Yield the folder names of the charts that contain `path`, the innermost first."""
     while path != ROOT:
-        if tree.file(within(path := parent_folder(path), CHART_FILE)):
-            yield _chart_word(path)
+        path = parent_folder(path)
+        if tree.file(within(path, CHART_FILE)):
+            yield _search_word_for_chart(path)
 
 
-def _chart_word(folder: str) -> str:
-    """Return a word that each release of the chart in a folder has."""
+def _search_word_for_chart(folder: str) -> str:
+    """Return a word that occurs in any HelmRelease of the chart in `folder`.
+
+    That is the folder's name. The repository's root has no name, so the key `chart` stands in.
+    """
     return "chart" if folder == ROOT else folder.rpartition("/")[2]

@@ -1,7 +1,12 @@
-"""The fields of a kustomization and of the objects of Flux and Argo CD, in one table.
+"""The table of the fields that kschedx knows in kustomizations and in Flux and Argo CD objects.
 
-A field is read, or has no effect on which objects are deployed. Any other field makes its object
-not checked. A path stands for all that is below it, unless the table lists some of that.
+kschedx imitates what Flux and Argo CD do with these objects, and a field that it does not know
+might change what is deployed. So each field must be listed in `FIELDS`, either as read by kschedx
+or as having no effect on the deployed objects. An object that sets any other field is reported as
+not checked.
+
+A path such as `postBuild.substitute` covers everything below it, unless the table also lists paths
+below it. Paths have no list indexes.
 """
 
 from collections.abc import Iterator, Mapping
@@ -13,16 +18,20 @@ from kschedx.model.repository.problems import OutOfReachError
 
 
 class Fields(NamedTuple):
-    """The paths of a kind's fields, separated by spaces."""
+    """The known fields of one kind. Each string holds dotted paths, separated by whitespace."""
 
     read: str
+    """The fields that kschedx takes into account when it renders."""
     without_effect: str
+    """The fields that do not change which objects are deployed, such as `interval`."""
 
 
-def _below(start: str, names: str) -> str:
-    return "".join(f" {start}.{name} " for name in names.split())
+def _below(parent: str, names: str) -> str:
+    """Prefix each name with `parent`: "ref" and "branch tag" give "ref.branch" and "ref.tag"."""
+    return "".join(f" {parent}.{name} " for name in names.split())
 
 
+# Groups of fields that occur in several places of the table.
 _IMAGES: Final = "images.name images.newName images.newTag images.digest"
 _PATCHES: Final = "patches.patch patches.target"
 _REFERENCE: Final = "apiVersion kind name namespace"
@@ -133,44 +142,63 @@ FIELDS: Final[Mapping[str, Fields]] = {
         "metadata helmGlobals.configHome" + _below("helmCharts", "debug includeCRDs skipTests"),
     ),
 }
-"""For an object the paths begin below `spec`. What kustomize itself gets counts as read."""
+"""The known fields by kind. "kustomization" in lower case is the file kustomization.yaml.
+
+The paths of a Kubernetes object begin below its `spec`. A field that is passed on to kustomize
+counts as read.
+"""
 
 
 @cache
 def _paths(kind: str) -> tuple[frozenset[str], frozenset[str]]:
-    """Return the paths of a kind, and those above them."""
+    """Return the paths that the table lists for a kind, and all their parents."""
     listed = frozenset(" ".join(FIELDS.get(kind, ())).split())
-    above = (path[:end] for path in listed for end, sign in enumerate(path) if sign == ".")
-    return listed, frozenset(above)
+    parents = (path[:end] for path in listed for end, char in enumerate(path) if char == ".")
+    return listed, frozenset(parents)
 
 
 def spelling(kind: str, key: Any) -> str:
-    """Return a key at the top as the table spells it. kustomize ignores its case."""
+    """Return a top-level key as the table spells it, since kustomize ignores the case of keys.
+
+    A key that the table lacks is returned unchanged.
+    """
     return _spellings(kind).get(str(key).casefold(), str(key))
 
 
 @cache
 def _spellings(kind: str) -> dict[str, str]:
+    """Return each known path of a kind, by its case-folded form."""
     return {path.casefold(): path for paths in _paths(kind) for path in paths}
 
 
 def unread_fields(kind: str, value: Any, start: str = "") -> Iterator[str]:
-    """Yield the paths that the table does not have. A field that is empty or false is not set."""
-    listed, above = _paths(kind)
-    for item in value if isinstance(value, list) else [value]:
-        for key, part in item.items() if isinstance(item, dict) else ():
+    """Yield the paths of the fields that are set in `value`, and that the table lacks.
+
+    `start` is the path of `value` itself, with a final dot. An empty or false field is not set.
+    """
+    listed, parents = _paths(kind)
+    items = value if isinstance(value, list) else [value]
+    for item in items:
+        if not isinstance(item, dict):
+            continue
+        for key, child in item.items():
             path = f"{start}{key}"
-            # An empty generator selects all clusters.
-            is_set = part not in (None, "", [], {}, False) or start.endswith("generators.")
-            if path in above:
-                yield from unread_fields(kind, part, f"{path}.")
+            # Even an empty generator has an effect: `clusters: {}` selects all clusters.
+            is_set = child not in (None, "", [], {}, False) or start.endswith("generators.")
+            if path in parents:
+                yield from unread_fields(kind, child, f"{path}.")
             elif path not in listed and is_set:
                 yield path
 
 
 def require_read(kind: str, value: Any, owner: str = "") -> None:
-    """Raise OutOfReachError for fields that the table lacks. `owner` names another object."""
-    if paths := list(dict.fromkeys(unread_fields(kind, value))):
-        fields = f"{inflect(len(paths), 'field', 'fields')} {join_names(paths)}"
-        named = f"the {fields} of {owner}" if owner else f"its {fields}"
-        raise OutOfReachError(printable(f"{named} {inflect(len(paths), 'is', 'are')} not read"))
+    """Raise OutOfReachError if `value`, a spec or a kustomization, sets a field that is not known.
+
+    `owner` names the object in the message. Without it, the message says "its field".
+    """
+    paths = list(dict.fromkeys(unread_fields(kind, value)))
+    if not paths:
+        return
+    fields = f"{inflect(len(paths), 'field', 'fields')} {join_names(paths)}"
+    subject = f"the {fields} of {owner}" if owner else f"its {fields}"
+    raise OutOfReachError(printable(f"{subject} {inflect(len(paths), 'is', 'are')} not read"))

@@ -1,4 +1,8 @@
-"""The files of a repository. No path and no symbolic link leads out of it.
+"""Read-only access to the files of a repository, wherever they are stored.
+
+`kschedx check` renders several versions of a repository: the files on the disk, a git commit, or
+the files with trial edits in memory. Each version is a `Tree`. The repository may be an untrusted
+pull request, so no path and no symbolic link can lead out of a tree.
 
 Paths are relative to the root, which is ".", and have forward slashes.
 """
@@ -23,6 +27,7 @@ MAX_FILE_BYTES: Final = 64 << 20
 MAX_FILES: Final = 20_000
 """The most files and folders below a folder that is read as a whole, such as a chart."""
 _MAX_LINKS: Final = 16
+"""The most symbolic links that are followed for one path. This ends a cycle of links."""
 
 
 class File(Record):
@@ -43,7 +48,10 @@ class TreeEntry(enum.Enum):
 
 @lru_cache(maxsize=65536)  # the overlays of a base ask for the same paths
 def within(folder: str, path: str) -> str:
-    """Return a path that is relative to `folder`. Raises OutOfReachError if it leaves the tree."""
+    """Join `folder` and `path`, and return the normalized path from the root.
+
+    Raises OutOfReachError if the result would leave the tree.
+    """
     joined = normpath(join(folder, path))
     if joined.startswith("/") or joined.split("/")[0] == ".." or "\\" in joined:
         raise OutOfReachError("a file outside the repository is not read")
@@ -61,39 +69,50 @@ def parent_folder(path: str) -> str:
 
 
 class Tree:
-    """A version of a repository. Its methods raise OutOfReachError for a path that leaves it."""
+    """One version of a repository. Subclasses implement `entries` and `read`.
+
+    The other methods follow symbolic links, and raise OutOfReachError for a path that leaves the
+    tree.
+    """
 
     def entries(self, folder: str) -> Mapping[str, TreeEntry]:
-        """Return the names in a folder whose path has no link."""
+        """Return the names in a folder, with their types. `folder` must contain no link."""
         raise NotImplementedError
 
     def read(self, path: str) -> File:
-        """Return a file, or the target of a link, whose path has no other link."""
+        """Return a file; for a link, its target path is the content. No parent may be a link."""
         raise NotImplementedError
 
     def file(self, path: str) -> File | None:
+        """Return the file at `path`; None if there is no regular file."""
         real, entry = self._resolve(path)
         return self.read(real) if entry is TreeEntry.FILE else None
 
     def is_folder(self, path: str) -> bool:
-        return self._resolve(path)[1] is TreeEntry.FOLDER
+        return self._entry_at(path) is TreeEntry.FOLDER
 
     def names(self, folder: str) -> list[str]:
+        """Return the sorted names in a folder; none if it is not a folder."""
         real, entry = self._resolve(folder)
         return sorted(self.entries(real)) if entry is TreeEntry.FOLDER else []
 
     def below(self, folder: str, hidden: Callable[[str], bool] = lambda _: False) -> Iterator[str]:
-        """Yield the paths of all files below a folder. `hidden` selects the hidden folders."""
+        """Yield the paths of all files below a folder, at any depth.
+
+        A subfolder whose name starts with a dot is entered only if `hidden` returns True for that
+        name.
+        """
         waiting = [folder]
         count = 0
         while waiting:
             current = waiting.pop()
             folders = []
             for name in self.names(current):
-                if (count := count + 1) > MAX_FILES:
+                count += 1
+                if count > MAX_FILES:
                     raise RenderError(f"it has more than {MAX_FILES:,} files")
                 path = within(current, name)
-                entry = self._resolve(path)[1]
+                entry = self._entry_at(path)
                 if entry is TreeEntry.FILE:
                     yield path
                 elif entry is TreeEntry.FOLDER and (not name.startswith(".") or hidden(name)):
@@ -103,39 +122,48 @@ class Tree:
     def matching(self, pattern: str) -> list[str]:
         """Return the files and folders that match a pattern, whose wildcards stop at a slash."""
         paths = [ROOT]
-        for step in within(ROOT, pattern).split("/"):
-            if not has_wildcard(step):
-                paths = [within(path, step) for path in paths]
+        for segment in within(ROOT, pattern).split("/"):
+            if not has_wildcard(segment):
+                paths = [within(path, segment) for path in paths]
                 continue
-            names = ((path, name) for path in paths for name in self.names(path))
-            paths = [within(path, name) for path, name in names if matches(name, step)]
+            children = ((path, name) for path in paths for name in self.names(path))
+            paths = [within(path, name) for path, name in children if matches(name, segment)]
             if len(paths) > MAX_FILES:
                 raise RenderError(f"a pattern matches more than {MAX_FILES:,} files")
-        return [path for path in paths if self._resolve(path)[1]]
+        return [path for path in paths if self._entry_at(path)]
+
+    def _entry_at(self, path: str) -> TreeEntry | None:
+        _, entry = self._resolve(path)
+        return entry
 
     def _resolve(self, path: str, links: int = 0) -> tuple[str, TreeEntry | None]:
-        """Return the path without links, and what is there."""
+        """Return `path` with its links resolved, and the type of its entry; None if it is missing.
+
+        `links` is the number of links that have been followed so far.
+        """
         if (known := self._resolved.get(path)) is None:
-            known = self._resolved[path] = self._follow(path, links)
+            known = self._resolved[path] = self._walk_path(path, links)
         return known
 
     @cached_property
     def _resolved(self) -> dict[str, tuple[str, TreeEntry | None]]:
+        """The cache of `_resolve`. As a property, it needs no `__init__` in the subclasses."""
         return {}
 
-    def _follow(self, path: str, links: int) -> tuple[str, TreeEntry | None]:
+    def _walk_path(self, path: str, links: int) -> tuple[str, TreeEntry | None]:
+        """Do the work of `_resolve`: walk down `path` from the root, one name at a time."""
         real = ROOT
         entry = TreeEntry.FOLDER
         names = within(ROOT, path).split("/") if path != ROOT else []
         for index, name in enumerate(names):
-            found = self.entries(real).get(name) if entry is TreeEntry.FOLDER else None
-            if found is None or links > _MAX_LINKS:
+            child = self.entries(real).get(name) if entry is TreeEntry.FOLDER else None
+            if child is None or links > _MAX_LINKS:
                 return path, None
-            if found is TreeEntry.LINK:
+            if child is TreeEntry.LINK:
                 target = os.fsdecode(self.read(within(real, name)).content)
                 return self._resolve(join(within(real, target), *names[index + 1 :]), links + 1)
             real = name if real == ROOT else f"{real}/{name}"
-            entry = found
+            entry = child
         return real, entry
 
 
@@ -157,32 +185,35 @@ class WorkTree(Tree):
     def entries(self, folder: str) -> Mapping[str, TreeEntry]:
         if folder not in self._entries:
             try:
-                found = [each for each in os.scandir(self.root / folder) if each.name != ".git"]
+                listing = [each for each in os.scandir(self.root / folder) if each.name != ".git"]
             except OSError as error:
                 raise RenderError(f"{folder} cannot be read") from error
-            self._entries[folder] = {each.name: e for each in found if (e := _entry_of(each))}
+            self._entries[folder] = {
+                dir_entry.name: entry for dir_entry in listing if (entry := _entry_of(dir_entry))
+            }
         return self._entries[folder]
 
     def read(self, path: str) -> File:
         if path not in self._files:
-            place = self.root / path
+            disk_path = self.root / path
             try:
-                if place.is_symlink():
-                    return File(os.fsencode(place.readlink()))
-                if place.stat().st_size > MAX_FILE_BYTES:
+                if disk_path.is_symlink():
+                    return File(os.fsencode(disk_path.readlink()))
+                if disk_path.stat().st_size > MAX_FILE_BYTES:
                     raise RenderError(f"{path} is larger than {MAX_FILE_BYTES >> 20}Mi")
-                self._files[path] = File(place.read_bytes(), path)
+                self._files[path] = File(disk_path.read_bytes(), path)
             except OSError as error:
                 raise RenderError(f"{path} cannot be read") from error
         return self._files[path]
 
 
-def _entry_of(found: os.DirEntry[str]) -> TreeEntry | None:
-    if found.is_symlink():
+def _entry_of(dir_entry: os.DirEntry[str]) -> TreeEntry | None:
+    """Return the type of an entry on the disk; None for a special file such as a pipe."""
+    if dir_entry.is_symlink():
         return TreeEntry.LINK
-    if found.is_dir():
+    if dir_entry.is_dir():
         return TreeEntry.FOLDER
-    return TreeEntry.FILE if found.is_file() else None
+    return TreeEntry.FILE if dir_entry.is_file() else None
 
 
 class ListedTree(Tree):
@@ -195,6 +226,7 @@ class ListedTree(Tree):
             self._add(folder or ROOT, name, entry)
 
     def _add(self, folder: str, name: str, entry: TreeEntry) -> None:
+        """Add an entry to a folder, and add the folder and its parents if they are new."""
         if folder not in self._entries:
             self._entries[folder] = {}
             self._add(parent_folder(folder), folder.rpartition("/")[2], TreeEntry.FOLDER)
@@ -205,7 +237,7 @@ class ListedTree(Tree):
 
 
 class CopiedTree(ListedTree):
-    """Files of other trees under new paths."""
+    """Files of other trees under new paths. `files` maps each new path to a tree and its path."""
 
     def __init__(self, files: Mapping[str, tuple[Tree, str]]) -> None:
         super().__init__(dict.fromkeys(files, TreeEntry.FILE))
@@ -220,29 +252,37 @@ class IgnoringTree(Tree):
     """A tree without the files that rules in the form of .gitignore leave out."""
 
     def __init__(self, tree: Tree, file_name: str, first: str = "", last: str = "") -> None:
-        """Take the rules from the files of this name, after those in `first` and before `last`."""
+        """Filter `tree` by the rules in its files called `file_name`, such as ".sourceignore".
+
+        `first` and `last` are further rules, one on each line, that come before and after those
+        of the files. A later rule overrides an earlier one.
+        """
         self.whole = tree
+        """The tree with all its files."""
         self._file_name = file_name
-        self._first, self._last = ([("", r) for r in text.splitlines()] for text in (first, last))
+        self._first_rules = [("", rule) for rule in first.splitlines()]
+        self._last_rules = [("", rule) for rule in last.splitlines()]
         self._entries: dict[str, dict[str, TreeEntry]] = {}
 
     def _rules(self, folder: str) -> list[tuple[str, str]]:
-        above = self._first if folder == ROOT else self._rules(parent_folder(folder))
+        """Return the rules of `folder` and its parents, as pairs of a path prefix and a rule."""
+        inherited = self._first_rules if folder == ROOT else self._rules(parent_folder(folder))
         file = self.whole.file(within(folder, self._file_name))
         lines = file.content.decode(errors="replace").splitlines() if file else []
-        return [*above, *(("" if folder == ROOT else f"{folder}/", line) for line in lines)]
+        prefix = "" if folder == ROOT else f"{folder}/"
+        return [*inherited, *((prefix, line) for line in lines)]
 
     def ignores(self, path: str) -> bool:
-        return is_ignored(path, [*self._rules(parent_folder(path)), *self._last])
+        return is_ignored(path, [*self._rules(parent_folder(path)), *self._last_rules])
 
     def entries(self, folder: str) -> Mapping[str, TreeEntry]:
         if folder not in self._entries:
-            rules = [*self._rules(folder), *self._last]
-            start = "" if folder == ROOT else f"{folder}/"
+            rules = [*self._rules(folder), *self._last_rules]
+            prefix = "" if folder == ROOT else f"{folder}/"
             self._entries[folder] = {
                 name: entry
                 for name, entry in self.whole.entries(folder).items()
-                if entry is not TreeEntry.FILE or not is_ignored(start + name, rules)
+                if entry is not TreeEntry.FILE or not is_ignored(prefix + name, rules)
             }
         return self._entries[folder]
 

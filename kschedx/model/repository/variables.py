@@ -1,4 +1,8 @@
-"""The variables of a Kustomization of Flux, such as ${SIZE:=5Gi}.
+"""Substitutes variables such as ${SIZE:=5Gi} in manifests, as a Kustomization of Flux does.
+
+Flux replaces them in the output of kustomize, with the values from `spec.postBuild`. kschedx must
+do the same to see the objects that reach the cluster, but it may not know all values, such as those
+of a Secret.
 
 Upstream: fluxcd/pkg kustomize/kustomize_varsub.go and envsubst.
 Differences: a variable whose value is not known stays as it is written.
@@ -15,22 +19,37 @@ from kschedx.base.record import Record
 _VARIABLE: Final = lazy_compile(
     r"\$\$|\$\{(?P<name>[A-Za-z_]\w*)(?P<rest>(?:[^{}\n]|\$\{[^{}\n]*\}){0,200})\}"
 )
+"""Pattern of `$$`, which stands for a dollar sign, or of a variable.
+
+`rest` is what follows the variable's name, such as `:=5Gi`. It may contain further variables.
+"""
 _DEFAULT: Final = lazy_compile(r"(?::[=-]|[=-])(.*)")
+"""Pattern of a `rest` that gives a default value."""
 _DISABLED: Final = lazy_compile(rb"kustomize\.toolkit\.fluxcd\.io/substitute: disabled")
-_MAX_VALUE: Final = 1 << 16
+"""Pattern of the label or annotation with which an object opts out of the substitution."""
+_MAX_VALUE_LENGTH: Final = 1 << 16
+"""The length of the longest value that is substituted for a variable without a default."""
 
 
-def _without_prefix(value: str, sign: str, pattern: str) -> str:
+def _without_prefix(value: str, operator: str, pattern: str) -> str:
+    """Remove the shortest (`#`) or longest (`##`) prefix that matches a shell pattern."""
     ends = [end for end in range(len(value) + 1) if fnmatchcase(value[:end], pattern)]
-    return value[ends[-1 if sign == "##" else 0] :] if ends else value
+    if not ends:
+        return value
+    prefix_length = ends[-1] if operator == "##" else ends[0]
+    return value[prefix_length:]
 
 
-def _without_suffix(value: str, sign: str, pattern: str) -> str:
+def _without_suffix(value: str, operator: str, pattern: str) -> str:
+    """Remove the shortest (`%`) or longest (`%%`) suffix that matches a shell pattern."""
     starts = [start for start in range(len(value) + 1) if fnmatchcase(value[start:], pattern)]
-    return value[: starts[0 if sign == "%%" else -1]] if starts else value
+    if not starts:
+        return value
+    suffix_start = starts[0] if operator == "%%" else starts[-1]
+    return value[:suffix_start]
 
 
-_FORMS: Final[Mapping[str, Callable[..., str]]] = {
+_STRING_OPERATIONS: Final[Mapping[str, Callable[..., str]]] = {
     r"": lambda value: value,
     r"\^\^": str.upper,
     r",,": str.lower,
@@ -41,15 +60,19 @@ _FORMS: Final[Mapping[str, Callable[..., str]]] = {
     r"(##?)(.+)": _without_prefix,
     r"(%%?)(.+)": _without_suffix,
 }
-"""What may follow a variable's name, and what that makes of its value."""
+"""The string operations of the shell that may follow a variable's name, as in `${NAME^^}`.
+
+The key is the pattern of the operation. The function gets the value and the pattern's groups.
+"""
 
 
 class Variables(Record):
-    """The values of the variables. None stands for one that is set, but is a secret."""
+    """The variables of one Kustomization of Flux."""
 
     values: Mapping[str, str | None]
+    """The value of each variable. None means that it is set, but that its value is a secret."""
     is_complete: bool = True
-    """Whether all sources of variables were read, so that a default counts."""
+    """Whether all sources of variables were read, so that a missing variable is really unset."""
 
     def in_object(self, manifest: bytes) -> bytes:
         """Return the text of an object with its variables replaced, unless it opts out."""
@@ -58,25 +81,35 @@ class Variables(Record):
         return self.in_text(manifest.decode(errors="replace")).encode()
 
     def undefined_in(self, manifest: bytes) -> list[str]:
-        """Return the variables of an object that are known to have neither value nor default."""
+        """Return the variables in a manifest that are known to have neither value nor default."""
         if b"$" not in manifest or not self.is_complete or _DISABLED.search(manifest):
             return []
-        found = _VARIABLE.finditer(manifest.decode(errors="replace"))
-        names = (m["name"] for m in found if m["name"] and not _DEFAULT.fullmatch(m["rest"]))
-        return [name for name in dict.fromkeys(names) if name not in self.values]
+        without_default = (
+            match["name"]
+            for match in _VARIABLE.finditer(manifest.decode(errors="replace"))
+            if match["name"] and not _DEFAULT.fullmatch(match["rest"])
+        )
+        return [name for name in dict.fromkeys(without_default) if name not in self.values]
 
     def in_text(self, text: str) -> str:
-        return _VARIABLE.sub(self._value, text)
+        """Return `text` with its variables replaced."""
+        return _VARIABLE.sub(self._replacement_for, text)
 
-    def _value(self, match: re.Match[str]) -> str:
-        if match[0] == "$$":
+    def _replacement_for(self, match: re.Match[str]) -> str:
+        """Return the text for one match of `_VARIABLE`; the match itself if that is not known."""
+        as_written = match[0]
+        if as_written == "$$":
             return "$"
         name = match["name"]
-        value = self.values.get(match["name"])
+        value = self.values.get(name)
         if default := _DEFAULT.fullmatch(match["rest"]):
             is_unset = value == "" or (name not in self.values and self.is_complete)
-            return self.in_text(default[1]) if is_unset else value or match[0]
-        for pattern, form in _FORMS.items() if value is not None else ():
-            if len(value or "") <= _MAX_VALUE and (parts := re.fullmatch(pattern, match["rest"])):
-                return form(value, *parts.groups())
-        return match[0]
+            if is_unset:
+                return self.in_text(default[1])
+            return value or as_written
+        if value is None or len(value) > _MAX_VALUE_LENGTH:
+            return as_written
+        for pattern, operation in _STRING_OPERATIONS.items():
+            if arguments := re.fullmatch(pattern, match["rest"]):
+                return operation(value, *arguments.groups())
+        return as_written

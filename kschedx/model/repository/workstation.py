@@ -1,4 +1,8 @@
-"""Workstation: the user's files, helm and kustomize, as the commands of a script need them.
+"""Gives access to the user's machine: its files, its helm and its kustomize.
+
+To predict what a command such as `helm upgrade web ./chart` or `kubectl apply -k overlay` would do,
+`kschedx try` needs the chart, the values files, the installed release or the rendered
+kustomization. `Workstation` fetches them.
 
 Only commands that read are run. What they print can hold secrets, and stays in memory.
 """
@@ -36,14 +40,14 @@ _EMPTY_CHART: Final = {"Chart.yaml": b"{apiVersion: v2, name: objects, version: 
 
 
 class Workstation:
-    """Each method raises NotRenderedError."""
+    """The user's files and programs. Methods raise NotRenderedError for what cannot be read."""
 
     def __init__(self, *, may_download: bool = False) -> None:
         self.downloads = Downloads(allowed=may_download)
         self.cluster_options: tuple[str, ...] | None = None
-        """The options that lead helm to the cluster; None if the cluster is a snapshot."""
+        """The flags that point helm at the cluster; None if the cluster is read from a file."""
         self._helm = cache(self._run_helm)
-        self._objection = cache(self._validate)
+        self._cached_dry_run = cache(self._dry_run)
 
     def connect(self, context: str | None, kubeconfig: str | None) -> None:
         """Let helm read the live cluster."""
@@ -55,13 +59,16 @@ class Workstation:
         return self._helm("version", "--short").startswith(b"v3")
 
     def has_variable(self, name: str) -> bool:
+        """Return whether an environment variable is set and not empty."""
         return bool(os.environ.get(name))
 
     def history(self, namespace: str, release: str) -> dict[int, str]:
-        """Return the status of each revision of a release; none if it is not installed."""
+        """Return the status of each revision of a Helm release; empty if it is not installed."""
         try:
-            entries = json.loads(self._about(namespace, release, "history", "--output=json"))
-            return {each["revision"]: each["status"] for each in entries}
+            entries = json.loads(
+                self._query_release(namespace, release, "history", "--output=json")
+            )
+            return {entry["revision"]: entry["status"] for entry in entries}
         except OutOfReachError as error:
             if "release: not found" in str(error):
                 return {}
@@ -70,23 +77,31 @@ class Workstation:
             raise OutOfReachError("the output of helm history cannot be read") from None
 
     def stored(self, namespace: str, release: str, revision: int, *command: str) -> Any:
-        """Return what a command, such as "status", says about a revision."""
-        words = *command, f"--revision={revision}", "--output=json"
+        """Return the parsed output of a helm command, such as "status", for one revision."""
+        arguments = *command, f"--revision={revision}", "--output=json"
         try:
-            return json.loads(self._about(namespace, release, *words))
+            return json.loads(self._query_release(namespace, release, *arguments))
         except ValueError:
             raise OutOfReachError(f"the output of helm {command[0]} cannot be read") from None
 
     def objection_to(self, namespace: str, release: str, objects: Sequence[Any]) -> str:
-        """Return Helm's error if a release cannot have objects of these kinds and names."""
-        return self._objection(namespace, release, b"\n---\n".join(map(as_json, objects)))
+        """Return the error with which Helm would refuse `objects` in a release; empty if none.
 
-    def _validate(self, namespace: str, release: str, template: bytes) -> str:
+        Helm refuses, for example, an object that already exists and belongs to another release.
+        """
+        return self._cached_dry_run(namespace, release, b"\n---\n".join(map(as_json, objects)))
+
+    def _dry_run(self, namespace: str, release: str, template: bytes) -> str:
+        """Check a chart with only `template` against the cluster. Return helm's error, if any."""
         assert self.cluster_options is not None
         files = {**_EMPTY_CHART, "templates/objects.yaml": template}
         with stopped_by_signals(), temporary_copy(files) as folder:
             command = (
-                *(find_program("helm"), "template", release, ".", f"--namespace={namespace}"),
+                find_program("helm"),
+                "template",
+                release,
+                ".",
+                f"--namespace={namespace}",
                 "--validate" if self.has_helm_3 else "--dry-run=server",  # both send only reads
                 "--disable-openapi-validation",
                 *self.cluster_options,
@@ -97,24 +112,31 @@ class Workstation:
                 return str(error)
         return ""
 
-    def _about(self, namespace: str, release: str, *words: str) -> bytes:
+    def _query_release(self, namespace: str, release: str, *arguments: str) -> bytes:
+        """Run a helm command for a release in the live cluster, and return its output."""
         assert self.cluster_options is not None
-        return self._helm(*words, f"--namespace={namespace}", *self.cluster_options, "--", release)
+        return self._helm(
+            *arguments, f"--namespace={namespace}", *self.cluster_options, "--", release
+        )
 
-    def _run_helm(self, *words: str) -> bytes:
+    def _run_helm(self, *arguments: str) -> bytes:
         try:
-            return run((find_program("helm"), *words), Path.cwd(), environment_of_user())
+            return run((find_program("helm"), *arguments), Path.cwd(), environment_of_user())
         except ProgramError as error:
-            raise OutOfReachError(safe_message(f"helm {words[0]}", str(error), ())) from None
+            raise OutOfReachError(safe_message(f"helm {arguments[0]}", str(error), ())) from None
 
     def chart(self, reference: str, options: Sequence[str]) -> Chart:
-        """Return a chart from a folder, an archive or a repository. `options` are for helm pull."""
+        """Return the chart that `reference` names: a folder, an archive or a remote chart.
+
+        `options` are the flags for `helm pull`, such as `--repo=URL`.
+        """
         has_repository = any(option.startswith("--repo=") for option in options)
+        # "bitnami/redis" may be a folder, or a chart in one of the user's Helm repositories.
         is_path = reference.startswith((".", "/")) or "/" not in reference
         if (is_path or os.path.lexists(reference)) and not has_repository:
             if Path(reference).is_dir() and not Path(reference, "Chart.yaml").exists():
                 raise RenderError(f"the folder {reference} has no Chart.yaml")
-            return local_chart(*_in_tree(reference))
+            return local_chart(*_locate_in_tree(reference))
         try:
             return Chart(unpacked(self.downloads.users_chart(reference, options)))
         except OutOfReachError as error:
@@ -123,38 +145,49 @@ class Workstation:
             raise OutOfReachError(f"there is no folder {reference}, and {error}") from None
 
     def absolute(self, path: str) -> str:
-        """Return a path as helm needs it, since that runs in another folder."""
+        """Return the absolute form of a path. helm needs that, as it runs in another folder."""
         return os.path.realpath(path)
 
     def file(self, path: str) -> File:
-        """Return a file of values."""
+        """Return the values file at a path or a URL."""
         if "://" in path:
             return File(self.downloads.file(path))
-        tree, name = _in_tree(path)
-        if (found := tree.file(name)) is None:
+        tree, name = _locate_in_tree(path)
+        file = tree.file(name)
+        if file is None:
             raise RenderError(f"{path} is no regular file")
-        return File(found.content, path)
+        return File(file.content, path)
 
     def kustomization(self, path: str, server: Release) -> list[dict[str, Any]]:
-        """Return the objects of a kustomization."""
-        tree, folder = _in_tree(path)
-        if (found := kustomization_in(tree, folder)) is None:
+        """Render the kustomization in the folder `path`, and return its objects.
+
+        `server` is the Kubernetes release of the cluster.
+        """
+        tree, folder = _locate_in_tree(path)
+        kustomization = kustomization_in(tree, folder)
+        if kustomization is None:
             raise RenderError(f"{path} has no kustomization")
+        file_path, content = kustomization
         name = Name(KUSTOMIZATION, "", folder)
-        source = Source(found[0], 1, 1)
-        build = Collector(self.downloads, server).build(tree, folder, found[1], name, source)
-        for gap in build.gaps:
-            raise OutOfReachError(gap.why)
+        source = Source(file_path, 1, 1)
+        build = Collector(self.downloads, server).build(tree, folder, content, name, source)
+        if build.gaps:  # some of its input, such as a remote resource, could not be read
+            raise OutOfReachError(build.gaps[0].why)
         with stopped_by_signals():
             return [item.value for item in build.objects(self.downloads)]
 
 
-def _in_tree(path: str) -> tuple[Tree, str]:
-    """Return the repository around a path, or else the whole disk, and the path within it."""
+def _locate_in_tree(path: str) -> tuple[Tree, str]:
+    """Return the tree of files that contains `path`, and the path relative to that tree.
+
+    The tree is the git repository around the path, or else the whole file system.
+    """
     if not os.path.lexists(path):
         raise RenderError(
             "a remote folder is not read" if "://" in path else f"{path} does not exist"
         )
-    place = Path(path).resolve()
-    root = repository_around(place if place.is_dir() else place.parent) or Path(place.anchor)
-    return WorkTree(root), place.relative_to(root).as_posix()
+    resolved = Path(path).resolve()
+    root = repository_around(resolved if resolved.is_dir() else resolved.parent) or Path(
+        resolved.anchor
+    )
+    return WorkTree(root), resolved.relative_to(root).as_posix()

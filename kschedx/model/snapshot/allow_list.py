@@ -1,8 +1,12 @@
 """The allow-list of string fields that may be written to a snapshot file.
 
-When an object is read, it keeps only the fields declared in kschedx.model.api. TEXTS assigns a
-category to each declared field that holds strings. A string field that is not in TEXTS cannot be
-saved, so a newly added field cannot leak.
+`kschedx snapshot` saves a cluster to a file that people share, so the file must not leak secrets.
+When an object is read, it keeps only the fields declared in kschedx.model.api. `TEXTS` assigns a
+category, such as "label key" or "message", to each declared field that holds strings. A string
+field that is not in `TEXTS` cannot be saved, so a newly added field cannot leak.
+
+The tables come first. `Rewriter` then applies one function per category to a whole object, and
+`apply_allow_list`, at the end, is the rewriter that removes what may not be saved.
 """
 
 from collections.abc import Callable, Iterable, Mapping
@@ -51,7 +55,8 @@ from kschedx.model.ecosystem.injectors import (
 )
 from kschedx.model.ecosystem.node_groups import MACHINE_ANNOTATIONS, OWNER_ANNOTATIONS
 from kschedx.model.ecosystem.node_selectors import NAMESPACE_SELECTORS
-from kschedx.model.ecosystem.operators import PAUSE_MARKS, Scalar
+from kschedx.model.ecosystem.operators import PAUSE_MARKS
+from kschedx.model.ecosystem.owner_kind import Scalar
 from kschedx.model.ecosystem.pod_replacement import GUARDS_ANNOTATION
 from kschedx.model.ecosystem.taints import FARGATE_OPT_OUT
 from kschedx.model.snapshot import kinds
@@ -69,7 +74,7 @@ from kschedx.model.snapshot.texts import TextCategory
 T = TypeVar("T", bound=Struct)
 
 
-_FIELDS: Final[Mapping[TextCategory, str]] = {
+_FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
     TextCategory.ADDRESS: "ContainerPort.host_ip ServiceSpec.cluster_ip ServiceSpec.external_ips",
     TextCategory.ANNOTATIONS: "ObjectMeta.annotations",
     TextCategory.ATTRIBUTE: """
@@ -299,7 +304,10 @@ _FIELDS: Final[Mapping[TextCategory, str]] = {
         ContainerPolicy.controlled_values ContainerPolicy.mode UpdatePolicy.update_mode
     """,
 }
-TEXTS: Final = {field: text for text, fields in _FIELDS.items() for field in fields.split()}
+"""The string fields of each category, as "Type.field", separated by whitespace."""
+TEXTS: Final = {
+    field: category for category, fields in _FIELDS_BY_CATEGORY.items() for field in fields.split()
+}
 """The category of each string field, keyed by "Type.field".
 
 If the field is a map of objects, the category applies to the map's keys.
@@ -369,9 +377,13 @@ ANNOTATIONS: Final[Mapping[str, TextCategory]] = {
     **dict.fromkeys(SWITCH_ANNOTATIONS, TextCategory.WORD),
     **dict.fromkeys(OVERRIDE_ANNOTATIONS, TextCategory.QUANTITY),
 }
-"""The annotations that are saved, because they affect scheduling, rollouts or ownership."""
+"""The annotations that are saved, each with the category of its value.
+
+They affect scheduling, rollouts or ownership.
+"""
 
 Conversion = Callable[[Any], Any]
+"""A function that takes the value of a field, and returns the value to store instead."""
 
 
 class Rewriter:
@@ -379,56 +391,63 @@ class Rewriter:
 
     def __init__(self, changes: Mapping[TextCategory, Conversion]) -> None:
         """Take one rewrite function per category. Strings of other categories are not changed."""
-        self._changes = changes
-        self._fields: dict[Any, tuple[tuple[str, Conversion], ...]] = {}
+        self._conversions = changes
+        self._fields_by_class: dict[Any, tuple[tuple[str, Conversion], ...]] = {}
+        """The cache of `_fields_to_convert`."""
 
     def __call__(self, item: T) -> T:
         """Return the rewritten object. Raises KeyError for a string field that TEXTS lacks."""
-        changes = {}
-        if isinstance(item, CustomResource):
-            changes["spec"] = item.rewritten_spec(self._custom_field)
-        for name, change in self._fields_to_change(type(item)):
+        new_values = {}
+        if isinstance(item, CustomResource):  # its spec has no declared type, only plain values
+            new_values["spec"] = item.rewritten_spec(self._rewrite_custom_field)
+        for name, convert in self._fields_to_convert(type(item)):
             before = getattr(item, name)
-            if before and (after := change(before)) != before:
-                changes[name] = after
-        return replace(item, **changes) if changes else item
+            if before and (after := convert(before)) != before:
+                new_values[name] = after
+        return replace(item, **new_values) if new_values else item
 
-    def _custom_field(self, leaf: Leaf, value: Any) -> Any:
-        if not isinstance(leaf, Scalar):
+    def _rewrite_custom_field(self, leaf: Leaf, value: Any) -> Any:
+        """Rewrite one field in the spec of a custom resource. `leaf` says what the field holds."""
+        if not isinstance(leaf, Scalar):  # a part of a pod spec, such as its tolerations
             return through_pod_spec(leaf, value, self)
         is_text = isinstance(value, str) and value != UNREADABLE
-        change = self._changes.get(TextCategory(leaf.value)) if is_text else None
-        return change(value) if change and value else value
+        convert = self._conversions.get(TextCategory(leaf.value)) if is_text else None
+        return convert(value) if convert and value else value
 
-    def _fields_to_change(self, cls: Any) -> tuple[tuple[str, Conversion], ...]:
-        known = self._fields.get(cls)
-        if known is None:
+    def _fields_to_convert(self, cls: Any) -> tuple[tuple[str, Conversion], ...]:
+        """Return the name and the conversion of each field of `cls` that may need rewriting."""
+        to_convert = self._fields_by_class.get(cls)
+        if to_convert is None:
             fields = (
-                (field.name, self._change(field.type, f"{cls.__name__}.{field.name}"))
+                (field.name, self._conversion_for(field.type, f"{cls.__name__}.{field.name}"))
                 for field in _fields_of(cls)
             )
-            known = tuple((name, change) for name, change in fields if change is not None)
-            self._fields[cls] = known
-        return known
+            to_convert = tuple((name, convert) for name, convert in fields if convert is not None)
+            self._fields_by_class[cls] = to_convert
+        return to_convert
 
-    def _change(self, info: types.Type, field: str) -> Conversion | None:
-        """Return the function that rewrites values of this type."""
+    def _conversion_for(self, info: types.Type, field: str) -> Conversion | None:
+        """Return the function that rewrites a field's values; None if they stay as they are.
+
+        `info` is msgspec's description of the field's type, and `field` is "Type.field".
+        """
         if isinstance(info, types.DictType) and isinstance(info.value_type, types.StructType):
-            change_key = self._changes.get(TEXTS[field]) or (lambda key: key)
-            return lambda items: {change_key(key): self(item) for key, item in items.items()}
+            convert_key = self._conversions.get(TEXTS[field]) or (lambda key: key)
+            return lambda items: {convert_key(key): self(item) for key, item in items.items()}
         if isinstance(info, types.StrType | types.DictType):
-            return self._changes.get(TEXTS[field])
+            return self._conversions.get(TEXTS[field])
         if isinstance(info, types.StructType):
-            of_field = self._changes.get(TEXTS[field]) if field in TEXTS else None
-            return of_field or (self if self._fields_to_change(info.cls) else None)
+            # A few nested objects, such as a pod's conditions, have a category as a whole.
+            convert_whole = self._conversions.get(TEXTS[field]) if field in TEXTS else None
+            return convert_whole or (self if self._fields_to_convert(info.cls) else None)
         if isinstance(info, types.VarTupleType):
-            change = self._change(info.item_type, field)
-            return change and (lambda items: tuple(map(change, items)))
-        if isinstance(info, types.UnionType) and not any(
-            isinstance(option, types.FloatType)
-            for option in info.types  # a quantity
-        ):
-            return next(filter(None, (self._change(option, field) for option in info.types)), None)
+            convert = self._conversion_for(info.item_type, field)
+            return convert and (lambda items: tuple(map(convert, items)))
+        if isinstance(info, types.UnionType):
+            is_quantity_type = any(isinstance(option, types.FloatType) for option in info.types)
+            if not is_quantity_type:
+                conversions = (self._conversion_for(option, field) for option in info.types)
+                return next(filter(None, conversions), None)
         return None
 
 
@@ -443,28 +462,30 @@ def _fields_of(cls: Any) -> tuple[types.Field, ...]:
 
 @cache
 def fields_of_types() -> Mapping[Any, tuple[types.Field, ...]]:
-    """Return a mapping from each API type to its fields, with nested types and Kueue's settings."""
+    """Return the fields of every API type, including nested types and Kueue's settings."""
     from kschedx.model.api import kueue
 
     return _with_nested_types([kueue.KueueSettings, *(kind.type for kind in kinds.ALL)])
 
 
 def _with_nested_types(classes: Iterable[Any]) -> Mapping[Any, tuple[types.Field, ...]]:
-    known: dict[Any, tuple[types.Field, ...]] = {}
+    """Return the fields of each of `classes`, and of every struct that is nested in them."""
+    fields_by_class: dict[Any, tuple[types.Field, ...]] = {}
     pending = list(types.multi_type_info(classes))
     while pending:
         match pending.pop():
-            case types.StructType(cls=cls, fields=fields) if cls not in known:
-                known[cls] = fields
+            case types.StructType(cls=cls, fields=fields) if cls not in fields_by_class:
+                fields_by_class[cls] = fields
                 pending += [field.type for field in fields]
             case types.VarTupleType(item_type=item) | types.DictType(value_type=item):
                 pending.append(item)
             case types.UnionType(types=options):
                 pending += options
-    return known
+    return fields_by_class
 
 
 def _allowed_annotations(annotations: StringMap) -> StringMap:
+    """Return the annotations that may be saved, with their values reduced where necessary."""
     allowed = {}
     for key, value in annotations.items():
         if key in ANNOTATIONS:
@@ -476,40 +497,55 @@ def _allowed_annotations(annotations: StringMap) -> StringMap:
     return allowed
 
 
-def _without_switches(annotations: StringMap) -> StringMap:
-    known = ANNOTATIONS.keys() - SWITCH_ANNOTATIONS - OVERRIDE_ANNOTATIONS
-    return {key: value for key, value in _allowed_annotations(annotations).items() if key in known}
+def _allowed_annotations_without_injectors(annotations: StringMap) -> StringMap:
+    """Return the allowed annotations, except those that configure a sidecar injector."""
+    keys = ANNOTATIONS.keys() - SWITCH_ANNOTATIONS - OVERRIDE_ANNOTATIONS
+    return {key: value for key, value in _allowed_annotations(annotations).items() if key in keys}
 
 
-def _allowed_value(text: TextCategory, value: str) -> str:
-    if text is TextCategory.VPA_UPDATES:
+def _allowed_value(category: TextCategory, value: str) -> str:
+    """Return what may be saved of an annotation's value."""
+    if category is TextCategory.VPA_UPDATES:
         return VpaUpdates.parse(value).text
-    if text is TextCategory.QUANTITY:
+    if category is TextCategory.QUANTITY:
         return value if is_quantity(value) else ""
-    return "true" if text is TextCategory.PRESENCE else value
+    return "true" if category is TextCategory.PRESENCE else value
 
 
 def _allowed_condition(condition: PodCondition) -> PodCondition:
+    """Drop the message of a pod's condition, unless it is the scheduler's explanation."""
     return condition if condition.type == "PodScheduled" else replace(condition, message="")
 
 
 def _allowed_configuration(data: StringMap) -> StringMap:
+    """Reduce a ConfigMap's data to Volcano's and Kueue's settings and the autoscaler's status."""
     from kschedx.model.snapshot.kueue_settings import trim_to_kueue_settings
     from kschedx.model.snapshot.volcano_settings import trim_to_volcano_settings
 
     return trim_to_volcano_settings(data) | trim_to_status(data) | trim_to_kueue_settings(data)
 
 
-_ALLOWED: Final[Mapping[TextCategory, Conversion]] = {
+_ALLOW_LIST_CONVERSIONS: Final[Mapping[TextCategory, Conversion]] = {
     TextCategory.ANNOTATIONS: _allowed_annotations,
     TextCategory.CONFIGURATION: _allowed_configuration,
     TextCategory.MESSAGE: lambda message: "",
     TextCategory.PHRASES: only_phrases,
     TextCategory.POD_CONDITION: _allowed_condition,
 }
-apply_allow_list: Final = Rewriter(_ALLOWED)
+apply_allow_list: Final = Rewriter(_ALLOW_LIST_CONVERSIONS)
 """Rewriter that removes from an object everything that a snapshot file may not contain."""
-apply_older_allow_list: Final = Rewriter({**_ALLOWED, TextCategory.ANNOTATIONS: _without_switches})
-"""The same for a snapshot that `lacks_switches`."""
-keep_messages: Final = Rewriter({**_ALLOWED, TextCategory.PHRASES: without_credentials})
-"""The same for --with-messages, which keeps whole messages without their credentials."""
+apply_older_allow_list: Final = Rewriter(
+    {**_ALLOW_LIST_CONVERSIONS, TextCategory.ANNOTATIONS: _allowed_annotations_without_injectors}
+)
+"""Like `apply_allow_list`, but it also removes the annotations that configure sidecar injectors.
+
+Older snapshot files lack these (see `Snapshot.lacks_switches`), so they must not count when an
+object from such a file is compared with a manifest.
+"""
+keep_messages: Final = Rewriter(
+    {**_ALLOW_LIST_CONVERSIONS, TextCategory.PHRASES: without_credentials}
+)
+"""Like `apply_allow_list`, but for --with-messages.
+
+The messages of the category PHRASES are kept whole, apart from any credentials in them.
+"""

@@ -1,4 +1,8 @@
-"""Names without a kind, such as "web" for deploy/shop/web, and the full names of objects."""
+"""Resolves a name that the user gives without a kind, such as "web" in `kschedx why web`.
+
+Such a *bare name* means a pod if a pod has it. Otherwise it is looked up among other kinds, and is
+replaced by a *full name* such as "deploy/shop/web": kind, namespace and name.
+"""
 
 from collections.abc import Iterable, Sequence
 from typing import Final, TypeVar
@@ -13,38 +17,48 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 Item = TypeVar("Item", bound=Object)
 KindGroups = Sequence[Sequence[type[Object]]]
+"""Groups of kinds, in the order in which they are searched for a name."""
 
 BARE_KINDS: Final[KindGroups] = ((*WORKLOADS, CronJob), (Node,), (Namespace,))
-"""What `why` takes a name for if no pod has it. The first group with a match wins."""
-_WORDS: Final[dict[type[Object], str]] = dict(zip(WORKLOADS, WORKLOAD_WORDS, strict=True))
+"""The kinds that `kschedx why` searches if no pod has a name. The first group with a match wins."""
+_SHORT_KIND_NAMES: Final[dict[type[Object], str]] = dict(
+    zip(WORKLOADS, WORKLOAD_WORDS, strict=True)
+)
+"""The short name of each workload kind, such as "deploy"."""
 
 
 def full_name(item: Object) -> str:
-    """Return the name by which a command finds the object whatever -n says: "deploy/shop/web"."""
-    return f"{_WORDS.get(type(item)) or BY_TYPE[type(item)].name.lower()}/{key_of(item)}"
+    """Return a name such as "deploy/shop/web", which identifies the object regardless of -n."""
+    kind_word = _SHORT_KIND_NAMES.get(type(item)) or BY_TYPE[type(item)].name.lower()
+    return f"{kind_word}/{key_of(item)}"
 
 
 def full_names(
     snapshot: Snapshot, target: str, namespace: str | None, groups: KindGroups
 ) -> list[str]:
-    """Return the objects that "NAME" or "NAMESPACE/NAME" may mean; none if it means a pod."""
-    place, _, name = target.rpartition("/")
-    if place and (find_kind(place) or namespace not in (None, place)):
+    """Return the full names of the objects that `target`, "NAME" or "NAMESPACE/NAME", may mean.
+
+    `namespace` is the value of -n, if any. Return no names if `target` means a pod, begins with a
+    kind, contradicts `namespace`, or matches nothing in `groups`.
+    """
+    prefix, _, name = target.rpartition("/")
+    if prefix and (find_kind(prefix) or namespace not in (None, prefix)):
         return []
-    namespace = place or namespace
+    namespace = prefix or namespace
     if matches_by_name(snapshot, snapshot.all(Pod).values(), name, namespace):
         return []
     for kinds in groups:
         items = (item for kind in kinds for item in snapshot.all(kind).values())
-        within = None if Node in kinds and not place else namespace  # kubectl ignores -n for a node
-        if found := matches_by_name(snapshot, items, name, within):
-            # A LeaderWorkerSet, for one, has a StatefulSet of the same name.
-            tops = [item for item in found if not _has_namesake_owner(item)]
-            return [full_name(item) for item in tops or found]
+        ignores_namespace = Node in kinds and not prefix  # kubectl ignores -n for a node
+        matches = matches_by_name(snapshot, items, name, None if ignores_namespace else namespace)
+        if matches:
+            # A LeaderWorkerSet, for example, owns a StatefulSet of the same name. Prefer the owner.
+            outermost = [item for item in matches if not _has_owner_of_same_name(item)]
+            return [full_name(item) for item in outermost or matches]
     return []
 
 
-def _has_namesake_owner(item: Object) -> bool:
+def _has_owner_of_same_name(item: Object) -> bool:
     return any(owner.name == item.name for owner in item.metadata.owner_references)
 
 
@@ -56,5 +70,7 @@ def matches_by_name(
     If `namespace` is None, all namespaces are searched. If a match is in the namespace of the
     current kubeconfig context, only that match is returned.
     """
-    matches = [i for i in items if i.metadata.name == name and namespace in (None, i.namespace)]
-    return [i for i in matches if i.namespace == snapshot.context_namespace] or matches
+    matches = [
+        item for item in items if item.metadata.name == name and namespace in (None, item.namespace)
+    ]
+    return [item for item in matches if item.namespace == snapshot.context_namespace] or matches

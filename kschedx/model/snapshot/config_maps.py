@@ -1,4 +1,9 @@
-"""The status ConfigMap of Cluster Autoscaler, and its trimming for a snapshot file."""
+"""Reads and rewrites the ConfigMap in which Cluster Autoscaler reports its status.
+
+That status tells kschedx which node groups exist, how large they may get, and whether a scale-up
+has failed. It can also quote the cloud provider's error messages, so only a trimmed form is saved
+in a snapshot file. To simulate a fix such as a higher maximum, kschedx edits the status in memory.
+"""
 
 from collections.abc import Callable, Iterable, Iterator
 from datetime import UTC, datetime
@@ -25,18 +30,23 @@ from kschedx.model.snapshot.legacy_status import parse_legacy_status
 
 
 def yaml_values(text: str, name: str) -> Iterator[Any]:
-    """Parse a text of a ConfigMap."""
+    """Yield the YAML documents of a text in a ConfigMap. `name` is used in error messages."""
     # Not at the top: few clusters have these texts, and the parser takes time to load.
     from kschedx.model.snapshot.files.yaml_values import documents
 
     return (document.value for document in documents(text, name))
 
 
-_KEY: Final = "status"
-_TEMPLATE: Final = "template of "
-"""The start of keys that no real ConfigMap can have, and that `trim_to_status` drops."""
-_MARK: Final = ("autoscalerStatus", "nodeGroups")
+_STATUS_KEY: Final = "status"
+_TEMPLATE_KEY_PREFIX: Final = "template of "
+"""The prefix of the keys that `template_entry` makes.
+
+No real ConfigMap can have such a key, because it contains spaces.
+"""
+_TELLTALE_KEYS: Final = ("autoscalerStatus", "nodeGroups")
+"""The top-level keys by which a YAML text is recognized as the autoscaler's status."""
 _TIME: Final = lazy_compile(r"(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)(?:\.\d+)? ?([+-]\d\d:?\d\d)?")
+"""Pattern of a time as the autoscaler writes it. The groups are date, time and UTC offset."""
 
 
 def read_status(data: StringMap) -> AutoscalerStatus | None:
@@ -44,14 +54,15 @@ def read_status(data: StringMap) -> AutoscalerStatus | None:
 
     Returns None for any other content.
     """
-    return _parse_status(data.get(_KEY, ""))
+    return _parse_status(data.get(_STATUS_KEY, ""))
 
 
 @lru_cache(maxsize=8)
 def _parse_status(text: str) -> AutoscalerStatus | None:
+    """Parse the status, in YAML or in the older plain text; None if the text is neither."""
     try:
         value = parse_legacy_status(text) or next(yaml_values(text, STATUS_MAP), None)
-        if not isinstance(value, dict) or not any(key in value for key in _MARK):
+        if not isinstance(value, dict) or not any(key in value for key in _TELLTALE_KEYS):
             return None
         status = convert(value, AutoscalerStatus)
     except (KschedxError, WrongTypeError):
@@ -65,23 +76,28 @@ def _parse_status(text: str) -> AutoscalerStatus | None:
 
 
 def _in_utc(text: str) -> str:
-    """Return the autoscaler's local time as a timestamp; empty if it is no valid time."""
-    if not (time := _TIME.match(text)):
+    """Convert the autoscaler's local time into a UTC timestamp; empty if it is not a valid time."""
+    match = _TIME.match(text)
+    if not match:
         return ""
+    date, time, offset = match.groups()
     try:
-        moment = datetime.fromisoformat(f"{time[1]}T{time[2]}{time[3] or 'Z'}").astimezone(UTC)
+        moment = datetime.fromisoformat(f"{date}T{time}{offset or 'Z'}").astimezone(UTC)
     except (ValueError, OverflowError):
         return ""
     return f"{moment.replace(tzinfo=None).isoformat()}Z"
 
 
 def _without_free_text(group: NodeGroupStatus, *, names_quota: bool = True) -> NodeGroupStatus:
-    info = group.scale_up.backoff_info
-    figures = quota_figures(info.error_message, with_names=names_quota)
-    info = replace(
-        info, error_message=figures or only_phrases(info.error_message, with_names=False)
-    )
-    return replace(group, scale_up=replace(group.scale_up, backoff_info=info))
+    """Reduce the cloud's error message for a group to a quota's figures, or to known phrases.
+
+    `names_quota` says whether the name of an exceeded quota is kept with its figures.
+    """
+    backoff = group.scale_up.backoff_info
+    figures = quota_figures(backoff.error_message, with_names=names_quota)
+    message = figures or only_phrases(backoff.error_message, with_names=False)
+    backoff = replace(backoff, error_message=message)
+    return replace(group, scale_up=replace(group.scale_up, backoff_info=backoff))
 
 
 def trim_to_status(data: StringMap) -> StringMap:
@@ -90,11 +106,11 @@ def trim_to_status(data: StringMap) -> StringMap:
     Of the cloud provider's error messages, only known phrases and a quota's figures are kept.
     """
     status = read_status(data)
-    return {} if status is None else {_KEY: msgspec.json.encode(status).decode()}
+    return {} if status is None else {_STATUS_KEY: msgspec.json.encode(status).decode()}
 
 
 def rename_node_groups(data: StringMap, name_of: Callable[[str], str]) -> StringMap:
-    """Return the ConfigMap's data with each node group renamed, and no quota named."""
+    """Return the ConfigMap's data with each group renamed by `name_of`, and no quota named."""
 
     def renamed(group: NodeGroupStatus) -> NodeGroupStatus:
         return replace(_without_free_text(group, names_quota=False), name=name_of(group.name))
@@ -105,20 +121,27 @@ def rename_node_groups(data: StringMap, name_of: Callable[[str], str]) -> String
 def with_node_groups(
     data: StringMap, change: Callable[[Iterable[NodeGroupStatus]], Iterable[NodeGroupStatus]]
 ) -> StringMap:
-    """Return the ConfigMap's data with changed node groups."""
+    """Return the ConfigMap's data with its node groups replaced by the result of `change`.
+
+    Data that holds no status is returned unchanged.
+    """
     status = read_status(data)
     if status is None:
         return data
     changed = replace(status, node_groups=tuple(change(status.node_groups)))
-    return data | {_KEY: msgspec.json.encode(changed).decode()}
+    return data | {_STATUS_KEY: msgspec.json.encode(changed).decode()}
 
 
 def template_entry(group: str, node: Node) -> StringMap:
-    """Return an entry for the status's ConfigMap with the node of a group that a fix proposes."""
-    return {f"{_TEMPLATE}{group}": msgspec.json.encode(node).decode()}
+    """Return an entry for the ConfigMap's data that says what the nodes of a new group look like.
+
+    A fix may propose a node group that does not exist yet, and so has no node to copy. `node` is
+    the template for its nodes, and has the name of the existing node that it is modelled on.
+    """
+    return {f"{_TEMPLATE_KEY_PREFIX}{group}": msgspec.json.encode(node).decode()}
 
 
 def template_in(data: StringMap, group: str) -> Node | None:
-    """Return the node of a `template_entry`, which has the name of the node that it is like."""
-    text = data.get(f"{_TEMPLATE}{group}")
+    """Return the node that `template_entry` has stored for a group; None if there is none."""
+    text = data.get(f"{_TEMPLATE_KEY_PREFIX}{group}")
     return msgspec.json.decode(text, type=Node) if text else None

@@ -1,9 +1,15 @@
-"""Selects the Events that a snapshot keeps.
+"""Selects the Events that a snapshot keeps, since most Events of a cluster explain nothing.
 
-These are all Events of Pending pods and of their volume claims, the Warnings of other objects, the
-few that tell of a preemption, of scaling, of a scale-up for another replica, of a node that has
-gone or of a launch that has failed, and one Event of each program that reports any, which shows
-which pod runs that program.
+`with_relevant_events` keeps:
+
+- all Events of Pending pods and of their unbound volume claims;
+- the Warnings of other objects;
+- the few Events that report a preemption, scaling, a scale-up for another replica, a node that has
+  gone, or a launch that has failed;
+- for each program that names its instance in Events, the latest Event of each reason. It shows
+  which pod runs the program.
+
+The *subject* of an Event is the object that it is about, its `involvedObject`.
 """
 
 from collections import Counter
@@ -40,11 +46,12 @@ SCALING: Final = "ScalingReplicaSet"
 """The reason with which a Deployment reports new replicas of one of its ReplicaSets."""
 TRIGGERED_SCALE_UP: Final = "TriggeredScaleUp"
 """The reason with which Cluster Autoscaler reports that it adds a node for a pod."""
-_KEPT: Final = (FAILED_CREATE, PREEMPTED, SCALING)
-_SECOND: Final = 19
-"""The length of a timestamp up to its seconds."""
-_FAILED: Final = "FailedScheduling"
-_SUBJECTS: Final[tuple[type[Object], ...]] = (
+_KEPT_REASONS: Final = (FAILED_CREATE, PREEMPTED, SCALING)
+"""The reasons for which an Event is kept even if it is not a Warning."""
+_LENGTH_TO_SECONDS: Final = 19
+"""The length of a timestamp up to its seconds, as in "2025-01-31T12:00:00"."""
+_FAILED_SCHEDULING: Final = "FailedScheduling"
+_SUBJECT_KINDS: Final[tuple[type[Object], ...]] = (
     Pod,
     PersistentVolumeClaim,
     PersistentVolume,
@@ -52,6 +59,7 @@ _SUBJECTS: Final[tuple[type[Object], ...]] = (
     OtherObject,
     *POD_OWNERS,
 )
+"""The kinds among which the subject of an Event is looked up."""
 
 
 def event_subjects(pods: Iterable[Pod], snapshot: Snapshot) -> Iterator[Object]:
@@ -65,8 +73,9 @@ def event_subjects(pods: Iterable[Pod], snapshot: Snapshot) -> Iterator[Object]:
             continue
         yield pod
         for volume in pod.spec.volumes:
-            named = volume.persistent_volume_claim
-            name = named.claim_name if named is not None else f"{pod.name}-{volume.name}"
+            source = volume.persistent_volume_claim
+            # The claim of a generic ephemeral volume is called POD-VOLUME.
+            name = source.claim_name if source is not None else f"{pod.name}-{volume.name}"
             claim = claims.get(f"{pod.namespace}/{name}")
             if claim is not None and claim.status.phase != "Bound":
                 yield claim
@@ -79,117 +88,163 @@ def short_workloads(snapshot: Snapshot) -> list[Workload]:
     """
     kinds = (kind for kind in WORKLOADS if not kind.uses_replica_sets)
     items = [item for kind in kinds for item in snapshot.all(kind).values() if item.desired_pods]
-    living = Counter(
+    active_pods = Counter(
         (owner.kind, pod.namespace, owner.name)
         for pod in snapshot.all(Pod).values()
         if (owner := pod.metadata.controller) is not None and not (pod.terminal or pod.terminating)
     )
-    return [o for o in items if o.desired_pods > living[o.kind, o.namespace, o.name]]
+    return [
+        item
+        for item in items
+        if item.desired_pods > active_pods[item.kind, item.namespace, item.name]
+    ]
 
 
 def with_relevant_events(snapshot: Snapshot) -> Snapshot:
-    """Return the snapshot with only the Events that it keeps.
+    """Return the snapshot with only the Events that the module's docstring lists.
 
     If a pod's status lacks the scheduler's message, the message is copied from the pod's Events.
     """
-    if not snapshot.all(Event) or not any(map(snapshot.all, _SUBJECTS)):
+    if not snapshot.all(Event) or not any(map(snapshot.all, _SUBJECT_KINDS)):
         return snapshot
-    waiting = {id(item) for item in event_subjects(snapshot.all(Pod).values(), snapshot)}
-    claims = snapshot.all(PersistentVolumeClaim).values()  # a text may leave out their pods
-    waiting |= {id(c) for c in claims if c.metadata.uid.startswith(UID) and not c.spec.volume_name}
+    selected = _select_events(snapshot)
+    events = {key: selected[key] for key in snapshot.all(Event) if key in selected}  # in order
+    snapshot = replace(snapshot, objects={**snapshot.objects, Event: events})
+    return snapshot.with_objects(_pods_with_rebuilt_conditions(snapshot, events.values()))
+
+
+def _select_events(snapshot: Snapshot) -> dict[str, Event]:
+    """Return the Events to keep by key, each with `involved_object` set to its subject."""
+    pods = snapshot.all(Pod).values()
+    waiting_ids = _ids_of_waiting_objects(snapshot)
+    custom_objects: dict[tuple[str, str, str], Object] = {}
+    for item in snapshot.all(OtherObject).values():
+        _, kind, name = item.identity
+        custom_objects[item.namespace, kind, name] = item
+    has_preemptions = any(event.reason == PREEMPTED for event in snapshot.all(Event).values())
+    stand_ins = _stand_ins_for_preempted_pods(pods) if has_preemptions else {}
+    owners_of_pending_pods = {pod.metadata.controller for pod in pods if pod.pending} - {None}
+
     events: dict[str, Event] = {}
-    traces: dict[tuple[str, ...], str] = {}
-    others = {(o.namespace, *o.identity[1:]): o for o in snapshot.all(OtherObject).values()}
-    has_victims = any(event.reason == PREEMPTED for event in snapshot.all(Event).values())
-    heirs = _heirs(snapshot.all(Pod).values()) if has_victims else {}
-    pending = (pod for pod in snapshot.all(Pod).values() if pod.pending)
-    lacking_pods = {pod.metadata.controller for pod in pending} - {None}
+    latest_key_by_reporter: dict[tuple[str, ...], str] = {}
     for key, event in sorted(snapshot.all(Event).items(), key=lambda pair: pair[1].seen_at):
-        subject = _subject_of(event, snapshot, others)
-        if event.reason == PREEMPTED and id(subject) not in waiting:
-            family = _family(event.namespace, event.involved_object.name)
-            subject = heirs.get(family) or heirs.get(_family(*family))
-        if (about := _lasting_subject(event)) is not None:
-            events[key] = replace(event, involved_object=about)
+        subject = _subject_of(event, snapshot, custom_objects)
+        if event.reason == PREEMPTED and id(subject) not in waiting_ids:
+            # A preempted pod is deleted, so its Event moves to another pod of its controller.
+            prefix = _name_prefix(event.namespace, event.involved_object.name)
+            subject = stand_ins.get(prefix) or stand_ins.get(_name_prefix(*prefix))
+        reference = _subject_if_always_kept(event)
+        if reference is not None:
+            events[key] = replace(event, involved_object=reference)
             continue
         if subject is None:
             continue
-        about = ObjectReference(subject.kind_name, subject.namespace, subject.name)
-        is_kept = event.type == "Warning" or event.reason in _KEPT
-        if event.reason == TRIGGERED_SCALE_UP:  # it shows that the waiting replicas have a group
-            is_kept |= subject.metadata.controller in lacking_pods
-        if id(subject) not in waiting and not is_kept:
-            if not event.reporting_instance and "_" not in event.component:
+        is_relevant = event.type == "Warning" or event.reason in _KEPT_REASONS
+        if event.reason == TRIGGERED_SCALE_UP:
+            # A scale-up for one replica shows that a node group fits its Pending siblings.
+            is_relevant |= subject.metadata.controller in owners_of_pending_pods
+        if id(subject) not in waiting_ids and not is_relevant:
+            if not _shows_reporting_pod(event):
                 continue
-            program = event.component, event.reporting_instance, event.reason
-            events.pop(traces.get(program, ""), None)
-            traces[program] = key
-            if event.component == "kubelet":
-                continue
-        events[key] = replace(event, involved_object=about)
-    events = {key: events[key] for key in snapshot.all(Event) if key in events}
-    snapshot = replace(snapshot, objects={**snapshot.objects, Event: events})
-    return snapshot.with_objects(_with_messages(snapshot, events.values()))
+            # The Events are sorted by time, so this one replaces the reporter's previous one.
+            reporter = event.component, event.reporting_instance, event.reason
+            events.pop(latest_key_by_reporter.get(reporter, ""), None)
+            latest_key_by_reporter[reporter] = key
+        reference = ObjectReference(subject.kind_name, subject.namespace, subject.name)
+        events[key] = replace(event, involved_object=reference)
+    return events
 
 
-def _lasting_subject(event: Event) -> ObjectReference | None:
-    """Return what an Event is about, if it is kept whether or not the snapshot has that object."""
-    about = event.involved_object
-    kind = about.kind.partition(".")[0]
-    if event.reason in NODE_HISTORY and about.kind == Node.kind_name:
-        return ObjectReference(Node.kind_name, "", about.name)
-    if about.name == STATUS_MAP and event.type == "Warning":
+def _ids_of_waiting_objects(snapshot: Snapshot) -> set[int]:
+    """Return the `id` of each Pending pod and unbound claim whose Events are all kept."""
+    ids = {id(item) for item in event_subjects(snapshot.all(Pod).values(), snapshot)}
+    for claim in snapshot.all(PersistentVolumeClaim).values():
+        # Pasted output of kubectl, which has no uids, may show a claim but not its pod.
+        if claim.metadata.uid.startswith(UID) and not claim.spec.volume_name:
+            ids.add(id(claim))
+    return ids
+
+
+def _shows_reporting_pod(event: Event) -> bool:
+    """Return whether an Event may show which pod runs the program that has reported it."""
+    # A CSI provisioner appends its host name to the component, after an underscore.
+    names_instance = bool(event.reporting_instance) or "_" in event.component
+    return names_instance and event.component != "kubelet"
+
+
+def _subject_if_always_kept(event: Event) -> ObjectReference | None:
+    """Return the subject of an Event that is kept even if the snapshot lacks that object.
+
+    These Events report a lost node or a failure of an autoscaler. Return None for all others.
+    """
+    reference = event.involved_object
+    kind = reference.kind.partition(".")[0]
+    if event.reason in NODE_HISTORY and reference.kind == Node.kind_name:
+        return ObjectReference(Node.kind_name, "", reference.name)
+    if reference.name == STATUS_MAP and event.type == "Warning":
         return ObjectReference(ConfigMap.kind_name, event.namespace, STATUS_MAP)
     if event.reason == NO_CAPACITY and kind == NodeClaim.__name__:
-        # Karpenter deletes it at once. Its name is that of its NodePool, with a suffix.
-        return ObjectReference(NodePool.kind_name, "", about.name.rpartition("-")[0])
+        # Karpenter deletes such a NodeClaim at once. Its name is its NodePool's, with a suffix.
+        return ObjectReference(NodePool.kind_name, "", reference.name.rpartition("-")[0])
     if event.reason in (NO_CAPACITY, NO_TYPES) and kind == NodePool.__name__:
-        return ObjectReference(NodePool.kind_name, "", about.name)
+        return ObjectReference(NodePool.kind_name, "", reference.name)
     return None
 
 
-def _heirs(pods: Iterable[Pod]) -> dict[tuple[str, str], Pod]:
-    """Return the pod that keeps the Events on each controller's preempted pods, which are gone.
+def _stand_ins_for_preempted_pods(pods: Iterable[Pod]) -> dict[tuple[str, str], Pod]:
+    """Return one pod of each controller, by `_name_prefix`, to hold the Events of preempted pods.
 
-    That is a Pending one, if there is any. A Deployment's also stands for its earlier revisions.
+    A Pending pod is preferred. The pod of a Deployment also stands in for its earlier ReplicaSets.
     """
-    found = {}
-    for pod in sorted((p for p in pods if p.metadata.controller), key=lambda p: (p.pending, p.key)):
-        found[family := _family(pod.namespace, pod.name)] = pod
-        if "pod-template-hash" in pod.labels:
-            found[_family(*family)] = pod
-    return found
+    stand_ins = {}
+    controlled = (pod for pod in pods if pod.metadata.controller)
+    for pod in sorted(controlled, key=lambda pod: (pod.pending, pod.key)):  # the last one wins
+        prefix = _name_prefix(pod.namespace, pod.name)
+        stand_ins[prefix] = pod
+        if "pod-template-hash" in pod.labels:  # the name is DEPLOYMENT-HASH-SUFFIX
+            stand_ins[_name_prefix(*prefix)] = pod
+    return stand_ins
 
 
-def _family(namespace: str, name: str) -> tuple[str, str]:
-    """Return what the names of the pods of one controller have in common."""
+def _name_prefix(namespace: str, name: str) -> tuple[str, str]:
+    """Return the namespace and the name without its last part, such as "db" for "db-0"."""
     return namespace, name.rpartition("-")[0] or name
 
 
-def _subject_of(event: Event, snapshot: Snapshot, others: Mapping[Any, Object]) -> Object | None:
-    """Return the object that an Event is about; None if the snapshot lacks it."""
-    about = event.involved_object
-    kind = about.kind or Pod.__name__
-    namespace = about.namespace or event.namespace
-    # An event may name no group, and a saved one has the kind's full name.
-    found = [
-        snapshot.get(known.type, known.key(about.name, namespace)) for known in _kinds_named(kind)
+def _subject_of(
+    event: Event, snapshot: Snapshot, custom_objects: Mapping[Any, Object]
+) -> Object | None:
+    """Return the object that an Event is about; None if the snapshot lacks it.
+
+    `custom_objects` has the objects of kinds without a type, by namespace, kind and name.
+    """
+    reference = event.involved_object
+    kind_name = reference.kind or Pod.__name__
+    namespace = reference.namespace or event.namespace
+    candidates = [
+        snapshot.get(kind.type, kind.key(reference.name, namespace))
+        for kind in _kinds_named(kind_name)
     ]
-    found.append(others.get((namespace, kind, about.name)))
-    return next((item for item in found if item and _is_same_object(about, item)), None)
+    candidates.append(custom_objects.get((namespace, kind_name, reference.name)))
+    return next((item for item in candidates if item and _is_same_object(reference, item)), None)
 
 
 @lru_cache(maxsize=256)
 def _kinds_named(name: str) -> list[Kind]:
+    """Return the kinds that the `kind` in an Event's reference may mean.
+
+    The reference has no API group, so "StatefulSet" may be the built-in kind or that of OpenKruise.
+    In a saved snapshot, it has kschedx's own name for the kind.
+    """
     return [
         BY_TYPE[subject]
-        for subject in _SUBJECTS
+        for subject in _SUBJECT_KINDS
         if name in (subject.kind_name, BY_TYPE[subject].kind)
     ]
 
 
-def _is_same_object(about: ObjectReference, subject: Object) -> bool:
-    """Return whether an Event's reference `about` has the uid of `subject`.
+def _is_same_object(reference: ObjectReference, subject: Object) -> bool:
+    """Return whether an Event's `reference` has the uid of `subject`.
 
     The name is not enough, because a StatefulSet reuses pod names. The result is also True if the
     uids cannot be compared.
@@ -197,28 +252,32 @@ def _is_same_object(about: ObjectReference, subject: Object) -> bool:
     uid = "" if subject.metadata.uid.startswith(UID) else subject.metadata.uid
     # The kubelet reports on a static pod under another uid than that of its mirror pod, and on its
     # node with the name as the uid.
-    return not uid or about.uid in ("", uid, about.name) or MIRROR in subject.metadata.annotations
+    return (
+        not uid
+        or reference.uid in ("", uid, reference.name)
+        or MIRROR in subject.metadata.annotations
+    )
 
 
 def predates(event: Event, item: Object, snapshot: Snapshot) -> bool:
-    """Return whether an Event is older than the object, and so about an earlier one of its name."""
-    created = (item.metadata.creation_timestamp or "")[:_SECOND]
-    # The times of pasted text are estimates.
-    return not snapshot.unknown and "" < event.seen_at[:_SECOND] < created
+    """Return whether an Event is older than `item`, and so is about an earlier namesake."""
+    created = (item.metadata.creation_timestamp or "")[:_LENGTH_TO_SECONDS]
+    # Pasted output of kubectl, which has unknown fields, gives only estimates of times.
+    return not snapshot.unknown and "" < event.seen_at[:_LENGTH_TO_SECONDS] < created
 
 
-def _with_messages(snapshot: Snapshot, events: Iterable[Event]) -> Iterable[Pod]:
+def _pods_with_rebuilt_conditions(snapshot: Snapshot, events: Iterable[Event]) -> Iterable[Pod]:
     """Rebuild missing PodScheduled conditions from the latest FailedScheduling Events.
 
     Return only the pods that got a condition.
     """
-    found: dict[str, Pod] = {}
-    failed = [
+    rebuilt: dict[str, Pod] = {}
+    failures = [
         event
         for event in events
-        if event.reason == _FAILED and event.component not in KARPENTER_COMPONENTS
+        if event.reason == _FAILED_SCHEDULING and event.component not in KARPENTER_COMPONENTS
     ]
-    for event in sorted(failed, key=lambda event: (event.seen_at, event.name)):
+    for event in sorted(failures, key=lambda event: (event.seen_at, event.name)):
         key = f"{event.involved_object.namespace}/{event.involved_object.name}"
         pod = snapshot.get(Pod, key)
         if pod is None or pod.spec.node_name or pod.condition("PodScheduled") is not None:
@@ -227,5 +286,5 @@ def _with_messages(snapshot: Snapshot, events: Iterable[Event]) -> Iterable[Pod]
             continue
         condition = PodCondition("PodScheduled", "False", "Unschedulable", event.message)
         status = replace(pod.status, conditions=(*pod.status.conditions, condition))
-        found[key] = replace(pod, status=status)
-    return found.values()
+        rebuilt[key] = replace(pod, status=status)
+    return rebuilt.values()

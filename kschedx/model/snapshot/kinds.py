@@ -1,4 +1,8 @@
-"""The kinds of objects that scheduling reads: their API groups and the names that kubectl accepts.
+"""The table of the Kubernetes kinds that kschedx reads, with their API groups and kubectl names.
+
+`ALL` has one `Kind` for each, which links the Python type to the kind's names in manifests, in URLs
+and on the command line. The constants below it are subsets and indexes of that table. The functions
+look a kind up, for example by "deploy" in `kschedx why deploy/web`.
 
 Upstream: `kubectl api-resources` (1.35).
 """
@@ -60,18 +64,19 @@ from kschedx.model.ecosystem.operators import OWNER_KINDS
 from kschedx.model.snapshot.custom_resources import TYPES
 
 _Type = type[Object]
-_NUMEROUS: Final = frozenset(
+_NUMEROUS_KINDS: Final = frozenset(
     {"CSINode", "CSIStorageCapacity", "Node", "NodeClaim", "ResourceSlice"}
     | {"Event", "KueueWorkload", "Lease", "OtherObject", "PersistentVolume", "Pod"}
     | {"PodMetrics", "VolumeAttachment"}
 )
-"""The kinds of which a cluster makes many objects, and people write few."""
+"""The kinds that a cluster has many objects of, and that people rarely write manifests for."""
 
 
 class Kind(Record, dict=True):
     """A Kubernetes kind, with its Python type, API groups and resource names."""
 
     source: _Type | DeferredClass[Any]
+    """The Python type, or a placeholder that imports the type when it is first needed."""
     groups: tuple[str, ...]
     """API groups that serve or once served the kind, in any version. "" is the core group."""
     plural: str
@@ -90,21 +95,26 @@ class Kind(Record, dict=True):
 
     @cached_property
     def type(self) -> _Type:
+        """The Python type of the kind's objects. Its module is imported if necessary."""
         return self.source.value if isinstance(self.source, DeferredClass) else self.source
 
     @property
     def type_if_loaded(self) -> _Type:
-        """Like `type`, for comparisons and lookups. It imports nothing."""
+        """The Python type, or a stand-in without instances if the type is not imported yet.
+
+        Use it for comparisons and lookups, to keep the start of the program fast.
+        """
         return self.source.if_loaded if isinstance(self.source, DeferredClass) else self.source
 
     @cached_property
     def name(self) -> str:
+        """The name of the kind in kschedx. It is unique: Volcano's Job is "VolcanoJob"."""
         return self.source.name if isinstance(self.source, DeferredClass) else self.source.kind_name
 
     @cached_property
     def is_kept_whole(self) -> bool:
-        """Whether its objects are kept with all fields, so that a manifest can be compared."""
-        return self.name not in _NUMEROUS
+        """Whether a snapshot also keeps the full JSON of these objects, to compare manifests."""
+        return self.name not in _NUMEROUS_KINDS
 
     @property
     def kind(self) -> str:
@@ -125,15 +135,16 @@ class Kind(Record, dict=True):
         """Return the URL path that lists all objects of this kind, or those in a namespace."""
         group = self.groups[0]
         version = version or self.version
-        start = f"/apis/{group}/{version}" if group else f"/api/{version}"
-        place = f"/namespaces/{quote(namespace, safe='')}" if namespace and self.namespaced else ""
-        return f"{start}{place}/{self.plural}"
+        prefix = f"/apis/{group}/{version}" if group else f"/api/{version}"
+        scope = f"/namespaces/{quote(namespace, safe='')}" if namespace and self.namespaced else ""
+        return f"{prefix}{scope}/{self.plural}"
 
     def key(self, name: str, namespace: str) -> str:
         """Return the Snapshot key of an object of this kind."""
         return f"{namespace}/{name}" if self.namespaced else name
 
 
+# The API groups that several kinds share.
 _CORE: Final = ("",)
 _ADMISSION: Final = ("admissionregistration.k8s.io",)
 _APPS: Final = ("apps", "extensions")
@@ -145,36 +156,41 @@ _GANGS: Final = ("scheduling.k8s.io",)
 _VOLCANO: Final = ("scheduling.volcano.sh",)
 
 
-def _operated(group: str, kind: str) -> Kind:
-    known = OWNER_KINDS[group, kind]
-    plural, _, version = known.resource.partition("/")
+def _kind_of_custom_resource(group: str, kind: str) -> Kind:
+    """Return the Kind of an operator's custom resource, from its entry in `OWNER_KINDS`."""
+    owner_kind = OWNER_KINDS[group, kind]
+    plural, _, version = owner_kind.resource.partition("/")
     return Kind(
         TYPES[group, kind],
         (group,),
         plural,
-        known.short,
+        owner_kind.short,
         version=version,
         custom=True,
-        listed=known.listed,
+        listed=owner_kind.listed,
     )
 
 
-OPERATED: Final = tuple(_operated(*key) for key in TYPES)
+OPERATED: Final = tuple(_kind_of_custom_resource(*key) for key in TYPES)
 """The kinds of operators' custom resources, which are read through a table of their fields."""
-_kueue: Final = partial(Kind, groups=(KUEUE_GROUP,), version="v1beta2", custom=True)
+_kueue_kind: Final = partial(Kind, groups=(KUEUE_GROUP,), version="v1beta2", custom=True)
 KUEUE: Final = (
-    _kueue(
+    _kueue_kind(
         optional.KUEUE_WORKLOAD,
         plural="workloads",
         short=("kwl", "wl", "workload"),
         manifest_kind="Workload",
     ),
-    _kueue(optional.LOCAL_QUEUE, plural="localqueues", short=("lq",)),
-    _kueue(optional.CLUSTER_QUEUE, plural="clusterqueues", short=("cq",), namespaced=False),
-    _kueue(optional.COHORT, plural="cohorts", namespaced=False),
-    _kueue(optional.RESOURCE_FLAVOR, plural="resourceflavors", short=("rf",), namespaced=False),
-    _kueue(optional.WORKLOAD_PRIORITY_CLASS, plural="workloadpriorityclasses", namespaced=False),
-    _kueue(optional.ADMISSION_CHECK, plural="admissionchecks", namespaced=False),
+    _kueue_kind(optional.LOCAL_QUEUE, plural="localqueues", short=("lq",)),
+    _kueue_kind(optional.CLUSTER_QUEUE, plural="clusterqueues", short=("cq",), namespaced=False),
+    _kueue_kind(optional.COHORT, plural="cohorts", namespaced=False),
+    _kueue_kind(
+        optional.RESOURCE_FLAVOR, plural="resourceflavors", short=("rf",), namespaced=False
+    ),
+    _kueue_kind(
+        optional.WORKLOAD_PRIORITY_CLASS, plural="workloadpriorityclasses", namespaced=False
+    ),
+    _kueue_kind(optional.ADMISSION_CHECK, plural="admissionchecks", namespaced=False),
 )
 ALL: Final[tuple[Kind, ...]] = (
     Kind(Pod, _CORE, "pods", ("po",)),
@@ -280,43 +296,64 @@ ALL: Final[tuple[Kind, ...]] = (
     *OPERATED,
 )
 
-_FIRST_GROUPS: Final = (*_KARPENTER, "karpenter.k8s.aws", *_VOLCANO, "batch.volcano.sh", *_GANGS)
-ADD_ONS: Final = tuple(
-    k
-    for k in ALL
-    if (k.custom and k.groups[0] not in _FIRST_GROUPS and k.source is not PodMetrics)
-    or k.source in (HorizontalPodAutoscaler, CronJob, Lease, ServiceAccount)
-    or k.groups == _ADMISSION
+_ALWAYS_READ_GROUPS: Final = (
+    *_KARPENTER,
+    "karpenter.k8s.aws",
+    *_VOLCANO,
+    "batch.volcano.sh",
+    *_GANGS,
 )
-"""The kinds that older snapshots and older RBAC roles do not cover. No input needs PodMetrics."""
+"""The API groups of the custom kinds that even the oldest snapshot files cover."""
+
+
+def _is_add_on(kind: Kind) -> bool:
+    if kind.source is PodMetrics:  # metrics are optional, so no input counts as lacking them
+        return False
+    return (
+        (kind.custom and kind.groups[0] not in _ALWAYS_READ_GROUPS)
+        or kind.source in (HorizontalPodAutoscaler, CronJob, Lease, ServiceAccount)
+        or kind.groups == _ADMISSION
+    )
+
+
+ADD_ONS: Final = tuple(filter(_is_add_on, ALL))
+"""The kinds that an older snapshot file or an older RBAC role for kschedx may not cover."""
 DEVICE_KINDS: Final = tuple(kind for kind in ALL if kind.groups == _DEVICES)
-_IMPORTED: Final = tuple(kind.source for kind in ALL if isinstance(kind.source, type))
+_IMPORTED_TYPES: Final = tuple(kind.source for kind in ALL if isinstance(kind.source, type))
+"""The Python types of the kinds, except those that are imported on demand."""
 WORKLOADS: Final = tuple(
     sorted(
-        (kind for kind in _IMPORTED if issubclass(kind, Workload)),
+        (kind for kind in _IMPORTED_TYPES if issubclass(kind, Workload)),
+        # The kinds with rollouts come first, and among them a DaemonSet comes last.
         key=lambda kind: (not issubclass(kind, Rollable), kind.one_per_node, kind.kind_name),
     )
 )
 """The kinds that create pods, in the order in which messages name them."""
 POD_OWNERS: Final[tuple[type[PodOwner], ...]] = (*WORKLOADS, CronJob)
 WORKLOADS_BY_NAME: Final = {kind.kind_name: kind for kind in WORKLOADS}
-ROLLED_OUT: Final = tuple(kind for kind in _IMPORTED if issubclass(kind, Rollable))
+ROLLED_OUT: Final = tuple(kind for kind in _IMPORTED_TYPES if issubclass(kind, Rollable))
 """The kinds that roll out a changed pod template."""
 APPLIED: Final[tuple[type[Workload], ...]] = (
     *ROLLED_OUT,
     *(kind for kind in WORKLOADS if kind.runs_to_completion),
 )
-"""Kinds whose objects are kept with all their fields, so they can be compared with manifests.
+"""The workload kinds that people deploy: those that roll out, and those that run to completion.
 
-For other kinds, only the fields that affect scheduling are kept.
+Their stored objects are compared with manifests in all fields.
 """
 WITH_ORIGINAL: Final[tuple[type[Object], ...]] = (*APPLIED, CronJob, ReplicaSet, ControllerRevision)
-"""Those kinds, CronJobs, and the revisions, whose templates show what a rollout changes."""
+"""The kinds whose pod templates are also read in full, beyond the fields of scheduling.
+
+ReplicaSets and ControllerRevisions are among them, as their templates show what a rollout changes.
+"""
 MERGED: Final[tuple[type[Object], ...]] = (PersistentVolumeClaim, Service)
-"""The other kinds that are kept with all their fields, because these show who applied which."""
+"""The kinds besides workloads for which kschedx works out who has applied which field."""
 BY_NAME: Final = {kind.name: kind for kind in ALL}
 BY_TYPE: Final = LazyDict[_Type, Kind](lambda kind: BY_NAME[kind.kind_name])
-"""For indexing only. To ask whether a type has a Kind, use `BY_NAME`."""
+"""The Kind of each Python type. Entries are made on first use, so `in` does not work here.
+
+To ask whether a type has a Kind, use `BY_NAME`.
+"""
 ROLLABLE_KINDS: Final = "Deployment, StatefulSet, DaemonSet or operator's workload"
 """The kinds with rollouts, for messages. Naming each custom kind would make these too long."""
 WORKLOAD_WORDS: Final = tuple(
@@ -326,14 +363,23 @@ WORKLOAD_WORDS: Final = tuple(
 _BY_GROUP: Final[dict[tuple[str, str], Kind]] = {
     (group, kind.kind): kind for kind in ALL for group in kind.groups
 }
-_BY_WORD: Final[dict[str, Kind]] = {
-    word: kind
-    # Of several kinds with one word, such as "jobs", kubectl means the built-in or the first one.
-    for custom in (True, False)
-    for kind in reversed(ALL)
-    if kind.custom == custom
-    for word in (kind.name.lower(), kind.plural, *kind.short)
-}
+"""The kinds by API group and by the `kind` in manifests."""
+
+
+def _index_by_kubectl_name() -> dict[str, Kind]:
+    # If several kinds share a name, such as "jobs", kubectl means the built-in kind, or else the
+    # first one. Later entries overwrite earlier ones, so those kinds must come last.
+    custom = [kind for kind in reversed(ALL) if kind.custom]
+    built_in = [kind for kind in reversed(ALL) if not kind.custom]
+    index: dict[str, Kind] = {}
+    for kind in (*custom, *built_in):
+        for word in (kind.name.lower(), kind.plural, *kind.short):
+            index[word] = kind
+    return index
+
+
+_BY_WORD: Final = _index_by_kubectl_name()
+"""The kinds by each name that kubectl accepts, such as "pod", "pods" and "po"."""
 
 
 def kind_of(api_version: str, kind: str) -> Kind | None:
@@ -351,19 +397,26 @@ def kind_of(api_version: str, kind: str) -> Kind | None:
 
 def find_kind(word: str) -> Kind | None:
     """Return the Kind for a kubectl name such as "po", "Pod" or "deployments.apps", or None."""
-    name, dot, group = word.lower().partition(".")
+    name, dot, qualifier = word.lower().partition(".")
     kind = _BY_WORD.get(name)
     if kind is None or not dot:
         return kind
-    words = {name, kind.plural}
-    served = (k for k in ALL if k is kind or words & {k.kind.lower(), k.plural})
-    return next(
-        (k for k in served for g in k.groups if g and (group == g or group.endswith(f".{g}"))), None
-    )
+    # The group may select another kind of the same name, as in "jobs.batch.volcano.sh".
+    names = {name, kind.plural}
+    for candidate in ALL:
+        if candidate is kind or names & {candidate.kind.lower(), candidate.plural}:
+            for group in candidate.groups:
+                # A version may come before the group, as in "deployments.v1.apps".
+                if group and (qualifier == group or qualifier.endswith(f".{group}")):
+                    return candidate
+    return None
 
 
 def is_group_meant(qualifier: str, group: str) -> bool:
-    """Return whether kubectl takes a text such as "v1.example.com" or "example" for the group."""
+    """Return whether kubectl resolves `qualifier`, the text after a kind's dot, to an API group.
+
+    Both "example" and "v1.example.com" mean the group "example.com".
+    """
     version, _, rest = qualifier.partition(".")
     return group.startswith(qualifier) or (rest == group and version.startswith("v"))
 
@@ -413,5 +466,8 @@ POD_SPEC_PATHS: Final[Mapping[str, str]] = {
 
 
 def scaled_kind(target: ScaleTarget) -> str:
-    """Return the kind of workload that an autoscaler scales, in its usual spelling."""
+    """Return the kind of workload that an autoscaler targets, spelled as kschedx names it.
+
+    A kind that kschedx does not know is returned as the target spells it.
+    """
     return next((kind for kind in WORKLOADS_BY_NAME if target.names_kind(kind)), target.kind)

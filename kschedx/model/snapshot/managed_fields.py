@@ -1,7 +1,11 @@
-"""The little that is kept of the managedFields of nodes and LimitRanges, in annotations.
+"""Summarizes the `metadata.managedFields` of nodes and LimitRanges in a few annotations.
 
-Of a node, that is which program has written the labels and annotations of each domain, and when
-it was cordoned, tainted or labelled. Of a LimitRange, it is the time of its last change.
+managedFields show who has changed what, and when. That helps to answer why a pod no longer fits,
+for example because a node was tainted ten minutes ago. They are too large to keep, so the useful
+facts are extracted when an object is read, from its *original*: its JSON with all fields.
+
+For a node, these are which program has written the labels and annotations of each domain, and when
+the node was cordoned, tainted or labelled. For a LimitRange, it is the time of its last change.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -18,15 +22,24 @@ from kschedx.model.api.policy import LimitRange
 from kschedx.model.snapshot.snapshot import Original, decode_annotation, with_annotation
 
 NODE_WRITERS: Final = "kschedx.io/written-by"
-"""The annotation with entries such as "example.com=example-agent", separated by commas."""
+"""A node's annotation with entries "DOMAIN=MANAGER", separated by commas.
+
+"example.com=agent" means that the field manager "agent" has written a label or an annotation whose
+key begins with "example.com/".
+"""
 WRITTEN_AT: Final = "kschedx.io/written-at"
+"""A LimitRange's annotation with the time of its last change."""
 LATER_WRITES: Final = "kschedx.io/later-writes"
-_OF_NODE_SPEC: Final = ("spec.unschedulable", "spec.taints")
-_JOINING: Final = timedelta(seconds=20)
+"""A node's annotation with the `ManagerWrite`s since it has joined the cluster, as JSON."""
+_SCHEDULING_FIELDS: Final = ("spec.unschedulable", "spec.taints")
+"""The fields of a node's spec that affect scheduling."""
+_JOINING_PERIOD: Final = timedelta(seconds=20)
 """Within this time of its creation, a node gets its first labels and taints."""
 _TIME: Final = lazy_compile(r"[\d-]{10}T[\d:.]{8,18}Z")
-_OWN_MANAGERS: Final = ("kube", "Go-http-client")
-_NAME: Final = lazy_compile(r"[a-z0-9][a-z0-9.-]{0,62}")
+_GENERIC_MANAGERS: Final = ("kube", "Go-http-client")
+"""Prefixes of the field managers that identify no add-on: Kubernetes' own, and Go's default."""
+_PLAIN_NAME: Final = lazy_compile(r"[a-z0-9][a-z0-9.-]{0,62}")
+"""Pattern of a plain name. A manager or a domain with any other text is not kept."""
 
 
 class ManagerWrite(Struct, frozen=True):
@@ -39,30 +52,37 @@ class ManagerWrite(Struct, frozen=True):
     """The fields that it owns, such as "spec.taints" or "metadata.labels.pool"."""
 
 
-class _Keys(Struct, frozen=True):
+# The following structs declare the few fields that are decoded from an original.
+
+
+class _OwnedMetadata(Struct, frozen=True):
     labels: dict[str, Struct] = msgspec.field(name="f:labels", default_factory=dict)
     annotations: dict[str, Struct] = msgspec.field(name="f:annotations", default_factory=dict)
 
 
-class _Fields(Struct, frozen=True):
-    metadata: _Keys = msgspec.field(name="f:metadata", default_factory=_Keys)
+class _OwnedFields(Struct, frozen=True):
+    metadata: _OwnedMetadata = msgspec.field(name="f:metadata", default_factory=_OwnedMetadata)
     spec: dict[str, Struct] = msgspec.field(name="f:spec", default_factory=dict)
 
 
 class _Entry(Struct, frozen=True):
+    """One item of `metadata.managedFields`."""
+
     manager: str = ""
     time: str | None = None
-    fields_v1: _Fields = _Fields()
+    fields_v1: _OwnedFields = _OwnedFields()
 
     def paths(self) -> Iterator[str]:
+        """Yield the labels, annotations and top-level spec fields that the manager owns."""
         metadata = self.fields_v1.metadata
-        keys = {
+        keys_by_parent = {
             "spec": self.fields_v1.spec,
             "metadata.labels": metadata.labels,
             "metadata.annotations": metadata.annotations,
         }
-        for part, names in keys.items():
-            yield from (f"{part}.{name.removeprefix('f:')}" for name in names if name != ".")
+        for parent, keys in keys_by_parent.items():
+            # The key "." stands for the parent itself.
+            yield from (f"{parent}.{key.removeprefix('f:')}" for key in keys if key != ".")
 
 
 class _Metadata(Struct, frozen=True):
@@ -78,86 +98,105 @@ class _Spec(Struct, frozen=True):
     taints: tuple[_Taint, ...] = ()
 
 
-class _Whole(Struct, frozen=True):
+class _DecodedObject(Struct, frozen=True):
     metadata: _Metadata = _Metadata()
     spec: _Spec = _Spec()
 
 
-def _decoded(original: Original | msgspec.Raw) -> _Whole:
+def _decode_original(original: Original | msgspec.Raw) -> _DecodedObject:
+    """Decode the managedFields and the taints of an original; both are empty if it is invalid."""
     try:
         if isinstance(original, dict):
-            return msgspec.convert(original, _Whole)
-        return msgspec.json.decode(original, type=_Whole)
+            return msgspec.convert(original, _DecodedObject)
+        return msgspec.json.decode(original, type=_DecodedObject)
     except (msgspec.DecodeError, RecursionError):
-        return _Whole()
+        return _DecodedObject()
 
 
-def _writes(entries: Iterable[_Entry]) -> Iterator[ManagerWrite]:
+def _writes_of_entries(entries: Iterable[_Entry]) -> Iterator[ManagerWrite]:
+    """Yield a write for each entry that has a valid time and owns some fields."""
     for entry in entries:
-        if entry.time and _TIME.fullmatch(entry.time) and (paths := tuple(entry.paths())):
-            yield ManagerWrite(
-                entry.manager if _NAME.fullmatch(entry.manager) else "", entry.time, paths
-            )
+        if not entry.time or not _TIME.fullmatch(entry.time):
+            continue
+        if paths := tuple(entry.paths()):
+            manager = entry.manager if _PLAIN_NAME.fullmatch(entry.manager) else ""
+            yield ManagerWrite(manager, entry.time, paths)
 
 
 def writes_in(original: Original | None) -> list[ManagerWrite]:
-    """Return the writes of an object's spec, labels and annotations that have a time."""
-    return list(_writes(_decoded(original).metadata.managed_fields)) if original else []
+    """Return the dated writes of an object's spec, labels and annotations, from its original."""
+    if not original:
+        return []
+    return list(_writes_of_entries(_decode_original(original).metadata.managed_fields))
 
 
 def added_taint(key: str) -> str:
-    """Return the field of the `ManagerWrite` that stands for the timeAdded of a node's taint."""
+    """Return the entry in `ManagerWrite.fields` which means that a node got the taint `key`.
+
+    The time of such a write is the taint's `timeAdded`.
+    """
     return f"spec.taints[{key}]"
 
 
 def _with_last_write(item: Object, original: Original | msgspec.Raw) -> Object:
-    time = max(
-        (entry.time or "" for entry in _decoded(original).metadata.managed_fields), default=""
-    )
+    """Return the object with the annotation WRITTEN_AT, if its managedFields have a time."""
+    entries = _decode_original(original).metadata.managed_fields
+    time = max((entry.time or "" for entry in entries), default="")
     return with_annotation(item, WRITTEN_AT, time) if time else item
 
 
 def _with_writers(node: Object, original: Original | msgspec.Raw) -> Object:
-    whole = _decoded(original)
-    if writes := tuple(_later_writes(node, whole)):
+    """Return the node with the annotations LATER_WRITES and NODE_WRITERS, unless they are empty."""
+    decoded = _decode_original(original)
+    if writes := tuple(_writes_since_joining(node, decoded)):
         node = with_annotation(node, LATER_WRITES, writes)
-    entries = {
-        f"{domain}={entry.manager}"
-        for entry in whole.metadata.managed_fields
-        if not entry.manager.startswith(_OWN_MANAGERS) and _NAME.fullmatch(entry.manager)
-        for key in (*entry.fields_v1.metadata.labels, *entry.fields_v1.metadata.annotations)
-        if _NAME.fullmatch(domain := key.removeprefix("f:").rpartition("/")[0])
-    }
-    return with_annotation(node, NODE_WRITERS, ",".join(sorted(entries))) if entries else node
+    writers: set[str] = set()
+    for entry in decoded.metadata.managed_fields:
+        if entry.manager.startswith(_GENERIC_MANAGERS) or not _PLAIN_NAME.fullmatch(entry.manager):
+            continue
+        for key in (*entry.fields_v1.metadata.labels, *entry.fields_v1.metadata.annotations):
+            domain = key.removeprefix("f:").rpartition("/")[0]
+            if _PLAIN_NAME.fullmatch(domain):
+                writers.add(f"{domain}={entry.manager}")
+    return with_annotation(node, NODE_WRITERS, ",".join(sorted(writers))) if writers else node
 
 
-def _later_writes(node: Object, whole: _Whole) -> Iterator[ManagerWrite]:
-    """Yield the writes since the node has joined. Of its fields, only those of scheduling count."""
-    entries = (each for each in whole.metadata.managed_fields if each.manager != "kubelet")
-    added = (
+def _writes_since_joining(node: Object, decoded: _DecodedObject) -> Iterator[ManagerWrite]:
+    """Yield the writes of a node's labels, taints or cordon since it has joined the cluster."""
+    entries = (entry for entry in decoded.metadata.managed_fields if entry.manager != "kubelet")
+    added_taints = (
         ManagerWrite("", taint.time_added, (added_taint(taint.key),))
-        for taint in whole.spec.taints
+        for taint in decoded.spec.taints
         if taint.time_added and _TIME.fullmatch(taint.time_added)
     )
-    for write in (*_writes(entries), *added):
+    for write in (*_writes_of_entries(entries), *added_taints):
         if not _is_after_joining(write.time, node):
             continue
         labels = {f"metadata.labels.{key}" for key in node.labels}
-        kept = [path for path in write.fields if path in labels or path.startswith(_OF_NODE_SPEC)]
-        if kept:
-            yield replace(write, fields=(*kept, *([""] if len(kept) < len(write.fields) else [])))
+        fields = [
+            path for path in write.fields if path in labels or path.startswith(_SCHEDULING_FIELDS)
+        ]
+        if not fields:
+            continue
+        if len(fields) < len(write.fields):
+            # "" stands for the manager's other fields. The time may be that of a write to them.
+            fields.append("")
+        yield replace(write, fields=tuple(fields))
 
 
 def _is_after_joining(time: str, node: Object) -> bool:
     try:
         created = datetime.fromisoformat(node.metadata.creation_timestamp or "")
-        return datetime.fromisoformat(time) - created > _JOINING
+        return datetime.fromisoformat(time) - created > _JOINING_PERIOD
     except (ValueError, TypeError):
         return False
 
 
 def later_writes_of(node: Object) -> tuple[ManagerWrite, ...]:
-    """Return the writes of a node since it has joined. An empty field stands for any others."""
+    """Return the writes of a node's labels, taints or cordon since it has joined the cluster.
+
+    An empty string in a write's `fields` means that the manager also owns other fields.
+    """
     if LATER_WRITES not in node.metadata.annotations:
         return ()
     return decode_annotation(node, LATER_WRITES, tuple[ManagerWrite, ...]) or ()
@@ -167,10 +206,14 @@ SUMMARIES: Final[Mapping[type[Object], Callable[[Object, Original | msgspec.Raw]
     Node: _with_writers,
     LimitRange: _with_last_write,
 }
-"""For each kind, the function that annotates an object with the facts in its original."""
+"""For each kind, the function that takes an object and its original, and adds the annotations."""
 
 
 def writers_of(node: Object) -> list[tuple[str, str]]:
     """Return (domain, field manager) for the node's labels and annotations."""
-    entries = node.metadata.annotations.get(NODE_WRITERS, "").split(",")
-    return [entry.partition("=")[::2] for entry in entries if entry]
+    writers = []
+    for entry in node.metadata.annotations.get(NODE_WRITERS, "").split(","):
+        if entry:
+            domain, _, manager = entry.partition("=")
+            writers.append((domain, manager))
+    return writers

@@ -1,4 +1,12 @@
-"""Snapshot: every object that scheduling reads, by kind, and which kinds are missing."""
+"""`Snapshot`: the objects of a cluster at one moment, and what is not known about it.
+
+kschedx answers its questions from a snapshot, which may come from a live cluster, a dump, manifests
+or pasted output of kubectl. Such input is often incomplete. An absent PriorityClass may not exist,
+or may only not have been read, so many fields of `Snapshot` record what the input lacks.
+
+The typed objects have only the fields that scheduling reads. An object's *original* is its JSON
+with all fields. Its *key* is "namespace/name", or "name" if it is cluster-scoped.
+"""
 
 from __future__ import annotations
 
@@ -19,25 +27,30 @@ from kschedx.model.snapshot.custom_resources import TYPES, CustomResource
 
 CLUSTER_SCOPED: Final = frozenset(kind.name for kind in kinds.ALL if not kind.namespaced)
 
+# A saved snapshot is a Kubernetes List. These annotations on the List hold the facts about it.
 VERSION: Final = "kschedx.io/kubernetes-version"
+"""The Kubernetes version of the cluster."""
 TAKEN_AT: Final = "kschedx.io/taken-at"
+"""The time at which the snapshot was taken."""
 COMPLETE: Final = "kschedx.io/complete"
+"""Is "true" if the snapshot has all objects of the cluster."""
 UNREAD: Final = "kschedx.io/unread"
+"""The kinds that could not be read."""
 ASKED: Final = "kschedx.io/asked"
-LACKS_WARNINGS: Final = "kschedx.io/lacks-warnings"
-LACKS_PODS: Final = "kschedx.io/lacks-pods"
-SWITCHES: Final = "kschedx.io/switches"
-HISTORY: Final = "kschedx.io/history"
-REDACTED: Final = "kschedx.io/redacted"
-"""Annotation that is "true" if a saved snapshot is redacted.
+"""The kinds of `kinds.ADD_ONS` that were looked for.
 
-It is set on the snapshot's List, like these related annotations. VERSION holds the Kubernetes
-version. TAKEN_AT holds the time of the snapshot. COMPLETE is "true" if the snapshot is complete.
-UNREAD names the kinds that could not be read. ASKED names those of `kinds.ADD_ONS` that were looked
-for, so a kind that is newer than the file does not count as absent from the cluster.
-SWITCHES is "true" if the annotations that injectors read were saved. HISTORY is "true" if the
-times and earlier values of recent changes were.
+So a kind that is newer than the file does not count as absent from the cluster.
 """
+LACKS_WARNINGS: Final = "kschedx.io/lacks-warnings"
+"""Stores `Snapshot.lacks_warnings`."""
+LACKS_PODS: Final = "kschedx.io/lacks-pods"
+"""Stores `Snapshot.lacks_pods`."""
+SWITCHES: Final = "kschedx.io/switches"
+"""Is "true" if the annotations that configure sidecar injectors were saved."""
+HISTORY: Final = "kschedx.io/history"
+"""Is "true" if the times and the earlier values of recent changes were saved."""
+REDACTED: Final = "kschedx.io/redacted"
+"""Is "true" if names and other strings are replaced by pseudonyms."""
 
 LIST_ANNOTATIONS: Final = (
     VERSION,
@@ -64,7 +77,7 @@ def key_of(item: Object) -> str:
 
 
 def with_annotation(item: T, key: str, value: str | Struct | tuple[Struct, ...]) -> T:
-    """Return the object with one more annotation. A value that is no text is stored as JSON."""
+    """Return the object with one more annotation. A value other than a string is stored as JSON."""
     text = value if isinstance(value, str) else json.encode(value).decode()
     annotations = {**item.metadata.annotations, key: text}
     return replace(item, metadata=replace(item.metadata, annotations=annotations))
@@ -79,7 +92,7 @@ def decode_annotation(item: Object, key: str, kind: type[V]) -> V | None:
 
 
 def decoded(original: Original | None) -> dict[str, Any] | None:
-    """Return an object with all its fields as plain values; None if it is absent or unreadable."""
+    """Return an original as plain dicts and lists; None if it is absent or unreadable."""
     try:
         return original if isinstance(original, dict | None) else json.decode(original)
     except (DecodeError, RecursionError):  # such as a number that no API server accepts
@@ -90,28 +103,31 @@ def decoded(original: Original | None) -> dict[str, Any] | None:
 def _unknown_by_kind(
     unknown: Mapping[tuple[type[Object], str], frozenset[str]],
 ) -> dict[type[Object], frozenset[str]]:
-    found: dict[type[Object], frozenset[str]] = {}
-    for kind, fields in {(kind, fields) for (kind, _), fields in unknown.items()}:
-        found[kind] = found.get(kind, frozenset()) | fields
-    return found
+    """Return for each kind the fields that are unknown in at least one of its objects."""
+    by_kind: dict[type[Object], frozenset[str]] = {}
+    distinct = {(kind, fields) for (kind, _), fields in unknown.items()}
+    for kind, fields in distinct:
+        by_kind[kind] = by_kind.get(kind, frozenset()) | fields
+    return by_kind
 
 
 def in_namespace(kind: type[T], items: Mapping[str, T], namespace: str) -> Mapping[str, T]:
-    """Return those of a snapshot's objects of one kind that are in a namespace, by key."""
+    """Return the `items` in a namespace, by key. `items` are a snapshot's objects of `kind`."""
+    # An Overlay is a few changes on top of a base mapping, whose grouping is cached.
     if isinstance(items, Overlay):
         return items.applied_to(in_namespace(kind, items.base, namespace), f"{namespace}/")
-    return _splitter(kind.kind_name)(items).get(namespace, {})
+    return _namespace_grouper(kind.kind_name)(items).get(namespace, {})
 
 
 @cache
-def _splitter(kind: str) -> Callable[[Mapping[str, Any]], Mapping[str, Mapping[str, Any]]]:
+def _namespace_grouper(kind: str) -> Callable[[Mapping[str, Any]], Mapping[str, Mapping[str, Any]]]:
     """Return a function that groups objects by namespace. Each kind has a cache of its own."""
 
     def split(items: Mapping[str, Object]) -> Mapping[str, Mapping[str, Object]]:
-        found = defaultdict[str, dict[str, Object]](dict)
+        by_namespace = defaultdict[str, dict[str, Object]](dict)
         for key, item in items.items():
-            found[item.metadata.namespace][key] = item
-        return found
+            by_namespace[item.metadata.namespace][key] = item
+        return by_namespace
 
     return cached_for_last(split)
 
@@ -131,15 +147,19 @@ class Source(Record):
 
 
 class Contents(Record):
-    """What a simulated change has left of an object that is never read, such as a Secret."""
+    """What is known about a Secret or a ConfigMap after a simulated change has written it.
+
+    A snapshot does not have the data of such objects, but a pod does not start if one of them, or a
+    key that the pod needs, is gone.
+    """
 
     exists: bool = True
     keys: dict[str, bool] = field(default_factory=dict)
-    """The keys that the change has written, with True, or removed."""
+    """The keys of the data that the change has written (True) or removed (False)."""
     others: bool | None = True
-    """Whether the object keeps its other keys; None if that is not known."""
+    """Whether the object keeps the keys that are not in `keys`; None if that is not known."""
     is_assumed: bool = False
-    """Whether an operator makes it, with whatever keys the pods need."""
+    """Whether the object is assumed to have all keys that pods need, as if an operator made it."""
     binary_keys: frozenset[str] = frozenset()
     """The keys that the change has written in `binaryData`."""
     is_new: bool = False
@@ -147,7 +167,7 @@ class Contents(Record):
 
     @property
     def may_lack_any(self) -> bool:
-        """Whether the change may have taken the object, or one of its keys, away."""
+        """Whether the change may have deleted the object, or removed one of its keys."""
         if self.is_new:
             return False
         return not (self.exists and self.others and all(self.keys.values()))
@@ -169,7 +189,10 @@ class Snapshot(Record):
     Their objects are unknown even if `complete` is True.
     """
     not_asked: frozenset[str] = frozenset()
-    """Kinds that `complete` does not cover: the question needed none, or the file is older."""
+    """Kinds that were not looked for, so that `complete` does not apply to them.
+
+    Either the command did not need them, or the file was saved before kschedx read these kinds.
+    """
     read_in: Mapping[type[Object], frozenset[str]] | None = None
     """The namespaces in which each kind was read.
 
@@ -184,7 +207,10 @@ class Snapshot(Record):
     An object that is named without a namespace is looked up there first.
     """
     cloud_names: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
-    """For each cloud, the names that the kubeconfig of a live cluster tells. They are not saved."""
+    """For each cloud, the names that the kubeconfig reveals, such as that of the cluster.
+
+    They are known only for a live cluster, and are not saved.
+    """
     version: str | None = None
     """The Kubernetes version that the source states, such as "v1.35.4"."""
     taken_at: str | None = None
@@ -194,32 +220,38 @@ class Snapshot(Record):
     If so, lookups by name fail, such as the lookup of a node's instance type.
     """
     may_lack_fields: bool = False
-    """Whether a field that no object states may be set in the cluster, as in an older snapshot."""
+    """Whether the input may omit fields that the real objects have, as an older snapshot does."""
     lacks_switches: bool = False
-    """Whether the annotations that injectors read are missing, as in an older snapshot."""
+    """Whether the annotations for sidecar injectors are missing, as in an older snapshot."""
     lacks_history: bool = False
-    """Whether the traces of recent changes are missing, as in an older or redacted snapshot."""
+    """Whether the times and earlier values of recent changes are missing.
+
+    That is so in an older or a redacted snapshot.
+    """
     lacks_pods: bool = False
     """Whether the input evidently has only some of the cluster's pods."""
     lacks_warnings: bool = False
-    """Whether the limit of one request has cut off some of the cluster's Warnings."""
+    """Whether some Warning events are missing, because there were too many for one request."""
     other_config_maps: frozenset[str] = frozenset()
-    """The keys of the ConfigMaps in the files whose data is not read. They are not saved."""
+    """The keys of the ConfigMaps in the input files whose data kschedx ignores. Not saved."""
     dry_runs: Mapping[bytes, Any] | None = None
-    """The real server's answers, by the keys of their questions; None without --dry-run=server."""
+    """The real API server's answers to dry runs, by request; None without --dry-run=server."""
     next_pods: Mapping[tuple[str, str, str], Any] = field(default_factory=dict)
-    """The `DryRunResult` for another pod of a workload as it was read, by the workload's name."""
+    """By workload, the `DryRunResult` of creating one more pod from its unchanged template."""
     read_keys: Mapping[tuple[str, str, str], frozenset[str] | None] = field(default_factory=dict)
-    """The keys that --read-keys has read, by kind, namespace and name. None is an absent object."""
-    may_gain_objects: frozenset[str] = frozenset()
-    """The namespaces in which a change starts a Job or an operator, which may make Secrets."""
-    rewritten: Mapping[tuple[str, str, str], Contents] = field(default_factory=dict)
-    """The unread objects that a simulated change has written, by kind, namespace and name.
+    """The data keys of the objects that --read-keys has read, by kind, namespace and name.
 
-    An empty name stands for all others of the kind.
+    None means that the object does not exist.
+    """
+    may_gain_objects: frozenset[str] = frozenset()
+    """The namespaces in which a change starts a Job or an operator, which may create Secrets."""
+    rewritten: Mapping[tuple[str, str, str], Contents] = field(default_factory=dict)
+    """The Secrets and ConfigMaps that a simulated change writes, by kind, namespace and name.
+
+    An empty name stands for all other objects of the kind in that namespace.
     """
     assumed_nodes: int = 0
-    """For the cluster that `check --no-cluster` assumes, the nodes of each kind; else 0."""
+    """For the cluster that `check --no-cluster` invents, the nodes per type; 0 for a real one."""
     has_what_if_changes: bool = False
     """Whether `--with` or `--without` added or removed objects.
 
@@ -230,33 +262,40 @@ class Snapshot(Record):
     notes: tuple[str, ...] = ()
     """Notes for the user from loading, such as about duplicate objects and skipped kinds."""
     warnings: tuple[str, ...] = ()
-    """Those of the notes that make every answer doubtful, so that it must repeat them."""
+    """The `notes` that make every answer doubtful, so that each answer must repeat them."""
     minor_notes: frozenset[str] = frozenset()
-    """Those of the notes that cannot change an answer. Only --verbose prints them."""
+    """The `notes` that cannot change an answer. Only --verbose prints them."""
     sources: Mapping[tuple[type[Object], str], Source] = field(default_factory=dict)
+    """The file and line from which each object was read, by its type and key."""
     originals: Mapping[tuple[type[Object], str], Original] = field(default_factory=dict)
-    """The objects with all their fields, for comparing them with manifests, of most kinds.
+    """The objects with all their fields, by type and key. Most kinds have them.
 
-    They are never saved, because they may contain secrets.
+    They serve for comparisons with manifests. They are never saved, because they may contain
+    secrets.
     """
     unread_objects: Mapping[tuple[str, str, str], Original] = field(default_factory=dict)
-    """The objects of other kinds in a dump, by kind, namespace and name. They are never saved.
+    """A dump's objects of kinds that kschedx has no type for, by kind, namespace and name.
 
-    The name of a custom kind ends with its group.
+    A custom kind is named "KIND.GROUP". These objects are never saved.
     """
     unknown: Mapping[tuple[type[Object], str], frozenset[str]] = field(default_factory=dict)
-    """The fields that the input leaves out, by object: `unknown_fields.py`."""
+    """The fields that the input, such as pasted output of kubectl, does not show of an object.
+
+    The key is the object's type and key. `unknown_fields.py` has the names of the fields.
+    """
     as_read: Snapshot | None = None
-    """The cluster before any fix or simulation. Its pods show what admission adds to new ones."""
+    """The cluster before any fix or simulation; its pods show what admission adds to new pods."""
 
     def __post_init__(self) -> None:
-        if self.read_in is None:
-            places = {
-                kind: frozenset(item.metadata.namespace for item in items.values())
-                for kind, items in self.objects.items()
-                if items
-            }
-            force_setattr(self, "read_in", places)
+        if self.read_in is not None:
+            return
+        namespaces_by_kind: dict[type[Object], frozenset[str]] = {}
+        for kind, items in self.objects.items():
+            if items:
+                namespaces_by_kind[kind] = frozenset(
+                    item.metadata.namespace for item in items.values()
+                )
+        force_setattr(self, "read_in", namespaces_by_kind)
 
     def __repr__(self) -> str:
         """Show the objects and notes, but not `originals`, which may contain secrets."""
@@ -281,29 +320,37 @@ class Snapshot(Record):
         self, group: str, kind: str, namespace: str, name: str
     ) -> CustomResource | None:
         """Return an operator's custom resource, or None if it is absent or was not read."""
-        known = TYPES.get((group, kind))
-        return None if known is None else self.get(known, f"{namespace}/{name}")
+        resource_type = TYPES.get((group, kind))
+        return None if resource_type is None else self.get(resource_type, f"{namespace}/{name}")
 
     def original(self, item: Object) -> dict[str, Any] | None:
-        """Return the object with all its fields as plain values, if they are known."""
+        """Return the object with all its fields as plain values; None if they are not known."""
         return decoded(self.original_as_read(item))
 
     def original_as_read(self, item: Object) -> Original | None:
-        """Like `original`, for a caller that decodes only a part of it."""
+        """Return the object's original without decoding it, for a caller that needs only a part."""
         return self.originals.get((type(item), key_of(item)))
 
     def unread_object(self, kind: str, namespace: str, name: str) -> dict[str, Any] | None:
-        """Return an object of a kind that has no type, if the input shows it."""
-        without_namespace = self.unread_objects.get((kind, "", name))  # as a custom kind may be
+        """Return an object of a kind that kschedx has no type for; None if the input lacks it."""
+        # The object may be stored without a namespace, as a custom kind may be cluster-scoped.
+        without_namespace = self.unread_objects.get((kind, "", name))
         return decoded(self.unread_objects.get((kind, namespace, name), without_namespace))
 
     def has_listed(self, kind: str, namespace: str) -> bool:
-        """Return whether a dump has all objects of a kind without a type in a namespace."""
-        places = {its_namespace for its, its_namespace, _ in self.unread_objects if its == kind}
-        return namespace in places or (self.complete and bool(places))
+        """Return whether `unread_objects` can be taken to have all of a kind in a namespace.
+
+        That is so if it has one such object there, or, in a complete snapshot, anywhere.
+        """
+        namespaces = {
+            item_namespace
+            for item_kind, item_namespace, _ in self.unread_objects
+            if item_kind == kind
+        }
+        return namespace in namespaces or (self.complete and bool(namespaces))
 
     def has_all_fields(self, item: Object) -> bool:
-        """Return whether `original` has the object, and so more than scheduling reads."""
+        """Return whether the object's original is known, and not only what scheduling reads."""
         return (type(item), key_of(item)) in self.originals
 
     def read(self, kind: type[Object], namespace: str | None = None) -> bool:
@@ -313,14 +360,14 @@ class Snapshot(Record):
         """
         if kind.kind_name in self.unread:
             return False
-        places = (self.read_in or {}).get(kind, frozenset())
-        complete = self.complete and kind.kind_name not in self.not_asked
-        return complete or (bool(places) if namespace is None else namespace in places)
+        namespaces = (self.read_in or {}).get(kind, frozenset())
+        is_complete = self.complete and kind.kind_name not in self.not_asked
+        return is_complete or (bool(namespaces) if namespace is None else namespace in namespaces)
 
     def contents_of(self, kind: str, namespace: str, name: str) -> Contents | None:
-        """Return what a change has left of an unread object; None if it has not touched it."""
-        of_all = self.rewritten.get((kind, namespace, ""))
-        return self.rewritten.get((kind, namespace, name), of_all)
+        """Return what a simulated change has made of a Secret or ConfigMap; None if untouched."""
+        for_whole_namespace = self.rewritten.get((kind, namespace, ""))
+        return self.rewritten.get((kind, namespace, name), for_whole_namespace)
 
     def unknown_fields_of(self, item: Object) -> frozenset[str]:
         """Return the fields of this object that the input leaves out."""
@@ -335,15 +382,18 @@ class Snapshot(Record):
         return changed_keys(self.all(kind), other.all(kind))
 
     def differs_only_in(self, kinds: Collection[type[Object]], other: Snapshot) -> bool:
-        """Return True only if `other` is this snapshot, with changes to objects of these kinds."""
+        """Return True only if `other` is this snapshot, with changes to objects of these kinds.
+
+        The objects of the other kinds are compared by identity, so False proves no difference.
+        """
         if other is self:
             return True
-        own = self.objects
-        others = other.objects
+        objects = self.objects
+        other_objects = other.objects
         return (
-            own.keys() == others.keys()
-            and all(own[kind] is others[kind] or kind in kinds for kind in own)
-            and replace(self, objects=others, as_stored=other.as_stored) == other
+            objects.keys() == other_objects.keys()
+            and all(objects[kind] is other_objects[kind] or kind in kinds for kind in objects)
+            and replace(self, objects=other_objects, as_stored=other.as_stored) == other
         )
 
     def with_objects(self, items: Iterable[Object]) -> Snapshot:

@@ -1,4 +1,9 @@
-"""Text: the categories of the strings in an object, by which they are saved and redacted."""
+"""The categories of the strings in Kubernetes objects, such as "label key" or "message".
+
+A snapshot file is meant to be shared. The category of a string decides whether it is saved at all,
+and how it is replaced by a pseudonym when the snapshot is redacted. `allow_list.py` assigns a
+category to each field.
+"""
 
 from enum import Enum
 
@@ -13,7 +18,7 @@ class TextCategory(Enum):
     ATTRIBUTE = "attribute"
     """Name of a device attribute or capacity, optionally with a domain."""
     ANNOTATIONS = "annotations"
-    """An object's annotations. Only the keys in the module's ANNOTATIONS table are saved."""
+    """An object's annotations. `allow_list.ANNOTATIONS` lists the keys that are saved."""
     CONFIGURATION = "configuration"
     """The data of a ConfigMap. Only schedulers' settings and the autoscaler's status are saved."""
     CAPACITIES = "capacities"
@@ -34,6 +39,7 @@ class TextCategory(Enum):
     GATES = "gates"
     """A map from Kueue's feature gates to their values. Only known gates are saved."""
     GENERATED_NAME = "generated name"
+    """An object's `generateName`."""
     GROUP = "group"
     """An API group with or without a version."""
     IMAGE = "image"
@@ -51,6 +57,7 @@ class TextCategory(Enum):
     NAMES = "names"
     """A comma-separated list of names."""
     NAMES_AND_TIMES = "names and times"
+    """A map from pod names to times, as in a PodDisruptionBudget's `disruptedPods`."""
     NUMBER = "number"
     """A whole number or a percentage."""
     PORT = "port"
@@ -64,12 +71,14 @@ class TextCategory(Enum):
     QUANTITY = "quantity"
     """An annotation that holds a quantity. Any other value is saved as an empty text."""
     RESOURCE = "resource"
+    """The name of a resource, such as "cpu" or "nvidia.com/gpu"."""
     REQUEST = "request"
     """Name of a device request in a ResourceClaim, such as "gpu" or "gpu/large".
 
     The part after the slash names a subrequest.
     """
     REVISION = "revision"
+    """An object's `resourceVersion`."""
     SELECTOR = "selector"
     """A comma-separated list of labels, such as "region=apps,tier=web"."""
     STRING = "string"

@@ -1,19 +1,23 @@
-"""The fields that an input may leave out, as `kubectl describe` does with a pod's affinity.
+"""Names for the fields that pasted output of kubectl may not show.
 
-`Snapshot.unknown` lists them for each object. Such a field holds its default, which means nothing.
+`kubectl describe pod` does not print a pod's affinity, for example. The parsed pod then has an
+empty affinity, which must not be taken to mean that the real pod has none. So `Snapshot.unknown`
+lists the unknown fields of each object, by the paths defined here.
 """
 
 from typing import Final
 
 from kschedx.model.api.pod_fields import POD_FIELDS, Trait, fields_with
 
+# Fields that many kinds have.
 LABELS: Final = "metadata.labels"
 OWNERS: Final = "metadata.ownerReferences"
 PHASE: Final = "status.phase"
 CONDITIONS: Final = "status.conditions"
 EVENTS: Final = "events"
-"""Stands for the events of a described object."""
+"""Not a real field: it stands for the object's events."""
 
+# Fields of a pod.
 AFFINITY: Final = "spec.affinity"
 CONTAINERS: Final = "spec.containers"
 INIT_CONTAINERS: Final = "spec.initContainers"
@@ -31,38 +35,45 @@ NEVER_DESCRIBED: Final = tuple(field.path for field in fields_with(Trait.NOT_DES
 NOT_IN_TEMPLATE: Final = tuple(
     field.path for field in fields_with(Trait.NOT_DESCRIBED, Trait.NOT_DESCRIBED_IN_TEMPLATE)
 )
-"""The same for the template of a workload."""
+"""The fields of a workload's pod template that `kubectl describe` does not print."""
 WHOLE_POD: Final = (
     *(field.path for field in POD_FIELDS if field.path not in (NODE_NAME, GROUP)),
-    *(LABELS, OWNERS, STATUSES),
+    LABELS,
+    OWNERS,
+    STATUSES,
 )
 """The unknown fields of a pod of which little more than the name is known."""
 
+# Fields of a node.
 ALLOCATABLE: Final = "status.allocatable"
 TAINTS: Final = "spec.taints"
 NODE_PODS: Final = "pods"
-"""Stands for the pods that run on a node."""
+"""Not a real field: it stands for the list of the pods that run on the node."""
 
+# Fields of a PersistentVolumeClaim or a PersistentVolume.
 CLAIM_CLASS: Final = "spec.storageClassName"
 CLAIM_MODES: Final = "spec.accessModes"
 CLAIM_REQUEST: Final = "spec.resources"
 VOLUME_MODE: Final = "spec.volumeMode"
 VOLUME_NODES: Final = "spec.nodeAffinity"
+
+# Fields of a workload.
 TEMPLATE: Final = "spec.template"
 REPLICAS: Final = "spec.replicas"
 REVISIONS: Final = "status.updateRevision"
 
+# Placeholders for values that an object must have, but that the input does not show.
 UNNAMED: Final = "unnamed"
-"""The name of a pod that nothing in the input names."""
+"""The placeholder for the name of a pod."""
 NO_NAME: Final = "(name not shown)"
-"""The same for any other object, and for a container."""
+"""The placeholder for the name of a container, or of an object other than a pod."""
 SOME_NODE: Final = "its node"
-"""The node of a pod that has one, if the input does not name it."""
+"""The placeholder for the name of the node that a pod is bound to."""
 UID: Final = "unknown:"
-"""The start of the uid of an object that exists in a cluster, if the input does not give it."""
+"""The prefix of the placeholder for a uid. It shows that the object exists in a real cluster."""
 
 
 def has_placeholder(command: str) -> bool:
-    """Return whether a command names an object whose name the input lacks."""
+    """Return whether a shell command contains the placeholder for a name, and so cannot be run."""
     words = command.replace("/", " ").replace("=", " ").split()
     return UNNAMED in words or NO_NAME in command or SOME_NODE in command

@@ -1,5 +1,10 @@
 """The changes that an API server's admission plugins and pod strategy make to a new object.
 
+A pod from a manifest or a simulation has never been through an API server. Before kschedx can
+schedule it, it needs what the server would add: the requests from a LimitRange, its priority, the
+default tolerations and the settings of its RuntimeClass. Likewise, a new claim gets the default
+StorageClass, and a new node the taints for its conditions.
+
 Upstream: plugin/pkg/admission/{limitranger,priority,defaulttolerationseconds,runtimeclass},
 plugin/pkg/admission/storage/storageclass/setdefault, pkg/registry/core/pod/strategy.go,
 pkg/util/tolerations/tolerations.go, pkg/controller/nodelifecycle (v1.35.4).
@@ -44,12 +49,14 @@ _CONDITION_TAINTS: Final[Mapping[tuple[str, str], tuple[str, tuple[str, ...]]]] 
 }
 """The taints that node conditions cause: (condition type, status) to (name, effects)."""
 _TOLERATED_SECONDS: Final = 300
+"""How long a pod tolerates a node that is not ready or unreachable, by default."""
 _LIMIT_RANGER: Final = "kubernetes.io/limit-ranger"
 """The annotation that LimitRanger sets: "... set: cpu, memory request for container NAME"."""
 _MAX_CANDIDATES_COMPARED: Final = 200
 """Maximum number of tolerations to compare pairwise, which takes quadratic time."""
 
 Note = Callable[[str], None]
+"""A function that records a note for the user, such as why a server would reject a pod."""
 
 
 def with_admission(snapshot: Snapshot, server: Release) -> Snapshot:
@@ -64,16 +71,16 @@ def with_admission(snapshot: Snapshot, server: Release) -> Snapshot:
 
     def admit(item: Object) -> Object:
         if isinstance(item, Pod):
-            pod, remarks = admission.pod(item)
-            notes.update(dict.fromkeys(remarks))
+            pod, pod_notes = admission.pod(item)
+            notes.update(dict.fromkeys(pod_notes))
             return pod
         if isinstance(item, Node):
             return with_condition_taints(item)
         return admission.claim(item) if isinstance(item, PersistentVolumeClaim) else item
 
     for kind in (Pod, Node, PersistentVolumeClaim):
-        if new := {key: admit(item) for key, item in snapshot.never_created(kind).items()}:
-            objects[kind] = {**snapshot.all(kind), **new}
+        if admitted := {key: admit(item) for key, item in snapshot.never_created(kind).items()}:
+            objects[kind] = {**snapshot.all(kind), **admitted}
     return replace(snapshot, objects=objects, notes=tuple(notes))
 
 
@@ -82,15 +89,16 @@ class Admission(Record, dict=True):
 
     snapshot: Snapshot
     server: Release
+    """The Kubernetes release of the server, which decides the feature gates."""
 
     def pod(self, pod: Pod) -> tuple[Pod, tuple[str, ...]]:
         """Return a new pod as an API server would store it, and notes about any problems."""
         notes: list[str] = []
-        pod = self._with_limits(pod)
+        pod = self._with_default_resources(pod)
         pod = self._with_priority(pod, notes.append)
         tolerations = (*pod.spec.tolerations, *_default_tolerations(pod.spec.tolerations))
         pod = pod.with_spec(tolerations=tolerations)
-        pod = self._with_runtime(pod, notes.append)
+        pod = self._with_runtime_class(pod, notes.append)
         pod = with_label_keys(pod, self.server)
         enabled = self.server.enabled
         if enabled("PodLevelResources") and enabled("PodLevelResourcesFixDefaulting"):
@@ -136,7 +144,8 @@ class Admission(Record, dict=True):
                     limits |= limit.default
         return ResourceRequirements(requests, limits)
 
-    def _with_limits(self, pod: Pod) -> Pod:
+    def _with_default_resources(self, pod: Pod) -> Pod:
+        """Give the containers the default requests and limits of the namespace's LimitRanges."""
         if pod.namespace not in self.limit_ranges:
             return pod
         defaults = self.default_resources(pod.namespace)
@@ -145,7 +154,11 @@ class Admission(Record, dict=True):
     @cached_property
     def _default_priority(self) -> PriorityClass | None:
         """The globalDefault PriorityClass. If there are several, the lowest value wins."""
-        defaults = [c for c in self.snapshot.all(PriorityClass).values() if c.global_default]
+        defaults = [
+            priority_class
+            for priority_class in self.snapshot.all(PriorityClass).values()
+            if priority_class.global_default
+        ]
         return min(defaults, key=lambda item: (item.value, item.name)) if defaults else None
 
     def _with_priority(self, pod: Pod, note: Note) -> Pod:
@@ -165,18 +178,18 @@ class Admission(Record, dict=True):
         else:
             note(f"its priority is unknown: the files do not contain PriorityClass {name}")
             return pod
-        stated = pod.spec.priority
-        if stated is not None and stated != value:
+        requested = pod.spec.priority
+        if requested is not None and requested != value:
             expected = f"PriorityClass {name}" if name else "a pod without a class"
-            note(f"an API server would reject its priority {stated}: {expected} has {value}")
-            value = stated
+            note(f"an API server would reject its priority {requested}: {expected} has {value}")
+            value = requested
         return pod.with_spec(
             priority=value,
             priority_class_name=name,
             preemption_policy=pod.spec.preemption_policy or policy,
         )
 
-    def _with_runtime(self, pod: Pod, note: Note) -> Pod:
+    def _with_runtime_class(self, pod: Pod, note: Note) -> Pod:
         """Apply the overhead, nodeSelector and tolerations of the pod's RuntimeClass.
 
         Upstream: runtimeclass, setOverhead and setScheduling.
@@ -193,12 +206,12 @@ class Admission(Record, dict=True):
             return pod
         changes: dict[str, Any] = {}
         if runtime.overhead is not None:
-            stated = pod.spec.overhead
-            fixed = runtime.overhead.pod_fixed
-            if stated and _amounts(stated) != _amounts(fixed):
+            manifest_overhead = pod.spec.overhead
+            class_overhead = runtime.overhead.pod_fixed
+            if manifest_overhead and _amounts(manifest_overhead) != _amounts(class_overhead):
                 note(f"an API server would reject its overhead: RuntimeClass {name} has another")
             else:
-                changes["overhead"] = fixed
+                changes["overhead"] = class_overhead
         if runtime.scheduling is not None:
             required = runtime.scheduling.node_selector
             selector = pod.spec.node_selector
@@ -216,35 +229,45 @@ class Admission(Record, dict=True):
 
 
 def _amounts(resources: Mapping[str, Quantity]) -> dict[str, int]:
+    """Return quantities as numbers, so that "1" and "1000m" compare as equal."""
     return {name: to_nano(quantity) for name, quantity in resources.items()}
 
 
 def has_limit_range_default(pod: Pod, container: str, resource: str, side: str = "request") -> bool:
-    """Return whether LimitRanger notes that it has set this "request" or "limit" of a pod."""
-    noted = pod.metadata.annotations.get(_LIMIT_RANGER, "").partition("set: ")[2]
-    for text in noted.split("; "):
-        resources, _, name = text.partition(f" {side} for ")
+    """Return whether a container's request or limit for `resource` comes from a LimitRange.
+
+    `side` is "request" or "limit". The answer is read from the annotation of LimitRanger.
+    """
+    entries = pod.metadata.annotations.get(_LIMIT_RANGER, "").partition("set: ")[2]
+    for entry in entries.split("; "):
+        # An entry is like "cpu, memory request for container app" or "... for init container x".
+        resources, _, name = entry.partition(f" {side} for ")
         if name.endswith(f"container {container}") and resource in resources.split(", "):
             return True
     return False
 
 
 def _with_missing_resources(defaults: ResourceRequirements, container: Container) -> Container:
-    """Fill in those of the requests and limits that the container does not set."""
+    """Fill in from `defaults` the requests and limits that the container does not set."""
     stated = container.resources
     requests = defaults.requests | stated.requests
     limits = defaults.limits | stated.limits
     return replace(container, resources=replace(stated, requests=requests, limits=limits))
 
 
-def _default_tolerations(stated: Sequence[Toleration]) -> Iterator[Toleration]:
+def _default_tolerations(tolerations: Sequence[Toleration]) -> Iterator[Toleration]:
     """Yield the default tolerations that the pod does not have yet.
 
     They tolerate the `not-ready` and `unreachable` taints for five minutes.
     Upstream: defaulttolerationseconds.
     """
     for key in (f"{TAINT_PREFIX}not-ready", f"{TAINT_PREFIX}unreachable"):
-        if not any(t.key in (key, "") and t.effect in (NO_EXECUTE, "") for t in stated):
+        # An empty key or effect matches any.
+        is_tolerated = any(
+            toleration.key in (key, "") and toleration.effect in (NO_EXECUTE, "")
+            for toleration in tolerations
+        )
+        if not is_tolerated:
             yield Toleration(
                 key=key,
                 operator="Exists",
@@ -272,7 +295,8 @@ def _covers(wide: Toleration, narrow: Toleration) -> bool:
     """Return whether `wide` tolerates everything that `narrow` does, for at least as long."""
     if wide == narrow:
         return True
-    if narrow.key != wide.key and (wide.key or wide.operator != "Exists"):
+    matches_any_key = not wide.key and wide.operator == "Exists"
+    if narrow.key != wide.key and not matches_any_key:
         return False
     if wide.effect and narrow.effect != wide.effect:
         return False
@@ -293,39 +317,41 @@ def with_label_keys(pod: Pod, server: Release) -> Pod:
     Upstream: mutatePodAffinity, mutateTopologySpreadConstraints.
     """
 
-    def term(term: PodAffinityTerm) -> PodAffinityTerm:
-        keys = term.match_label_keys
-        mismatch_keys = term.mismatch_label_keys
-        return replace(
-            term,
-            label_selector=_extend_selector(term.label_selector, pod.labels, keys, mismatch_keys),
+    def extend_term(term: PodAffinityTerm) -> PodAffinityTerm:
+        selector = _extend_selector(
+            term.label_selector, pod.labels, term.match_label_keys, term.mismatch_label_keys
         )
+        return replace(term, label_selector=selector)
 
-    def side(side: PodAffinity | None) -> PodAffinity | None:
-        if side is None:
+    def extend_terms(terms: PodAffinity | None) -> PodAffinity | None:
+        if terms is None:
             return None
         preferred = tuple(
-            replace(weighted, pod_affinity_term=term(weighted.pod_affinity_term))
-            for weighted in side.preferred
+            replace(weighted, pod_affinity_term=extend_term(weighted.pod_affinity_term))
+            for weighted in terms.preferred
         )
-        return replace(side, required=tuple(map(term, side.required)), preferred=preferred)
+        return replace(terms, required=tuple(map(extend_term, terms.required)), preferred=preferred)
 
     affinity = pod.spec.affinity
     if server.enabled("MatchLabelKeysInPodAffinity") and affinity is not None:
         affinity = replace(
             affinity,
-            pod_affinity=side(affinity.pod_affinity),
-            pod_anti_affinity=side(affinity.pod_anti_affinity),
+            pod_affinity=extend_terms(affinity.pod_affinity),
+            pod_anti_affinity=extend_terms(affinity.pod_anti_affinity),
         )
     constraints = pod.spec.topology_spread_constraints
+    # Without the second gate, the scheduler evaluates the keys itself.
     if server.enabled("MatchLabelKeysInPodTopologySpread") and server.enabled(
         "MatchLabelKeysInPodTopologySpreadSelectorMerge"
     ):
         constraints = tuple(
             replace(
-                c, label_selector=_extend_selector(c.label_selector, pod.labels, c.match_label_keys)
+                constraint,
+                label_selector=_extend_selector(
+                    constraint.label_selector, pod.labels, constraint.match_label_keys
+                ),
             )
-            for c in constraints
+            for constraint in constraints
         )
     return pod.with_spec(affinity=affinity, topology_spread_constraints=constraints)
 
@@ -357,12 +383,11 @@ def with_condition_taints(node: Node) -> Node:
 
     Upstream: the node lifecycle controller. A node without conditions counts as ready.
     """
-    implied = [
-        Taint(key=TAINT_PREFIX + name, effect=effect)
-        for condition in node.status.conditions
-        for name, effects in (_CONDITION_TAINTS.get((condition.type, condition.status), ("", ())),)
-        for effect in effects
-    ]
+    implied: list[Taint] = []
+    for condition in node.status.conditions:
+        if name_and_effects := _CONDITION_TAINTS.get((condition.type, condition.status)):
+            name, effects = name_and_effects
+            implied += (Taint(key=TAINT_PREFIX + name, effect=effect) for effect in effects)
     if node.spec.unschedulable:
         implied.append(UNSCHEDULABLE)
     present = {(taint.key, taint.effect) for taint in node.spec.taints}

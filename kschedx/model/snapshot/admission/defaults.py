@@ -1,5 +1,9 @@
 """The defaults that an API server sets in every object, new or stored.
 
+A manifest may leave out a Deployment's `maxSurge`, or give a container only limits. The cluster
+then uses 25%, and requests that equal the limits, so kschedx must fill in the same values. The
+table `_RULES`, at the end, has the function for each kind.
+
 Upstream: pkg/apis/{core,apps,batch,storage,scheduling}/v1/defaults.go (v1.35.4);
 pkg/api/pod/util.go, DefaultPodLevelResources (v1.37.2).
 Differences: only fields that affect scheduling and rollouts. Quantities are not rounded here, but
@@ -57,6 +61,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 _NAMESPACE_LABEL: Final = "kubernetes.io/metadata.name"
 _REVISION_HISTORY: Final = 10
 _UNITS: Final = ((10**9, ""), (10**6, "m"), (1, "n"))
+"""The suffixes of a quantity, each after its size in billionths of a unit."""
 
 T = TypeVar("T", bound=Struct)
 Item = TypeVar("Item", bound=Object)
@@ -64,41 +69,56 @@ W = TypeVar("W", bound=Workload)
 
 
 def with_defaults(snapshot: Snapshot, server: Release) -> Snapshot:
-    """Return the snapshot with the API server defaults of this release applied."""
+    """Return the snapshot with the API server defaults of the release `server` applied.
+
+    A workload that refers to the pod template of another workload also gets that template.
+    """
     objects: dict[type[Object], Mapping[str, Object]] = dict(snapshot.objects)
     for kind, items in snapshot.objects.items():
         rule = _RULES.get(kind)
+        # Pods that come straight from an API server have their defaults already.
         if rule is None or (kind is Pod and snapshot.as_stored):
             continue
-        changed = {k: new for k, item in items.items() if (new := rule(item, server)) is not item}
+        changed: dict[str, Object] = {}
+        for key, item in items.items():
+            with_default_values = rule(item, server)
+            if with_default_values is not item:
+                changed[key] = with_default_values
         if changed:
             objects[kind] = {**items, **changed}
     snapshot = replace(snapshot, objects=objects)
-    referring = (item for kind in ROLLED_OUT for item in snapshot.all(kind).values())
-    resolved = [with_referenced_template(i, snapshot) for i in referring if i.template_source]
+    workloads = (item for kind in ROLLED_OUT for item in snapshot.all(kind).values())
+    resolved = [
+        with_referenced_template(item, snapshot) for item in workloads if item.template_source
+    ]
     return snapshot.with_objects(resolved) if resolved else snapshot
 
 
 def with_referenced_template(item: Workload, snapshot: Snapshot) -> Workload:
-    """Return the workload with the template of the other workload that it names, if found."""
+    """Return `item` with the pod template of the workload that it refers to.
+
+    An Argo Rollout does that with `workloadRef`. If there is no such reference, or the snapshot
+    lacks its target, `item` is returned unchanged.
+    """
     source = item.template_source
     if source is None or source.kind not in WORKLOADS_BY_NAME:
         return item
-    found = snapshot.get(WORKLOADS_BY_NAME[source.kind], f"{item.namespace}/{source.name}")
-    return item if found is None else item.with_template_of(found)
+    referenced = snapshot.get(WORKLOADS_BY_NAME[source.kind], f"{item.namespace}/{source.name}")
+    return item if referenced is None else item.with_template_of(referenced)
 
 
 def apply_defaults(item: Item, server: Release) -> Item:
     """Return the object with the API server's defaults applied."""
     rule = _RULES.get(type(item))
-    if rule is None and isinstance(item, Workload):  # its pods get these defaults in any case
-        return _custom_workload(item, server)
+    if rule is None and isinstance(item, Workload):
+        # The server does not default the template of a custom kind, but it defaults its pods.
+        return _custom_workload_defaults(item, server)
     return item if rule is None else rule(item, server)
 
 
 def _fill(item: T, **defaults: Any) -> T:
     """Return the item with these defaults filled into its unset fields."""
-    missing = {name: v for name, v in defaults.items() if getattr(item, name) in (None, "")}
+    missing = {name: value for name, value in defaults.items() if getattr(item, name) in (None, "")}
     return replace(item, **missing) if missing else item
 
 
@@ -108,16 +128,16 @@ def _set(item: T, **fields: Any) -> T:
     return replace(item, **changed) if changed else item
 
 
-def _each(items: tuple[T, ...], change: Callable[[T], T]) -> tuple[T, ...]:
+def _map_items(items: tuple[T, ...], change: Callable[[T], T]) -> tuple[T, ...]:
     """Apply `change` to each item. Return the original tuple if no item changes."""
     changed = tuple(map(change, items))
     return items if all(map(is_, changed, items)) else changed
 
 
-def _or_from(stated: Mapping[str, Quantity], fallback: Mapping[str, Quantity]) -> Any:
-    """Return the quantities in `stated`, plus those in `fallback` for resources it lacks."""
-    missing = {name: value for name, value in fallback.items() if name not in stated}
-    return {**stated, **missing} if missing else stated
+def _with_fallback(quantities: Mapping[str, Quantity], fallback: Mapping[str, Quantity]) -> Any:
+    """Return `quantities`, plus the entries of `fallback` for the resources that it lacks."""
+    missing = {name: value for name, value in fallback.items() if name not in quantities}
+    return {**quantities, **missing} if missing else quantities
 
 
 def pod_defaults(pod: Pod, server: Release) -> Pod:
@@ -128,7 +148,8 @@ def pod_defaults(pod: Pod, server: Release) -> Pod:
     """
     spec = pod.spec
     if not _has_defaults(spec):
-        pod = _set(pod, spec=_pod_spec(spec, in_pod=True))
+        pod = _set(pod, spec=_pod_spec_defaults(spec, in_pod=True))
+    # With the gate PodLevelResourcesFixDefaulting, this happens after admission instead.
     if (
         spec.resources is not None
         and server.enabled("PodLevelResources")
@@ -140,9 +161,9 @@ def pod_defaults(pod: Pod, server: Release) -> Pod:
 
 def default_requests_to_limits(container: Container) -> Container:
     """Default the container's missing requests to its limits, as the API server does."""
-    stated = container.resources
+    resources = container.resources
     return replace(
-        container, resources=replace(stated, requests={**stated.limits, **stated.requests})
+        container, resources=replace(resources, requests={**resources.limits, **resources.requests})
     )
 
 
@@ -158,6 +179,7 @@ def _has_defaults(spec: PodSpec) -> bool:
             if not port.protocol or (spec.host_network and not port.host_port):
                 return False
     for volume in spec.volumes:
+        # These types of volumes have defaults of their own.
         if volume.rbd is not None or volume.azure_disk is not None or volume.ephemeral is not None:
             return False
     return spec.termination_grace_period_seconds is not None
@@ -170,26 +192,27 @@ def with_pod_level_requests(pod: Pod, *, without_limits: bool = False) -> Pod:
     happens only if the pod has pod-level limits. With `without_limits`, it also happens if the pod
     has only pod-level requests, as in Kubernetes 1.37.
     """
-    stated = pod.spec.resources
-    if stated is None or not (stated.limits or stated.requests):
+    pod_resources = pod.spec.resources
+    if pod_resources is None or not (pod_resources.limits or pod_resources.requests):
         return pod
-    limits = dict(stated.limits)
-    for name, total in _aggregate(pod, "limits").items():
-        if name.startswith(HUGEPAGES) and name not in stated.requests:
+    limits = dict(pod_resources.limits)
+    # Huge pages cannot be overcommitted, so the pod's limit defaults to that of its containers.
+    for name, total in _peak_totals(pod, "limits").items():
+        if name.startswith(HUGEPAGES) and name not in pod_resources.requests:
             limits.setdefault(name, total)
     if not limits and not without_limits:
         return pod
-    requests = dict(stated.requests)
-    for name, total in _aggregate(pod, "requests").items():
+    requests = dict(pod_resources.requests)
+    for name, total in _peak_totals(pod, "requests").items():
         if name in (CPU, MEMORY):
             requests.setdefault(name, total)
     for name, limit in limits.items():
         if name in (CPU, MEMORY) or name.startswith(HUGEPAGES):
             requests.setdefault(name, limit)
-    return pod.with_spec(resources=replace(stated, requests=requests, limits=limits))
+    return pod.with_spec(resources=replace(pod_resources, requests=requests, limits=limits))
 
 
-def _aggregate(pod: Pod, field: str) -> dict[str, Quantity]:
+def _peak_totals(pod: Pod, field: str) -> dict[str, Quantity]:
     """Return the peak total of the containers' requests or limits, for each resource.
 
     Only containers that run at the same time are added up. `field` is "requests" or "limits".
@@ -197,23 +220,25 @@ def _aggregate(pod: Pod, field: str) -> dict[str, Quantity]:
     """
     running = Counter[str]()
     sidecars = Counter[str]()
-    moments = [running]
+    # The totals in each phase of the pod's life: when it runs, and during each init container.
+    phases = [running]
     for container in pod.spec.containers:
         running.update(_amounts(container, field))
     for container in pod.spec.init_containers:
-        starting = Counter(sidecars)
-        starting.update(_amounts(container, field))
-        moments.append(starting)
-        if container.restartable:
-            sidecars = starting
+        during_init = Counter(sidecars)
+        during_init.update(_amounts(container, field))
+        phases.append(during_init)
+        if container.restartable:  # a sidecar keeps running beside all later containers
+            sidecars = during_init
             running.update(_amounts(container, field))
     return {
-        name: _as_quantity(max(moment[name] for moment in moments if name in moment))
-        for name in dict.fromkeys(chain(*moments))
+        name: _as_quantity(max(phase[name] for phase in phases if name in phase))
+        for name in dict.fromkeys(chain(*phases))
     }
 
 
 def _amounts(container: Container, field: str) -> dict[str, int]:
+    """Return a container's "requests" or "limits", in billionths of a unit."""
     return {name: to_nano(value) for name, value in getattr(container.resources, field).items()}
 
 
@@ -231,24 +256,28 @@ def template_defaults(template: PodTemplate) -> PodTemplate:
 
     Unlike a pod, a template gets no default requests or host ports.
     """
-    return _set(template, spec=_pod_spec(template.spec, in_pod=False))
+    return _set(template, spec=_pod_spec_defaults(template.spec, in_pod=False))
 
 
-_NO_CONTEXT: Final = SecurityContext()
+_EMPTY_SECURITY_CONTEXT: Final = SecurityContext()
 
 
-def _pod_spec(spec: PodSpec, *, in_pod: bool) -> PodSpec:
-    def port(port: ContainerPort) -> ContainerPort:
+def _pod_spec_defaults(spec: PodSpec, *, in_pod: bool) -> PodSpec:
+    """Apply the defaults to the spec of a pod, or, without `in_pod`, to that of a template."""
+
+    def port_defaults(port: ContainerPort) -> ContainerPort:
         if in_pod and spec.host_network and not port.host_port:
             port = _set(port, host_port=port.container_port)
         return _fill(port, protocol="TCP")
 
-    def container(container: Container) -> Container:
+    def container_defaults(container: Container) -> Container:
         resources = container.resources
         if in_pod and resources.limits:
-            requests = _or_from(resources.requests, resources.limits)
+            requests = _with_fallback(resources.requests, resources.limits)
             resources = _set(resources, requests=requests)
-        return _set(container, resources=resources, ports=_each(container.ports, port))
+        return _set(
+            container, resources=resources, ports=_map_items(container.ports, port_defaults)
+        )
 
     return _set(
         _fill(
@@ -256,33 +285,36 @@ def _pod_spec(spec: PodSpec, *, in_pod: bool) -> PodSpec:
             scheduler_name="default-scheduler",
             restart_policy="Always",
             termination_grace_period_seconds=30,
-            security_context=_NO_CONTEXT,
+            security_context=_EMPTY_SECURITY_CONTEXT,
         ),
-        containers=_each(spec.containers, container),
-        init_containers=_each(spec.init_containers, container),
-        volumes=_each(spec.volumes, _volume),
+        containers=_map_items(spec.containers, container_defaults),
+        init_containers=_map_items(spec.init_containers, container_defaults),
+        volumes=_map_items(spec.volumes, _volume_defaults),
     )
 
 
-def _volume(volume: Volume) -> Volume:
+def _volume_defaults(volume: Volume) -> Volume:
     if volume.rbd is not None:
         return _set(volume, rbd=_fill(volume.rbd, pool="rbd"))
     if volume.azure_disk is not None:
         return _set(volume, azure_disk=_fill(volume.azure_disk, kind="Shared"))
     if volume.ephemeral is not None and volume.ephemeral.volume_claim_template is not None:
-        template = _claim_template(volume.ephemeral.volume_claim_template)
+        template = _claim_template_defaults(volume.ephemeral.volume_claim_template)
         return _set(volume, ephemeral=_set(volume.ephemeral, volume_claim_template=template))
     return volume
 
 
-def _claim_template(claim: PersistentVolumeClaimTemplate) -> PersistentVolumeClaimTemplate:
+def _claim_template_defaults(claim: PersistentVolumeClaimTemplate) -> PersistentVolumeClaimTemplate:
     return _set(claim, spec=_fill(claim.spec, volume_mode="Filesystem"))
 
 
-def _replication_controller(item: ReplicationController, server: Release) -> ReplicationController:
+def _replication_controller_defaults(
+    item: ReplicationController, server: Release
+) -> ReplicationController:
     spec = _fill(item.spec, replicas=1)
     if spec.template is None:
         return _set(item, spec=spec)
+    # Both the controller's labels and its selector default to the labels of its template.
     labels = spec.template.metadata.labels
     return _set(
         item,
@@ -293,12 +325,12 @@ def _replication_controller(item: ReplicationController, server: Release) -> Rep
     )
 
 
-def _replica_set(item: ReplicaSet, server: Release) -> ReplicaSet:
+def _replica_set_defaults(item: ReplicaSet, server: Release) -> ReplicaSet:
     spec = _fill(item.spec, replicas=1)
     return _set(item, spec=_set(spec, template=template_defaults(spec.template)))
 
 
-def _deployment(item: Deployment, server: Release) -> Deployment:
+def _deployment_defaults(item: Deployment, server: Release) -> Deployment:
     strategy = _fill(item.spec.strategy, type=ROLLING_UPDATE)
     if strategy.type == ROLLING_UPDATE:
         rolling = strategy.rolling_update or RollingUpdateDeployment()
@@ -313,7 +345,7 @@ def _deployment(item: Deployment, server: Release) -> Deployment:
     return _set(item, spec=_set(spec, strategy=strategy, template=template_defaults(spec.template)))
 
 
-def _daemon_set(item: DaemonSet, server: Release) -> DaemonSet:
+def _daemon_set_defaults(item: DaemonSet, server: Release) -> DaemonSet:
     strategy = _fill(item.spec.update_strategy, type=ROLLING_UPDATE)
     if strategy.type == ROLLING_UPDATE:
         rolling = strategy.rolling_update or RollingUpdateDaemonSet()
@@ -323,10 +355,10 @@ def _daemon_set(item: DaemonSet, server: Release) -> DaemonSet:
     return _set(item, spec=_set(item.spec, update_strategy=strategy, template=template))
 
 
-def _stateful_set(item: StatefulSet, server: Release) -> StatefulSet:
+def _stateful_set_defaults(item: StatefulSet, server: Release) -> StatefulSet:
     strategy = item.spec.update_strategy
     rolling = strategy.rolling_update
-    if not strategy.type:  # only then upstream adds a missing rollingUpdate
+    if not strategy.type:  # upstream adds a missing rollingUpdate only if the type is unset too
         strategy = _set(strategy, type=ROLLING_UPDATE)
         rolling = rolling or RollingUpdateStatefulSet()
     if strategy.type == ROLLING_UPDATE and rolling is not None:
@@ -347,12 +379,14 @@ def _stateful_set(item: StatefulSet, server: Release) -> StatefulSet:
             update_strategy=_set(strategy, rolling_update=rolling),
             persistent_volume_claim_retention_policy=retention,
             template=template_defaults(spec.template),
-            volume_claim_templates=_each(spec.volume_claim_templates, _claim_template),
+            volume_claim_templates=_map_items(
+                spec.volume_claim_templates, _claim_template_defaults
+            ),
         ),
     )
 
 
-def _job(job: Job, server: Release) -> Job:
+def _job_defaults(job: Job, server: Release) -> Job:
     spec = job.spec
     if spec.completions is None and spec.parallelism is None:
         spec = _set(spec, completions=1)
@@ -363,17 +397,17 @@ def _job(job: Job, server: Release) -> Job:
     return _set(job, spec=_set(spec, template=template_defaults(spec.template)))
 
 
-def _custom_workload(item: W, server: Release) -> W:
+def _custom_workload_defaults(item: W, server: Release) -> W:
     return item.with_each_template(template_defaults)
 
 
-def _node(node: Node, server: Release) -> Node:
+def _node_defaults(node: Node, server: Release) -> Node:
     if node.status.allocatable:
         return node
     return _set(node, status=_set(node.status, allocatable=node.status.capacity))
 
 
-def _namespace(namespace: Namespace, server: Release) -> Namespace:
+def _namespace_defaults(namespace: Namespace, server: Release) -> Namespace:
     metadata = namespace.metadata
     if metadata.labels.get(_NAMESPACE_LABEL) == metadata.name:
         return namespace
@@ -381,57 +415,61 @@ def _namespace(namespace: Namespace, server: Release) -> Namespace:
     return _set(namespace, metadata=_set(metadata, labels=labels))
 
 
-def _persistent_volume(volume: PersistentVolume, server: Release) -> PersistentVolume:
+def _persistent_volume_defaults(volume: PersistentVolume, server: Release) -> PersistentVolume:
     spec = _fill(volume.spec, volume_mode="Filesystem", persistent_volume_reclaim_policy="Retain")
     if spec.azure_disk is not None:
         spec = _set(spec, azure_disk=_fill(spec.azure_disk, kind="Shared"))
     return _set(volume, spec=spec, status=_fill(volume.status, phase="Pending"))
 
 
-def _claim(claim: PersistentVolumeClaim, server: Release) -> PersistentVolumeClaim:
+def _claim_defaults(claim: PersistentVolumeClaim, server: Release) -> PersistentVolumeClaim:
     spec = _fill(claim.spec, volume_mode="Filesystem")
     return _set(claim, spec=spec, status=_fill(claim.status, phase="Pending"))
 
 
-def _storage_class(item: StorageClass, server: Release) -> StorageClass:
+def _storage_class_defaults(item: StorageClass, server: Release) -> StorageClass:
     return _fill(item, volume_binding_mode=IMMEDIATE, reclaim_policy="Delete")
 
 
-def _csi_driver(driver: CSIDriver, server: Release) -> CSIDriver:
+def _csi_driver_defaults(driver: CSIDriver, server: Release) -> CSIDriver:
     return _set(driver, spec=_fill(driver.spec, attach_required=True, storage_capacity=False))
 
 
-def _priority_class(item: PriorityClass, server: Release) -> PriorityClass:
+def _priority_class_defaults(item: PriorityClass, server: Release) -> PriorityClass:
     return _fill(item, preemption_policy="PreemptLowerPriority")
 
 
-def _limit_range(item: LimitRange, server: Release) -> LimitRange:
-    return _set(item, spec=_set(item.spec, limits=_each(item.spec.limits, _limit)))
+def _limit_range_defaults(item: LimitRange, server: Release) -> LimitRange:
+    return _set(
+        item, spec=_set(item.spec, limits=_map_items(item.spec.limits, _limit_item_defaults))
+    )
 
 
-def _limit(limit: LimitRangeItem) -> LimitRangeItem:
+def _limit_item_defaults(limit: LimitRangeItem) -> LimitRangeItem:
+    """Default a container's limit to `max`, and its request to that limit, or else to `min`."""
     if limit.type != "Container":
         return limit
-    default = _or_from(limit.default, limit.max)
-    request = _or_from(_or_from(limit.default_request, default), limit.min)
+    default = _with_fallback(limit.default, limit.max)
+    request = _with_fallback(_with_fallback(limit.default_request, default), limit.min)
     return _set(limit, default=default, default_request=request)
 
 
 _RULES: Final[Mapping[type[Object], Callable[[Any, Release], Any]]] = {
     Pod: pod_defaults,
-    **dict.fromkeys((AdvancedStatefulSet, CloneSet, LeaderWorkerSet), _custom_workload),
-    ReplicationController: _replication_controller,
-    ReplicaSet: _replica_set,
-    Deployment: _deployment,
-    DaemonSet: _daemon_set,
-    StatefulSet: _stateful_set,
-    Job: _job,
-    Node: _node,
-    Namespace: _namespace,
-    PersistentVolume: _persistent_volume,
-    PersistentVolumeClaim: _claim,
-    StorageClass: _storage_class,
-    CSIDriver: _csi_driver,
-    PriorityClass: _priority_class,
-    LimitRange: _limit_range,
+    **dict.fromkeys((AdvancedStatefulSet, CloneSet, LeaderWorkerSet), _custom_workload_defaults),
+    ReplicationController: _replication_controller_defaults,
+    ReplicaSet: _replica_set_defaults,
+    Deployment: _deployment_defaults,
+    DaemonSet: _daemon_set_defaults,
+    StatefulSet: _stateful_set_defaults,
+    Job: _job_defaults,
+    Node: _node_defaults,
+    Namespace: _namespace_defaults,
+    PersistentVolume: _persistent_volume_defaults,
+    PersistentVolumeClaim: _claim_defaults,
+    StorageClass: _storage_class_defaults,
+    CSIDriver: _csi_driver_defaults,
+    PriorityClass: _priority_class_defaults,
+    LimitRange: _limit_range_defaults,
 }
+"""The function that applies the defaults of each kind. It takes the object and the release."""
