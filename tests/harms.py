@@ -123,6 +123,10 @@ def _table_statements(text: str) -> Iterator[str]:
     for name, (_, lowest, after) in _table(text).items():
         yield f"{name} is down to {lowest.split('-')[0]}"
         yield f"{name} keeps {after.split('-')[0]} that are Ready"
+    for name, rest in TABLE_LINE.findall(text):
+        now, _, after = rest.split()[:3]
+        if "preempted, stays down" in rest and after == "0":
+            yield f"{name.split()[-1]} has {now} preempted, and no running pod"
     for count in re.findall(
         r"(\d+) more workloads? (?:may end|ends?|is down|are down|may be down)", flat(text)
     ):

@@ -158,7 +158,9 @@ def test_stuck_rollout_names_the_outage_and_fixes_both() -> None:
         "Stuck: .* Deployment default/batch would end with no Ready pod", found.screen.verdict
     )
     assert found.screen.fixes[1].action.startswith("Or add 2 nodes")
-    assert [fix["evicts"] for fix in found.report["fixes"] if not fix["isDetail"]] == [[], []]
+    evictions = [fix["evicts"] for fix in found.report["fixes"] if not fix["isDetail"]]
+    assert evictions == [[], [], ["default/batch-old-0"]]
+    assert "still evicts the only pod of Deployment batch, as without this fix" in found.text
 
 
 def test_drain_with_a_moment_of_downtime_is_no_harm() -> None:

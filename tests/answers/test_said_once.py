@@ -127,4 +127,4 @@ def test_volume_in_a_zone_without_a_node_of_the_pool_names_the_pool(tmp_path):
 
     verdict = Screen.of(ask_about(tmp_path, [*nodes, *database], "why", "sts/db").out).verdict
 
-    assert verdict.endswith("its volume is in zone a, and no node of pool data is there.")
+    assert verdict.endswith("its volume is in zone a, where pool data has no node.")

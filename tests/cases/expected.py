@@ -163,8 +163,8 @@ EXPECTED: Final[dict[str, Expected]] = {
     "n06-daemon-pod-whose-node-is-tainted": Expected(
         "default/agent-w1",
         "placement-excludes-all",
-        ("w1", "taint"),
-        {"Found": ("maintenance=disk:NoSchedule",)},
+        ("w1", "taint maintenance=disk"),
+        {},
         fixes=("add-toleration", "remove-taint"),
     ),
     "n07-only-control-planes": Expected(

@@ -153,7 +153,8 @@ def answer_and_footnotes(text: str) -> list[str]:
 
 OWN_FILTER = {"extenders": [{"urlPrefix": "http://x", "filterVerb": "filter"}]}
 UNCHECKED = "default/wanted: undecided: some rules could not be checked"
-UNDECIDED, FITS, EVICTS, HELPLESS = "Not known", "Not needed", "Yes", "No"
+UNDECIDED, FITS, HELPLESS = "Not known", "Not needed", "No"
+EVICTS = "Yes, but that moves the shortage to default/batch"
 DEPENDS = "Not replayed  Own"
 WOULD_FIT = (UNDECIDED, "fits a without preemption")
 WOULD_EVICT = (UNDECIDED, "would evict 1 pod on a")

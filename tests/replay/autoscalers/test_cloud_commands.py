@@ -93,13 +93,26 @@ def commands(screen):
 
 
 def assert_placeholders_are_explained(fix):
-    """Each must be named in a row above the command, unless the user is free to choose it."""
+    """Each must be named in a row above the command, unless the user chooses or knows it."""
     place = [label for label, _ in fix.in_order].index("Run")
     above = " ".join(line for _, lines in fix.in_order[:place] for line in lines)
     explained = " ".join(re.findall(r"((?:[A-Z_]+ and )?[A-Z_]+): ", above)).split()
     used = re.findall(r"(?<![\w-])[A-Z][A-Z_]{2,}(?![\w-])", " ".join(fix.commands))
     constants = {"NO_SCHEDULE", "SPOT", "WINDOWS_LTSC_CONTAINERD"}
-    assert set(used) - constants - {"NEW_POOL", "NEW_NODE"} <= set(explained)
+    assert set(used) - constants - {"NEW_POOL", "NEW_NODE"} - WELL_KNOWN <= set(explained)
+
+
+WELL_KNOWN = {"CLUSTER_NAME", "LOCATION", "RESOURCE_GROUP"}
+"""The placeholders that only --details explains."""
+
+
+def test_details_say_where_to_find_well_known_names(why):
+    nodes, groups, _ = MAXIMA["gke"]
+
+    fix = why(nodes, groups, details=True).fixes[0]
+
+    notes = " ".join(line for label, lines in fix.in_order if label == "Note" for line in lines)
+    assert "CLUSTER_NAME and LOCATION: see gcloud" in notes
 
 
 MAXIMA = {

@@ -104,9 +104,9 @@ def origin_row(origin: RequestOrigin, unit: Unit) -> Row:
     if origin.source is Source.LIMIT_RANGE:
         text = f"{container} sets no request, so it gets {after} from {origin.actor}"
     elif origin.before:
-        text = f"{origin.actor} raised {container} from {unit.number(origin.before)} to {after}"
+        text = f"{origin.actor} raises {container} from {unit.number(origin.before)} to {after}"
     else:
-        text = f"{origin.actor} set the request of {container} to {after}"
+        text = f"{origin.actor} sets the request of {container} to {after}"
     return Row(Label.NEEDS, text)
 
 

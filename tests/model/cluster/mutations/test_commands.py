@@ -180,7 +180,7 @@ def test_autoscaler_in_the_manifests_keeps_its_recommendation(answer):
     code, text = answer(objects, "check new.json", new)
 
     assert code == 1
-    assert "Needs 8 cpu VerticalPodAutoscaler web raised" in text
+    assert "Needs 8 cpu VerticalPodAutoscaler web raises" in text
 
 
 def test_unchanged_workload_is_checked_with_its_changed_autoscaler(answer):
@@ -190,7 +190,7 @@ def test_unchanged_workload_is_checked_with_its_changed_autoscaler(answer):
     code, text = answer(objects, "check new.json", new)
 
     assert code == 1
-    assert "Needs 8 cpu VerticalPodAutoscaler web raised" in text
+    assert "Needs 8 cpu VerticalPodAutoscaler web raises" in text
 
 
 @pytest.mark.parametrize(("policy", "code"), [({}, 1), ({"maxAllowed": {"cpu": "1"}}, 0)])

@@ -30,13 +30,11 @@ from tests.model.snapshot.live.metrics_server import (
 )
 from tests.model.snapshot.live.tls_server import CERTIFICATE, tls_server, write_kubeconfig
 from tests.questions import ask
-from tests.screens import Screen
+from tests.screens import Screen, flat
 
 WHY = "why", "prod/web-1-1", "--exit-code", "--no-fixes"
 NEAR = ["labelSelector=app in (db,web,wiki)", "fieldSelector=metadata.name=bare"]
-FAILED = (
-    "  In use      not known: the request to the metrics API (metrics.k8s.io) failed or timed out\n"
-)
+FAILED = " In use not known: the request to the metrics API (metrics.k8s.io) failed or timed out"
 
 
 def healthy(request):
@@ -148,8 +146,8 @@ def test_a_fault_adds_one_line_to_the_answer_of_a_cluster_without_the_api(serve,
 
     answer = ask(*WHY)
 
-    assert FAILED in answer.out
-    assert answer.out.replace(FAILED, "") == expected.out
+    assert FAILED in flat(answer.out)
+    assert flat(answer.out).replace(FAILED, "") == flat(expected.out)
     assert (answer.code, unasked, queries) == (1, [], NEAR if fault == "late" else NEAR[:1])
 
 
@@ -212,7 +210,7 @@ def test_a_slow_server_is_left_at_the_deadline(serve, monkeypatch, reply):
     serve(reply)
     start = time.monotonic()
 
-    assert ask(*WHY).out.replace(FAILED, "", 1) == expected.out
+    assert flat(ask(*WHY).out).replace(FAILED, "", 1) == flat(expected.out)
     assert time.monotonic() - start < 4
 
 
@@ -246,4 +244,4 @@ def test_a_snapshot_remembers_that_the_metrics_have_failed(serve, tmp_path):
     assert ask("snapshot", str(file)).code == 0
 
     assert read_files([str(file)]).complete
-    assert FAILED in ask(*WHY, "-f", str(file)).out
+    assert FAILED in flat(ask(*WHY, "-f", str(file)).out)
