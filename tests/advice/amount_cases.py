@@ -169,6 +169,7 @@ WORKLOADS = {
             node("n2"),
             [priority_class("low", 10), priority_class("middle", 20), priority_class("high", 30)],
             deployment("batch", "4", "n1", priority=20, priorityClassName="middle"),
+            deployment("cache", "1", "n2", priority=30, priorityClassName="high"),
             deployment("web", "1", "", preemptionPolicy="Never", nodeSelector={"disk": "ssd"}),
         ],
         "preempt deploy/web",

@@ -48,7 +48,6 @@ KNOWN_FAULTS = {
     "more-cpu.deployment": "before: add-machines",
     "more-cpu.on-delete": "before: priority",
     "more-cpu.statefulset": "before: add-machines",
-    "more-cpu.surging-daemonset": "after: priority",
     "over-quota.statefulset": "after: request-much-lower",
     "pod-security.daemonset": "after: relax-rule",
     "pod-security.deployment": "after: relax-rule",
@@ -190,9 +189,12 @@ def test_manifest_gets_the_same_fixes_from_check_and_try(tmp_path, spec, contain
     assert kinds(ask("try", *options, f"kubectl apply -f {file}")) == kinds(checked)
 
 
-@pytest.mark.parametrize(("classes", "name"), [([CLASS], "high"), ([], "priority-1")])
-def test_why_and_preempt_propose_the_same_class(tmp_path, classes, name):
-    items = [*(each for each in after_deadlock() if each is not CLASS), *classes]
+PEER = deployment("cache", "100m", "n2", priority=CLASS["value"], priorityClassName="high")
+
+
+@pytest.mark.parametrize(("peers", "name"), [(PEER, "high"), ([], "priority-1")])
+def test_why_and_preempt_propose_the_same_class(tmp_path, peers, name):
+    items = [*after_deadlock(), *peers]
 
     for command in ("why", "preempt"):
         screen = ask_about(tmp_path, items, command, "sts/db").out

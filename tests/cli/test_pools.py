@@ -103,9 +103,8 @@ def test_one_unavailable_node_is_not_blamed_for_a_full_pool(tmp_path, spec, fix)
 
 
 def test_amount_for_a_rollout_says_that_pending_pods_take_part_of_it():
-    priority, fix, *_ = Screen.of(ask("simulate-upgrade", "deploy/checkout", *EXAMPLE).out).fixes
+    fix = Screen.of(ask("simulate-upgrade", "deploy/checkout", *EXAMPLE).out).fixes[0]
 
-    assert "priority" in priority.action
     assert "5 nodes to pool general" in fix.action
     assert re.search("completes.* 9 pods", fix.rows["Result"])
 

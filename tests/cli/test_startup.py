@@ -102,7 +102,7 @@ def test_an_answer_loads_no_code_for_products_that_the_cluster_lacks() -> None:
         "kschedx.advice.commands.resource_patch",
         "kschedx.replay.kueue",
         "kschedx.output.reports.queues",
-        "kschedx.changes.risks",
+        "kschedx.changes.risks.assessment",
         "kschedx.changes.safety",
         "kschedx.replay.schedulers.kube.devices",
         "kschedx.replay.schedulers.legacy",

@@ -10,6 +10,7 @@ from typing import Final
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.priority import RaisePriority, priority_edit
+from kschedx.advice.edits.resources import request_of
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.culprit import outbids, passes_shortage_on, pods_in_its_place
 from kschedx.advice.trials.facts import ProblemFacts
@@ -22,6 +23,7 @@ from kschedx.diagnosis.explain.forecasts.higher_priority import (
     priority_for,
 )
 from kschedx.diagnosis.explain.forecasts.priority_claim import has_claim_to_priority
+from kschedx.model.api.quantity import amount
 from kschedx.model.api.scheduling import PREEMPT_NEVER
 from kschedx.model.cluster.home import Home
 from kschedx.model.cluster.names import top_workload
@@ -134,13 +136,26 @@ def overturns_ranking(candidate: Candidate, problem: ProblemFacts) -> bool:
     return any(isinstance(e, RaisePriority) and outbids(e, higher) for e in candidate.edits)
 
 
+def _is_own_fault(problem: ProblemFacts) -> bool:
+    """Return whether the workload's own change is to blame, or will raise a request."""
+    if problem.culprit is not None and problem.culprit.is_own:
+        return True
+    if problem.before_change is None or problem.pod is None:
+        return False
+    return any(
+        amount(resource, quantity)
+        > request_of(problem.before_change.spec, container.name, resource)
+        for container in problem.pod.spec.containers
+        for resource, quantity in container.resources.requests.items()
+    )
+
+
 def moves_outage(candidate: Candidate, problem: ProblemFacts) -> bool:
     """Return whether a priority costs others their pods, or the culprit its last one."""
     if problem.pod is None or problem.asked_priority:
         return False
     # A DaemonSet may push others out, unless it ran well before its own change.
-    is_own_fault = problem.culprit is not None and problem.culprit.is_own
-    if problem.is_daemon_without_room and not is_own_fault:
+    if problem.is_daemon_without_room and not _is_own_fault(problem):
         return False
     raises_priority = any(isinstance(edit, RaisePriority) for edit in candidate.edits)
     return raises_priority and passes_shortage_on(candidate, problem)

@@ -40,7 +40,7 @@ REMEDIES: Final = (
     Entry("remove_taint"),
     Entry("relax_node_rules"),
     Entry("label_node"),
-    Entry("devices"),
+    Entry("fit_device_request"),
     Entry("lower_request"),
     Entry("raise_max_pods"),
     Entry("change_host_port"),

@@ -8,6 +8,8 @@ def with_option(script, fix):
         if step["message"] == "make the change":
             lines.append(script)
             is_made = True
+        elif lines and not step["command"] and step["code"] == fix["steps"][0]["code"]:
+            continue  # the same edit of a further workload, which its operator's resource needs
         elif not step["command"].startswith("kubectl "):
             return None
         else:

@@ -97,7 +97,10 @@ def test_an_idle_command_changes_nothing_about_a_recorded_script(case):
 
     for longer in with_idle_commands(script, node):
         if report := tried(cluster, longer, *TIMING):
-            assert findings(report)[: len(expected)] == expected, longer
+            *judgement, fixes = findings(report)
+            # Only a script with several writes can do without one of them.
+            kept = [fix for fix in fixes if fix in expected[-1] or "leave out the write" not in fix]
+            assert (*judgement, kept)[: len(expected)] == expected, longer
         else:
             assert alone is None
 

@@ -11,7 +11,7 @@ from tests.changes.safety.promises import promised_risk, with_option
 from tests.changes.safety.recordings import RECORDED, TIMING, cluster_of, report_of, risks_of, tried
 from tests.questions import read_once
 
-WITH_COMMANDS = "005 007 012 014 015 019 044 045 047 050 052 055".split()  # noqa: SIM905
+WITH_COMMANDS = "005 007 012 014 015 019 044 045 047 050 055".split()  # noqa: SIM905
 
 
 def assert_promises_hold(report, fixes, script, cluster):

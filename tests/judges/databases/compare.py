@@ -17,7 +17,7 @@ from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from kschedx.replay.simulate.rollout import Rollout
 from tests.builders import control_plane
 from tests.conformance.rollouts import every_order
-from tests.judges.databases.generate import NAME
+from tests.judges.databases.generate import NAME, PRIORITY
 from tests.judges.databases.stand_ins import is_instance, is_ready
 from tests.judges.live.control_plane import Raw
 from tests.judges.workloads.compare import MAX_ORDERS
@@ -55,11 +55,28 @@ def answer(record: Raw, folder: Path, *words: str) -> str:
     """Run a command. The words "before", "stuck", "old" and "new" stand for files of the record."""
     files = {key: folder / f"{key}.json" for key in words if isinstance(record.get(key), dict)}
     for key, path in files.items():
-        path.write_text(json.dumps(record[key]))
+        path.write_text(json.dumps(_with_peer(record[key], record)))
     options = ("-n", record["id"], "--complete", "--k8s-version", record["version"].lstrip("v"))
     said = ask(*(str(files.get(word, word)) for word in words), *options)
     assert said.out, said.err
     return said.out
+
+
+def _with_peer(document: Raw, record: Raw) -> Raw:
+    """Add an ended pod with the scenario's PriorityClass, if the recorded fix sets that class.
+
+    kschedx proposes an existing class only if a peer of the workload uses it.
+    """
+    if "items" not in document or PRIORITY not in " ".join(record.get("commands", ())):
+        return document
+    peer = {
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {"name": "peer", "namespace": record["id"]},
+        "spec": {"priorityClassName": PRIORITY, "containers": [{"name": "main", "image": "peer"}]},
+        "status": {"phase": "Failed"},
+    }
+    return document | {"items": [*document["items"], peer]}
 
 
 def _upgrade(record: Raw) -> tuple[str, ...]:

@@ -1,6 +1,9 @@
 """The edits that make no sense for a pod that waits in the cluster, so that none is simulated."""
 
+from __future__ import annotations
+
 from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.added_nodes import AddNode
@@ -12,13 +15,15 @@ from kschedx.advice.remedies.diagnosis_steps.table import proposer_for
 from kschedx.advice.remedies.diagnosis_steps.unknown_fields import may_offer
 from kschedx.advice.remedies.new_nodes.models import is_in_dead_zone
 from kschedx.advice.trials.facts import ProblemFacts
-from kschedx.diagnosis.explain.investigation import Investigation
 from kschedx.diagnosis.explain.leads.actors import SAYS_TEMPORARY
 from kschedx.diagnosis.explain.rejections.funnel import Stage
 from kschedx.model.api.optional import KUEUE_WORKLOAD
 from kschedx.model.cluster.needs import NeedKind
 from kschedx.model.cluster.node_kinds import is_one_computer
 from kschedx.model.ecosystem.service_pods import service_of
+
+if TYPE_CHECKING:  # a simulation that needs no diagnosis starts faster without it
+    from kschedx.diagnosis.explain.investigation import Investigation
 
 
 def _for_waiting_pod(

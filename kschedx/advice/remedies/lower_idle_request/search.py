@@ -30,7 +30,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import MEMORY
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.operators import followers_of, operator_of_pod
-from kschedx.model.cluster.ownership import Owner, rollable_owner
+from kschedx.model.cluster.ownership import Owner, is_one_per_node, rollable_owner
 from kschedx.model.cluster.use import MEASURED, ContainerUse
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.experiment import Wanted
@@ -120,10 +120,13 @@ class UnusedRoom(Record):
                 edits = self._admitted(deepest)
                 if not self._is_enough(edits):
                     continue
-                if self._only_moves_a_pod(edits):
-                    self.incident.review.reject(Candidate(edits), ONLY_MOVES)
-                    return None
-                return self._candidate(least(edits, self._is_enough), found)
+                if not self._only_moves_a_pod(edits):
+                    return self._candidate(least(edits, self._is_enough), found)
+                # A DaemonSet needs room on each of its nodes, which no move gives it.
+                if is_one_per_node(self.incident.pod) and self._frees_whole_pod(edits):
+                    return self._candidate(least(edits, self._frees_whole_pod), found)
+                self.incident.review.reject(Candidate(edits), ONLY_MOVES)
+                return None
             self.incident.review.reject(Candidate(deepest), DOES_NOT_HELP)
         return None
 
@@ -137,6 +140,14 @@ class UnusedRoom(Record):
             return False
         token_cut = replace(edit.cut, after=edit.cut.before - 1)
         return self._is_enough((replace(edit, cut=token_cut),))
+
+    def _frees_whole_pod(self, edits: Edits) -> bool:
+        """Return whether a neighbour's cut works, and is as large as the waiting pod's request."""
+        edit = edits[0]
+        if not isinstance(edit, LowerOtherRequest):
+            return False
+        needed = self.evidence.attempt.pod.spec_requests.get(edit.cut.resource, 0)
+        return edit.cut.before - edit.cut.after >= needed and self._is_enough(edits)
 
     def _admitted(self, deepest: Edits) -> Edits:
         """Return the deepest version that nothing refuses, such as the minimum of a LimitRange."""
@@ -198,7 +209,7 @@ class UnusedRoom(Record):
         if not isinstance(edit, LowerOtherRequest) or edit.strategy:
             return False
         item, milder = rollable_owner(edit.pod_in(snapshot), snapshot), edit.milder()
-        if not (milder and item and item.replica_limits):
+        if not (milder and item and item.replica_limits) or self._is_enough((milder[-1],)):
             return False
         return self._is_enough((_without_surge(milder[-1], item),))
 

@@ -1,7 +1,9 @@
 """Find the edits with which the waiting pod gets a node, beginning with those of its diagnosis."""
 
+from __future__ import annotations
+
 from collections.abc import Iterator
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from kschedx.advice.candidate import Candidate
 from kschedx.advice.edits.corrections import CorrectValue
@@ -14,12 +16,14 @@ from kschedx.advice.remedies.node_search.search import Hints, solve_pod
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.incident import Incident, Proposal
 from kschedx.base.record import replace
-from kschedx.diagnosis.explain.investigation import Investigation
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.mutations.new_pod import replacement_of
 from kschedx.replay.autoscalers.scale_up import Obstacle
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.replay.simulate.outcome import StopCode
+
+if TYPE_CHECKING:  # a simulation that needs no diagnosis starts faster without it
+    from kschedx.diagnosis.explain.investigation import Investigation
 
 _CANNOT_GROW: Final = (Obstacle.FAULT, Obstacle.NO_MACHINE, Obstacle.QUOTA)
 
