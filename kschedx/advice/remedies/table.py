@@ -40,7 +40,7 @@ REMEDIES: Final = (
     RemedyEntry("remove_taint"),
     RemedyEntry("relax_node_rules"),
     RemedyEntry("label_node"),
-    RemedyEntry("devices"),
+    RemedyEntry("fit_device_request"),
     RemedyEntry("lower_request"),
     RemedyEntry("raise_max_pods"),
     RemedyEntry("change_host_port"),

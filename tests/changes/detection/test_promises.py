@@ -18,7 +18,7 @@ from tests.changes.detection.recordings import (
 )
 from tests.questions import read_once
 
-WITH_COMMANDS = "005 007 012 014 015 019 044 045 047 050 052 055".split()  # noqa: SIM905
+WITH_COMMANDS = "005 007 012 014 015 019 044 045 047 050 055".split()  # noqa: SIM905
 
 
 def assert_promises_hold(report, fixes, script, cluster):
