@@ -1,5 +1,9 @@
 """Matching of a pod's nodeSelector, node affinity and tolerations against nodes.
 
+These functions answer "may this pod run on that node?" for the rules that depend only on the node's
+name, labels and taints, and not on other pods. The module also names the well-known topology
+labels.
+
 Upstream: component-helpers scheduling/corev1/{helpers,nodeaffinity/nodeaffinity}.go,
 api/core/v1/toleration.go (v0.35.4).
 Differences: the feature-gated toleration operators Lt and Gt are ignored for topology spread and in
@@ -24,6 +28,7 @@ REGION: Final = "topology.kubernetes.io/region"
 BETA_ZONE: Final = "failure-domain.beta.kubernetes.io/zone"
 BETA_REGION: Final = "failure-domain.beta.kubernetes.io/region"
 REPLACEMENT_LABELS: Final = {BETA_ZONE: ZONE, BETA_REGION: REGION}
+"""The deprecated topology labels, each with the label that replaces it."""
 ZONE_SEPARATOR: Final = "__"
 """Separator between zone names in the zone label of a volume that spans several zones."""
 
@@ -46,12 +51,17 @@ class RequiredNodeAffinity(Record):
 
     @property
     def keys(self) -> frozenset[str] | None:
-        """The node labels that decide; None if a node's name counts too."""
-        terms = [each.term for each in self.terms or ()]
+        """The keys of the node labels that these rules read.
+
+        Nodes with equal values for these labels all match, or all do not. The result is None if a
+        term has `matchFields`, because the node's name then matters too.
+        """
+        terms = [parsed.term for parsed in self.terms or ()]
         if any(term.match_fields for term in terms):
             return None
-        in_terms = (rule.key for term in terms for rule in term.match_expressions)
-        return frozenset((*dict(self.labels), *in_terms))
+        selector_keys = (key for key, _ in self.labels)
+        affinity_keys = (rule.key for term in terms for rule in term.match_expressions)
+        return frozenset((*selector_keys, *affinity_keys))
 
     def matches(self, node: NodeView) -> bool:
         labels = node.labels
@@ -62,7 +72,9 @@ class RequiredNodeAffinity(Record):
 
 
 HARD_EFFECTS: Final = (NO_SCHEDULE, NO_EXECUTE)
+"""The taint effects that keep a pod off a node. PreferNoSchedule only lowers a node's score."""
 COMPARISON_GATE: Final = "TaintTolerationComparisonOperators"
+"""The feature gate that enables the toleration operators Lt and Gt."""
 _INTEGER: Final = lazy_compile(r"0|-?[1-9][0-9]*", re.ASCII)
 
 
@@ -78,15 +90,15 @@ def tolerates(toleration: Toleration, taint: Taint, *, comparing: bool = False) 
     if toleration.operator in ("", "Equal"):
         return toleration.value == taint.value
     if comparing and toleration.operator in ("Lt", "Gt"):
-        bound = _number(toleration.value)
-        value = _number(taint.value)
+        bound = _parse_strict_integer(toleration.value)
+        value = _parse_strict_integer(taint.value)
         if bound is None or value is None:
             return False
         return value < bound if toleration.operator == "Lt" else value > bound
     return toleration.operator == "Exists"
 
 
-def _number(text: str) -> int | None:
+def _parse_strict_integer(text: str) -> int | None:
     """Parse a 64-bit integer without a plus sign or leading zeros, or return None."""
     return parse_integer(text) if _INTEGER.fullmatch(text) else None
 
@@ -114,7 +126,7 @@ def untolerated_taints(
 
 
 def is_zone_label(key: str) -> bool:
-    """Return whether a label names a zone. Storage drivers repeat it under keys of their own."""
+    """Return whether the label `key` holds a zone, also under a storage driver's own prefix."""
     return key.endswith(("/zone", "/k8s-zone"))
 
 

@@ -1,6 +1,9 @@
 """The reasons why the API server rejects a new pod.
 
-Quotas are in `quotas.py`, and `mutations/new_pod.py` makes the pod.
+When a Deployment wants 3 pods and has none, there is no Pending pod to explain: the pods were never
+created. This module repeats the API server's checks on the workload's next pod, and yields a
+`CreationRefusal` for each check that fails, such as "PriorityClass high does not exist". Quotas are
+checked in `quotas.py`, and `mutations/new_pod.py` makes the pod.
 
 Upstream: plugin/pkg/admission/{limitranger,priority,runtimeclass,security,serviceaccount},
 pkg/apis/core/validation ValidateResourceRequirements (v1.35.4).
@@ -54,10 +57,10 @@ from kschedx.model.snapshot.admission.pod_security import (
 from kschedx.model.snapshot.admission.start_settings import START
 from kschedx.model.snapshot.snapshot import Snapshot
 
-_EXPECTED: Final = ("ordered-ready", "paused", "suspended")
+_DELIBERATE_CODES: Final = ("ordered-ready", "paused", "suspended")
 """The codes for pods that a controller deliberately does not create yet, such as "paused"."""
-_NET_ADMIN: Final = frozenset({("adds-non-default", ""), ("adds", "")})
-"""The traits of a container that adds this capability."""
+_NET_ADMIN_TRAITS: Final = frozenset({("adds-non-default", ""), ("adds", "")})
+"""The traits (settings that Pod Security looks at) of a container that adds NET_ADMIN."""
 
 
 class NotCreated(Record):
@@ -66,20 +69,22 @@ class NotCreated(Record):
     code: str
     message: str
     clause: Hidden[str] = ""
-    """The message as it follows the colon of a headline; empty if it needs no other form."""
+    """Another wording of `message` for an answer's first sentence; empty if none is needed."""
     name: Hidden[str] = ""
     """The object that is missing or at fault, such as a PriorityClass or a LimitRange."""
     report: Hidden[Reported | None] = None
-    """The condition or event, if the message is a controller's own."""
+    """The controller's condition or event that states this reason; None if kschedx derived it."""
 
     @classmethod
     def reported(cls, code: str, report: Reported) -> Self:
-        return cls(code, ": ".join(filter(None, (report.reason, report.text))), report=report)
+        """Return a reason whose message quotes a controller's condition or event."""
+        message = ": ".join(filter(None, (report.reason, report.text)))
+        return cls(code, message, report=report)
 
     @property
     def expected(self) -> bool:
         """Whether the pods are held back on purpose."""
-        return self.code in _EXPECTED
+        return self.code in _DELIBERATE_CODES
 
 
 class CreationRefusal(NotCreated, kw_only=True):
@@ -88,27 +93,34 @@ class CreationRefusal(NotCreated, kw_only=True):
     about: Hidden[str] = ""
     """The object or resource at fault. It tells apart two rejections that have the same `code`."""
     is_certain: Hidden[bool] = True
-    """False if it is on record, but may not hold for this pod."""
+    """False if the rejection is only likely, such as one reported for an earlier pod."""
     additions: Hidden[tuple[Addition, ...]] = ()
-    """What admission adds to the pod, as far as that is part of what is refused."""
+    """The changes by mutating admission, such as an injected sidecar, that are at fault too."""
     injected: Hidden[str] = ""
-    """The injected container that is at fault; empty if the template is."""
+    """The name of the injected container that is at fault; empty if the template is at fault."""
     reporter: Hidden[str] = ""
-    """The workload whose controller has made the `report`, if that is another one."""
+    """The workload whose controller made `report`; empty if it is the pod's own workload."""
 
     def blaming(self, pod: Pod, container: str) -> Self:
-        """Return the refusal with what admission has done to the container that is at fault."""
+        """Return a copy that records whether admission injected or changed the faulty container.
+
+        `container` is the name of that container, or empty if no single container is at fault.
+        """
         injected = container if is_injected(pod, container) else ""
-        additions = tuple(a for a in additions_of(pod) if container and a.container == container)
+        additions = tuple(
+            addition
+            for addition in additions_of(pod)
+            if container and addition.container == container
+        )
         return replace(self, additions=additions[:1], injected=injected)
 
     @property
     def doubt(self) -> str:
-        """The reason why a workload with an uncertain refusal is not checked."""
+        """A clause on why the workload counts as not checked, for a refusal that is not certain."""
         if self.report is None:
             return self.message
-        who = f"the controller of {self.reporter}" if self.reporter else "its controller"
-        return f"{who} reports that {self.message}, which a replay cannot test"
+        controller = f"the controller of {self.reporter}" if self.reporter else "its controller"
+        return f"{controller} reports that {self.message}, which a replay cannot test"
 
 
 class ResourceRefusal(CreationRefusal, kw_only=True):
@@ -120,48 +132,63 @@ class ResourceRefusal(CreationRefusal, kw_only=True):
     side: Hidden[str]
     """The field that is at fault: "requests" or "limits"."""
     accepted: Hidden[Mapping[str, Quantity]]
-    """The amounts for "requests" or "limits", of which each would end this rejection."""
+    """The amounts that would end this rejection, by field: "requests" or "limits".
+
+    Setting either field to its amount is enough.
+    """
     asked: Hidden[str] = ""
     """What violates a LimitRange, such as "container web has a memory limit of 6Gi"."""
     bound: Hidden[str] = ""
-    """What that LimitRange allows, such as "the maximum is 2Gi"."""
+    """What the violated LimitRange allows, such as "the maximum is 2Gi"."""
 
 
 class SecurityRefusal(CreationRefusal, kw_only=True):
-    """A rejection by Pod Security. Its `name` is the level."""
+    """A rejection by Pod Security. The field `name` holds the level, such as "restricted"."""
 
     traits: Hidden[Traits]
+    """The pod's settings that Pod Security looks at."""
     rules: Hidden[tuple[SecurityRule, ...]]
+    """The rules of the level that the pod violates."""
     reasons: Hidden[str]
     """The violations as the API server lists them, such as "hostPort, seccompProfile"."""
 
 
 def creation_refusals(pod: Pod, admission: Admission, source: Object) -> Iterator[CreationRefusal]:
-    """Yield the reasons, other than quotas, why the API server would reject the admitted pod.
+    """Yield the reasons, other than quotas, why the API server would reject a new pod.
 
-    `source` is the workload or revision whose template the pod has, or the manifest of a bare pod.
+    `pod` already has the defaults and injected containers that admission gives it. `source` is the
+    workload or revision whose template the pod has, or the manifest of a bare pod.
     """
     yield from namespace_deletion(admission.snapshot, pod.namespace)
     if invalid := pod.metadata.annotations.get(INVALID_POD):
         yield CreationRefusal("pod-invalid", invalid, about="invalid")
-    yield from _missing_objects(pod, source, admission.snapshot)
-    yield from _other_priority(pod, admission)
+    yield from _missing_object_refusals(pod, source, admission.snapshot)
+    yield from _priority_refusals(pod, admission)
     if lacks_quota_for_system_class(pod, admission.snapshot):
         yield _system_class_refusal(pod)
-    yield from _other_runtime(pod, template_of(source).spec, admission.snapshot)
-    yield from _pod_security(pod, admission, source)
+    yield from _runtime_class_refusals(pod, template_of(source).spec, admission.snapshot)
+    yield from _pod_security_refusals(pod, admission, source)
     limit_ranges = admission.limit_ranges.get(pod.namespace, ())
     for refusal in invalid_resources(pod):
-        name = _source_of_limit(refusal, template_of(source), limit_ranges)
-        found = replace(refusal, name=name).blaming(pod, refusal.container)
-        yield replace(found, clause=_default_clause(found)) if name and found.injected else found
+        # The refused limit may be a LimitRange's default, which the user's manifest does not show.
+        range_name = _limit_range_with_default(refusal, template_of(source), limit_ranges)
+        blamed = replace(refusal, name=range_name).blaming(pod, refusal.container)
+        if range_name and blamed.injected:
+            blamed = replace(blamed, clause=_describe_default_limit(blamed))
+        yield blamed
     for limit_range in limit_ranges:
         for item in limit_range.spec.limits:
-            yield from _outside_limits(pod, limit_range.name, item, Accounting.of(admission.server))
+            yield from _limit_range_refusals(
+                pod, limit_range.name, item, Accounting.of(admission.server)
+            )
 
 
 def dry_run_refusal(refusal: str, doubt: str) -> CreationRefusal:
-    """Return the reason for a pod whose dry run was refused, or else gave no answer."""
+    """Return the refusal for a pod that did not pass a dry run on the real API server.
+
+    `refusal` says why the server rejected the pod. If it is empty, the dry run gave no answer:
+    `doubt` then says why, and the result is not certain.
+    """
     message = refusal or f"the API server may refuse its pods: {doubt}"
     return CreationRefusal("pod-invalid", message, about="invalid", is_certain=bool(refusal))
 
@@ -175,26 +202,32 @@ def namespace_deletion(snapshot: Snapshot, name: str) -> Iterator[CreationRefusa
         )
 
 
-def _other_priority(pod: Pod, admission: Admission) -> Iterator[CreationRefusal]:
-    """Yield a reason if a written template states what only its PriorityClass may set."""
+def _priority_refusals(pod: Pod, admission: Admission) -> Iterator[CreationRefusal]:
+    """Yield a refusal if the pod's priority or preemptionPolicy contradicts its PriorityClass."""
+    # The annotation START marks a pod from a manifest, or from a template that a change writes.
     if START not in pod.metadata.annotations or not admission.snapshot.read(PriorityClass):
         return
     spec = pod.spec
-    name = pod.spec.priority_class_name
+    name = spec.priority_class_name
     if name and not admission.snapshot.get(PriorityClass, name):
-        return
-    of_class = admission.snapshot.get(PriorityClass, name) or PriorityClass()
-    stated = {"priority": spec.priority, "preemptionPolicy": spec.preemption_policy}
-    wanted = of_class.value, of_class.preemption_policy or "PreemptLowerPriority"
-    for (field, value), its in zip(stated.items(), wanted, strict=True):
-        if value not in (None, "", its):
+        return  # there are no values to compare with
+    priority_class = admission.snapshot.get(PriorityClass, name) or PriorityClass()
+    class_policy = priority_class.preemption_policy or "PreemptLowerPriority"
+    for field, pod_value, class_value in (
+        ("priority", spec.priority, priority_class.value),
+        ("preemptionPolicy", spec.preemption_policy, class_policy),
+    ):
+        if pod_value not in (None, "", class_value):
             holder = f"PriorityClass {name}" if name else "a pod without a PriorityClass"
-            message = f"its {field} is {value}, and {holder} has {its}"
+            message = f"its {field} is {pod_value}, and {holder} has {class_value}"
             yield CreationRefusal("pod-invalid", message, about=field)
 
 
 def _system_class_refusal(pod: Pod) -> CreationRefusal:
-    """Return a refusal that is not certain, since no object shows the API server's setting."""
+    """Return GKE's likely refusal of a system PriorityClass in a namespace without a quota for it.
+
+    The refusal is not certain, because no object shows this setting of the API server.
+    """
     message = (
         f"GKE probably refuses its pods, because namespace {pod.namespace} has no "
         f"ResourceQuota for {pod.spec.priority_class_name}"
@@ -202,44 +235,58 @@ def _system_class_refusal(pod: Pod) -> CreationRefusal:
     return CreationRefusal("pod-invalid", message, about="priorityClassName", is_certain=False)
 
 
-def _other_runtime(pod: Pod, stated: PodSpec, snapshot: Snapshot) -> Iterator[CreationRefusal]:
-    """Yield a reason if a template contradicts its RuntimeClass."""
+def _runtime_class_refusals(
+    pod: Pod, template_spec: PodSpec, snapshot: Snapshot
+) -> Iterator[CreationRefusal]:
+    """Yield a refusal for overhead without a RuntimeClass, or a nodeSelector that defies one."""
     name = pod.spec.runtime_class_name
     if pod.spec.overhead and not name and START in pod.metadata.annotations:
         yield CreationRefusal(
             "pod-invalid", "only a RuntimeClass may set overhead", about="overhead"
         )
     runtime = snapshot.get(RuntimeClass, name) if name else None
-    for key, value in (
-        runtime.scheduling.node_selector.items() if runtime and runtime.scheduling else ()
-    ):
-        if stated.node_selector.get(key, value) != value:
+    if not runtime or not runtime.scheduling:
+        return
+    # Admission merges the two node selectors, and rejects a key that has different values in them.
+    for key, value in runtime.scheduling.node_selector.items():
+        if template_spec.node_selector.get(key, value) != value:
             message = f"its nodeSelector contradicts {key}={value} of RuntimeClass {name}"
             yield CreationRefusal("pod-invalid", message, about="nodeSelector")
 
 
-def _missing_objects(pod: Pod, source: Object, snapshot: Snapshot) -> Iterator[CreationRefusal]:
+def _missing_object_refusals(
+    pod: Pod, source: Object, snapshot: Snapshot
+) -> Iterator[CreationRefusal]:
+    """Yield a refusal if the pod's PriorityClass, RuntimeClass or ServiceAccount is missing."""
     for code, name in names_in(pod.spec, source, snapshot).items():
-        is_named = name and name not in SYSTEM_PRIORITIES
-        if name and is_named and exists(NAMED[code], name, pod.namespace, snapshot) is False:
+        if not name or name in SYSTEM_PRIORITIES:  # every cluster has the system classes
+            continue
+        if exists(NAMED[code], name, pod.namespace, snapshot) is False:  # None means unknown
             about = f"{NAMED[code].kind_name} {name}"
             yield CreationRefusal(code, f"{about} does not exist", name=name, about=about)
 
 
-def _pod_security(pod: Pod, admission: Admission, source: Object) -> Iterator[SecurityRefusal]:
+def _pod_security_refusals(
+    pod: Pod, admission: Admission, source: Object
+) -> Iterator[SecurityRefusal]:
+    """Yield a refusal if the pod violates the Pod Security level of its namespace."""
     snapshot = admission.snapshot
     level = SecurityLevel.of(source.namespace, snapshot, admission.server)
     if level is None:
         return
     traits = traits_of(source, snapshot) or frozenset()
     rules = level.violated_by(traits)
-    if any(rule.is_required for rule in rules) and _is_completed(source.namespace, snapshot):
+    if any(rule.is_required for rule in rules) and _pods_get_security_context(
+        source.namespace, snapshot
+    ):
+        # The template lacks required settings, but the new pod will probably be given them.
         rules = [rule for rule in rules if not rule.is_required]
     if rules:
         yield _security_refusal(level, traits, rules)
     elif container := container_with_net_admin(pod, snapshot):
-        traits |= _NET_ADMIN
-        if rules := level.violated_by(_NET_ADMIN):
+        # The template passes, but an injected container needs the capability NET_ADMIN.
+        traits |= _NET_ADMIN_TRAITS
+        if rules := level.violated_by(_NET_ADMIN_TRAITS):
             refusal = _security_refusal(level, traits, rules)
             yield replace(refusal, injected=container)
 
@@ -259,42 +306,49 @@ def _security_refusal(
     )
 
 
-def _is_completed(namespace: str, snapshot: Snapshot) -> bool:
-    """Return whether something, such as a webhook, adds security settings to a namespace's pods."""
+def _pods_get_security_context(namespace: str, snapshot: Snapshot) -> bool:
+    """Return whether something, such as a webhook, adds security settings to a namespace's pods.
+
+    The evidence is a container that has a securityContext in a pod, but none in the template of
+    the pod's ReplicaSet.
+    """
     for pod in snapshot.all(Pod).values():
         owner = pod.metadata.controller if pod.namespace == namespace else None
-        made_by = owner and snapshot.get(ReplicaSet, f"{namespace}/{owner.name}")
-        bare = (
-            {c.name for c in made_by.template.spec.containers if not c.security_context}
-            if made_by
-            else ()
-        )
-        if any(
-            container.security_context and container.name in bare
-            for container in pod.spec.containers
-        ):
-            return True
+        replica_set = snapshot.get(ReplicaSet, f"{namespace}/{owner.name}") if owner else None
+        if not replica_set:
+            continue
+        names_without_context = {
+            container.name
+            for container in replica_set.template.spec.containers
+            if not container.security_context
+        }
+        for container in pod.spec.containers:
+            if container.security_context and container.name in names_without_context:
+                return True
     return False
 
 
-def _source_of_limit(
-    refusal: ResourceRefusal, template: PodTemplate, ranges: Iterable[LimitRange]
+def _limit_range_with_default(
+    refusal: ResourceRefusal, template: PodTemplate, limit_ranges: Iterable[LimitRange]
 ) -> str:
-    """Return the LimitRange whose default is the refused limit; empty if there is none."""
-    written = (each for each in containers_of(template.spec) if each.name == refusal.container)
+    """Return the name of the LimitRange whose default is the refused limit; empty if none is."""
+    # The request that would be accepted equals the container's limit.
     limit = refusal.accepted.get("requests")
-    if limit is None or any(refusal.resource in each.resources.limits for each in written):
+    if limit is None:
         return ""
-    names = (
-        limit_range.name
-        for limit_range in ranges
-        for item in limit_range.spec.limits
-        if to_milli(item.default.get(refusal.resource, -1)) == to_milli(limit)
-    )
-    return next(names, "")
+    for container in containers_of(template.spec):
+        if container.name == refusal.container and refusal.resource in container.resources.limits:
+            return ""  # the template states the limit, so no default applies
+    for limit_range in limit_ranges:
+        for item in limit_range.spec.limits:
+            if to_milli(item.default.get(refusal.resource, -1)) == to_milli(limit):
+                return limit_range.name
+    return ""
 
 
-def _default_clause(refusal: ResourceRefusal) -> str:
+def _describe_default_limit(refusal: ResourceRefusal) -> str:
+    """Say that a LimitRange's default limit is below the request of an injected container."""
+    # To end the refusal, each field would have to take the present value of the other one.
     limit = refusal.accepted["requests"]
     request = refusal.accepted["limits"]
     return (
@@ -313,18 +367,18 @@ def invalid_resources(pod: Pod) -> Iterator[ResourceRefusal]:
         requests = container.resources.requests
         limits = container.resources.limits
         for name in sorted(requests):
-            overcommit = not is_extended(name) and not name.startswith("hugepages-")
+            may_overcommit = not is_extended(name) and not name.startswith("hugepages-")
             request = to_milli(requests[name])
             problem = ""
             if name not in limits:
-                if not overcommit:
+                if not may_overcommit:
                     problem = f"requests {name} without a limit"
-            elif request != to_milli(limits[name]) and not overcommit:
+            elif request != to_milli(limits[name]) and not may_overcommit:
                 problem = f"requests {requests[name]} {name}, not its limit of {limits[name]}"
             elif request > to_milli(limits[name]):
                 problem = f"requests {requests[name]} {name}, above its limit of {limits[name]}"
             if problem:
-                lower = {"requests": limits[name]} if name in limits else {}
+                lowered_request = {"requests": limits[name]} if name in limits else {}
                 yield ResourceRefusal(
                     "resources-invalid",
                     f"container {container.name} {problem}",
@@ -332,36 +386,40 @@ def invalid_resources(pod: Pod) -> Iterator[ResourceRefusal]:
                     container=container.name,
                     resource=name,
                     side="requests",
-                    accepted={"limits": requests[name], **lower},
+                    accepted={"limits": requests[name], **lowered_request},
                 )
 
 
-def _outside_limits(
+def _limit_range_refusals(
     pod: Pod, limit_range: str, item: LimitRangeItem, accounting: Accounting
 ) -> Iterator[CreationRefusal]:
-    """Yield the pod's violations of a LimitRange item. Upstream: PodValidateLimitFunc."""
+    """Yield the pod's violations of one item of the LimitRange that is named `limit_range`.
+
+    Upstream: PodValidateLimitFunc.
+    """
+    # Each entry has a container's name, requests and limits. An empty name means the whole pod.
     checked: list[tuple[str, Amounts, Amounts]] = []
     if item.type == "Container":
         for container in containers_of(pod.spec):
-            resources = container.resources
-            amounts = to_thousandths(resources.requests), to_thousandths(resources.limits)
-            checked.append((container.name, *amounts))
+            container_requests = to_thousandths(container.resources.requests)
+            container_limits = to_thousandths(container.resources.limits)
+            checked.append((container.name, container_requests, container_limits))
     elif item.type == "Pod":
-        bare = pod.with_spec(overhead={})
-        asked = pod_requests(bare, accounting, use_status=False)
-        checked.append(("", asked, pod_limits(bare, accounting)))
+        without_overhead = pod.with_spec(overhead={})
+        total_requests = pod_requests(without_overhead, accounting, use_status=False)
+        checked.append(("", total_requests, pod_limits(without_overhead, accounting)))
     for container_name, requests, limits in checked:
         subject = f"container {container_name}" if container_name else "the pod"
-        for bound, name, problem, accepted in _violations(item, requests, limits):
-            allowed = _bound_in_words(item, bound, name)
+        for bound, resource, problem, accepted in _violations(item, requests, limits):
+            allowed = _describe_bound(item, bound, resource)
             yield ResourceRefusal(
                 "limit-range-violated",
                 f"LimitRange {limit_range}: {subject} {problem}, {allowed}",
                 f"{subject} violates LimitRange {limit_range}",
                 limit_range,
-                about=f"LimitRange {limit_range} {subject} {bound} {name}",
+                about=f"LimitRange {limit_range} {subject} {bound} {resource}",
                 container=container_name,
-                resource=name,
+                resource=resource,
                 side="requests" if bound == "min" else "limits",
                 accepted=accepted,
                 asked=f"{subject} {problem}",
@@ -369,7 +427,8 @@ def _outside_limits(
             ).blaming(pod, container_name)
 
 
-def _bound_in_words(item: LimitRangeItem, bound: str, resource: str) -> str:
+def _describe_bound(item: LimitRangeItem, bound: str, resource: str) -> str:
+    """Return words such as "the maximum is 2Gi". `bound` is "min", "max" or "ratio"."""
     word, amounts = {
         "min": ("minimum", item.min),
         "max": ("maximum", item.max),
@@ -385,49 +444,53 @@ def _violations(
 
     `bound` is "min", "max" or "ratio". `requests` and `limits` are in thousandths.
     """
-    for name, quantity in sorted(item.min.items()):
-        least = to_milli(quantity)
-        request = requests.get(name)
-        limit = limits.get(name)
-        if request is None or request < least:
-            yield "min", name, _requests(name, request), {"requests": quantity}
-        elif limit is not None and limit < least:
-            yield "min", name, _limits(name, limit), {"limits": quantity}
-    for name, quantity in sorted(item.max.items()):
+    for resource, quantity in sorted(item.min.items()):
+        minimum = to_milli(quantity)
+        request = requests.get(resource)
+        limit = limits.get(resource)
+        if request is None or request < minimum:
+            yield "min", resource, _describe_request(resource, request), {"requests": quantity}
+        elif limit is not None and limit < minimum:
+            yield "min", resource, _describe_limit(resource, limit), {"limits": quantity}
+    for resource, quantity in sorted(item.max.items()):
         maximum = to_milli(quantity)
-        request = requests.get(name)
-        limit = limits.get(name)
+        request = requests.get(resource)
+        limit = limits.get(resource)
         if limit is None or limit > maximum:
-            yield "max", name, _limits(name, limit), {"limits": quantity}
+            yield "max", resource, _describe_limit(resource, limit), {"limits": quantity}
         elif request is not None and request > maximum:
-            yield "max", name, _requests(name, request), {"requests": quantity}
-    for name, quantity in sorted(item.max_limit_request_ratio.items()):
-        request = requests.get(name)
-        limit = limits.get(name)
+            yield "max", resource, _describe_request(resource, request), {"requests": quantity}
+    for resource, quantity in sorted(item.max_limit_request_ratio.items()):
+        request = requests.get(resource)
+        limit = limits.get(resource)
+        # A ratio can be checked only if both amounts are set, so a missing one is a violation.
         if not request or not limit or limit * 1000 > to_milli(quantity) * request:
-            problem = f"{_requests(name, request)} and {_limits(name, limit)}"
-            accepted = {"limits": _highest_limit(name, request, quantity)} if request else {}
-            yield "ratio", name, problem, accepted
+            problem = (
+                f"{_describe_request(resource, request)} and {_describe_limit(resource, limit)}"
+            )
+            accepted = {"limits": _highest_limit(resource, request, quantity)} if request else {}
+            yield "ratio", resource, problem, accepted
 
 
-def _highest_limit(name: str, request: int, ratio: Quantity) -> str:
+def _highest_limit(resource: str, request: int, ratio: Quantity) -> str:
     """Return the highest round limit that a ratio allows. `request` is in thousandths."""
-    lowest = from_thousandths(name, request)
-    allowed = round_amounts(name, lowest, lowest * to_milli(ratio) // 1000 + 1)
-    return format_exact(name, max(allowed, default=lowest))
+    lowest = from_thousandths(resource, request)
+    highest = lowest * to_milli(ratio) // 1000
+    allowed = round_amounts(resource, lowest, highest + 1)
+    return format_exact(resource, max(allowed, default=lowest))
 
 
-def _requests(name: str, thousandths: int | None) -> str:
-    return f"requests {_format_amount(name, thousandths)} {name}"
+def _describe_request(resource: str, thousandths: int | None) -> str:
+    return f"requests {_format_amount(resource, thousandths)} {resource}"
 
 
-def _limits(name: str, thousandths: int | None) -> str:
+def _describe_limit(resource: str, thousandths: int | None) -> str:
     if thousandths is None:
-        return f"has no {name} limit"
-    return f"has a {name} limit of {_format_amount(name, thousandths)}"
+        return f"has no {resource} limit"
+    return f"has a {resource} limit of {_format_amount(resource, thousandths)}"
 
 
-def _format_amount(name: str, thousandths: int | None) -> str:
+def _format_amount(resource: str, thousandths: int | None) -> str:
     if thousandths is None:
         return "no"
-    return format_exact(name, from_thousandths(name, thousandths))
+    return format_exact(resource, from_thousandths(resource, thousandths))

@@ -1,5 +1,9 @@
 """The PodGroups that Volcano creates for workloads and bare pods, and the pods of its own Jobs.
 
+The Volcano scheduler places pods only as members of a PodGroup, which Volcano's controllers create.
+To tell whether a manifest that has not been applied yet would be scheduled, kschedx builds these
+objects as the controllers would.
+
 Upstream: pkg/controllers/podgroup/pg_controller_handler.go, pkg/controllers/job with
 job_controller_util.go createJobPod (v1.15).
 Differences: Volcano's annotations are read only from the pod, not from its owners. A Job's pods get
@@ -30,8 +34,8 @@ from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import Snapshot
 
-_QUEUE: Final = "scheduling.volcano.sh/queue-name"
-_MIN_MEMBER: Final = "scheduling.volcano.sh/group-min-member"
+_QUEUE_ANNOTATION: Final = "scheduling.volcano.sh/queue-name"
+_MIN_MEMBER_ANNOTATION: Final = "scheduling.volcano.sh/group-min-member"
 
 
 def group_name(pod: Pod) -> str:
@@ -52,8 +56,9 @@ def new_group(pod: PodView) -> PodGroup:
     meta = pod.pod.metadata
     spec = pod.pod.spec
     owner = meta.controller
-    least = meta.annotations.get(_MIN_MEMBER, "")
-    members = int(least) if least.isdecimal() else 1
+    annotated_minimum = meta.annotations.get(_MIN_MEMBER_ANNOTATION, "")
+    min_member = int(annotated_minimum) if annotated_minimum.isdecimal() else 1
+    # These amounts are in thousandths, hence the suffix "m" below.
     requests = pod_requests(pod.pod, pod.accounting, use_status=False)
     return PodGroup(
         metadata=ObjectMeta(
@@ -61,10 +66,10 @@ def new_group(pod: PodView) -> PodGroup:
             namespace=pod.namespace,
         ),
         spec=PodGroupSpec(
-            min_member=members,
-            queue=meta.annotations.get(_QUEUE, DEFAULT_QUEUE),
+            min_member=min_member,
+            queue=meta.annotations.get(_QUEUE_ANNOTATION, DEFAULT_QUEUE),
             priority_class_name=spec.priority_class_name,
-            min_resources={name: f"{value * members}m" for name, value in requests.items()},
+            min_resources={name: f"{value * min_member}m" for name, value in requests.items()},
         ),
     )
 
@@ -77,34 +82,43 @@ def with_group(pod: Pod, name: str) -> Pod:
 
 def group_of_new_job(job: VolcanoJob, pods: Sequence[PodView]) -> PodGroup:
     """Return the PodGroup that Volcano creates for a new job. `pods` are all pods of the job."""
-    tasks = {
+    task_minimums = {
         task.name: task.replicas if task.min_available is None else task.min_available
         for task in job.spec.tasks
     }
-    members = job.spec.min_available or sum(tasks.values())
+    min_member = job.spec.min_available or sum(task_minimums.values())
+    # The group's minResources are the summed requests of the first `min_member` pods.
     ordered = sorted(pods, key=lambda pod: -pod.priority)
-    if members >= sum(tasks.values()):
-        # Every task has its minimum first, then the most important pods follow.
-        seen: Counter[str] = Counter()
-        ranks = []
-        for pod in ordered:
-            task = pod.pod.metadata.annotations[TASK_ANNOTATION]
-            seen[task] += 1
-            ranks.append(seen[task] > tasks[task])
-        ordered = [pod for _, pod in sorted(zip(ranks, ordered, strict=True), key=lambda r: r[0])]
-    total: Counter[str] = Counter()
-    for pod in ordered[:members]:
-        total.update(pod_requests(pod.pod, pod.accounting, use_status=False))
+    if min_member >= sum(task_minimums.values()):
+        ordered = _task_minimums_first(ordered, task_minimums)
+    total_requests: Counter[str] = Counter()
+    for pod in ordered[:min_member]:
+        total_requests.update(pod_requests(pod.pod, pod.accounting, use_status=False))
     return PodGroup(
         metadata=ObjectMeta(name=job.name, namespace=job.namespace),
         spec=PodGroupSpec(
-            min_member=members,
-            min_task_member=tasks,
+            min_member=min_member,
+            min_task_member=task_minimums,
             queue=job.spec.queue or DEFAULT_QUEUE,
             priority_class_name=job.spec.priority_class_name,
-            min_resources={name: f"{value}m" for name, value in total.items()},
+            min_resources={name: f"{value}m" for name, value in total_requests.items()},
         ),
     )
+
+
+def _task_minimums_first(pods: Sequence[PodView], task_minimums: dict[str, int]) -> list[PodView]:
+    """Move the pods that make up each task's minimum to the front, and else keep the order."""
+    within_minimum: list[PodView] = []
+    beyond_minimum: list[PodView] = []
+    pods_per_task: Counter[str] = Counter()
+    for pod in pods:
+        task = pod.pod.metadata.annotations[TASK_ANNOTATION]
+        pods_per_task[task] += 1
+        if pods_per_task[task] > task_minimums[task]:
+            beyond_minimum.append(pod)
+        else:
+            within_minimum.append(pod)
+    return within_minimum + beyond_minimum
 
 
 MAX_PODS_PER_TASK: Final = 1000
@@ -112,7 +126,7 @@ MAX_PODS_PER_TASK: Final = 1000
 
 The limit is needed because a manifest can set `replicas` as high as two billion.
 """
-_API: Final = "batch.volcano.sh/v1alpha1"
+_JOB_API_VERSION: Final = "batch.volcano.sh/v1alpha1"
 JOB: Final = "Job.batch.volcano.sh"
 """The kind of a Volcano Job, with its API group appended to tell it from a Kubernetes Job.
 
@@ -145,7 +159,7 @@ def pods_of_job(
     The API server's defaults are applied to them.
     """
     admission = Admission(snapshot, server)
-    owner = OwnerReference("Job", job.name, job.metadata.uid, _API, controller=True)
+    owner = OwnerReference("Job", job.name, job.metadata.uid, _JOB_API_VERSION, controller=True)
     for task in job.spec.tasks:
         template = task.template
         for number in range(min(task.replicas, MAX_PODS_PER_TASK)):

@@ -1,4 +1,10 @@
-"""Whether the pods of a written template can start: its own settings, and what it refers to."""
+"""Tells whether the pods of a template can start once they have a node.
+
+A simulated change, such as `kubectl apply`, can produce pods that are scheduled but never run: the
+image name is invalid, or a Secret is missing. Each such reason is a `StartObstacle`. This module
+collects the obstacles from `start_obstacles.py` (the pod's own settings) and from
+`required_objects.py` (the objects that it refers to), and drops those that do not apply.
+"""
 
 from collections.abc import Iterator
 
@@ -18,63 +24,85 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 
 class PodStart(Record, dict=True):
-    """The pods of one template, in a cluster as a change has left it."""
+    """The check whether the pods of one template can start."""
 
     source: Object
-    """The workload or pod whose annotations or original have the fields that `spec` lacks."""
+    """The workload or pod that the template comes from.
+
+    Its annotations, or its full manifest, have the fields that `PodSpec` drops, such as probes.
+    """
     spec: PodSpec
     stored: Object | None
     """The workload before the change; None if it is new."""
     cluster: Snapshot
+    """The cluster after the change."""
     systems: frozenset[str] = frozenset()
+    """The operating systems of the nodes that the pods may get; empty if they are not known."""
 
     @cached_property
     def settings(self) -> StartSettings | None:
         return start_settings_of(self.source, self.cluster)
 
     def obstacles(self) -> list[StartObstacle]:
-        """Return all, the certain ones first."""
-        found = *self._own_obstacles(), *self.lacks()
-        return sorted(found, key=lambda each: not each.is_certain)
+        """Return everything that keeps the pods from starting, the certain obstacles first."""
+        obstacles = (*self._obstacles_in_settings(), *self.lacks())
+        return sorted(obstacles, key=lambda obstacle: not obstacle.is_certain)
 
     def lacks(self) -> Iterator[StartObstacle]:
-        """Yield the ConfigMaps, Secrets and keys that are missing, or may be."""
+        """Yield an obstacle for each ConfigMap, Secret or key that is missing, or may be."""
         return RequiredObjects(self.source, self.stored, self.cluster).lacks()
 
-    def _own_obstacles(self) -> Iterator[StartObstacle]:
-        found = self._found_in(self.source, self.spec, self.settings, self.cluster)
+    def _obstacles_in_settings(self) -> Iterator[StartObstacle]:
+        """Yield the obstacles in the template's own settings, such as an invalid image name."""
+        obstacles = self._apply_kubelet_rules(self.source, self.spec, self.settings, self.cluster)
         item = self.stored or self.source
-        ends = not isinstance(item, Pod) and (runs_to_completion(item) or runs_on_schedule(item))
-        for each in found:
-            if not (
-                (ends and each.only_unready) or self._is_built(each) or self._is_disproved(each)
-            ):
-                yield each
+        is_job = not isinstance(item, Pod) and (runs_to_completion(item) or runs_on_schedule(item))
+        for obstacle in obstacles:
+            if is_job and obstacle.only_unready:
+                continue  # a Job completes even if its pods never become Ready
+            if not self._is_image_placeholder(obstacle) and not self._is_disproved(obstacle):
+                yield obstacle
 
-    def _is_built(self, obstacle: StartObstacle) -> bool:
-        """Return whether it is about an image that a tool names before it applies the manifest."""
-        containers = *self.spec.init_containers, *self.spec.containers
-        built = (each.name for each in containers if each.image.startswith(BUILT_IMAGES))
-        if obstacle.path != ("image",) or obstacle.container not in built:
+    def _is_image_placeholder(self, obstacle: StartObstacle) -> bool:
+        """Return whether the obstacle is about an image name that a build tool will replace.
+
+        For example, ko replaces "ko://..." before it applies the manifest. This is assumed only if
+        the manifest is checked without a cluster, or if it is marked as a draft.
+        """
+        containers = (*self.spec.init_containers, *self.spec.containers)
+        with_placeholder = (
+            container.name for container in containers if container.image.startswith(BUILT_IMAGES)
+        )
+        if obstacle.path != ("image",) or obstacle.container not in with_placeholder:
             return False
-        of_templates = (each.metadata for each in templates_of(self.source))
-        marks = (each.annotations for each in (self.source.metadata, *of_templates))
-        return bool(self.cluster.assumed_nodes) or any(each.get(IS_DRAFT) for each in marks)
+        if self.cluster.assumed_nodes:
+            return True
+        if self.source.metadata.annotations.get(IS_DRAFT):
+            return True
+        templates = templates_of(self.source)
+        return any(template.metadata.annotations.get(IS_DRAFT) for template in templates)
 
     def _is_disproved(self, obstacle: StartObstacle) -> bool:
-        """Return whether a pod is Ready in spite of it. Webhooks and kubelets' settings vary."""
-        first = self.cluster.as_read or self.cluster
+        """Return whether a pod of the real cluster is Ready although it has the same obstacle.
+
+        That can happen because of webhooks and kubelet settings that kschedx cannot see.
+        """
+        real_cluster = self.cluster.as_read or self.cluster
         stored = self.stored
         if obstacle.path[0] == "readinessGates":
-            ready = (pod for pod in first.all(Pod).values() if pod.ready)
-            if any(pod.condition(obstacle.path[1]) for pod in ready):
+            # If any Ready pod has the gate's condition, some controller sets that condition.
+            condition_type = obstacle.path[1]
+            ready_pods = (pod for pod in real_cluster.all(Pod).values() if pod.ready)
+            if any(pod.condition(condition_type) for pod in ready_pods):
                 return True
-        if stored is None or not has_only_ready_pods(stored, first):
+        if stored is None or not has_only_ready_pods(stored, real_cluster):
             return False
-        settings = start_settings_of(stored, first)
-        return obstacle in self._found_in(stored, template_of(stored).spec, settings, first)
+        settings = start_settings_of(stored, real_cluster)
+        return obstacle in self._apply_kubelet_rules(
+            stored, template_of(stored).spec, settings, real_cluster
+        )
 
-    def _found_in(
+    def _apply_kubelet_rules(
         self, item: Object, spec: PodSpec, settings: StartSettings | None, cluster: Snapshot
     ) -> list[StartObstacle]:
         modes = _volume_modes(item, spec, cluster)
@@ -83,14 +111,18 @@ class PodStart(Record, dict=True):
 
 
 def _volume_modes(item: Object, spec: PodSpec, cluster: Snapshot) -> dict[str, str]:
-    claims = {}
-    stored = cluster.all(PersistentVolumeClaim)
+    """Return "Block" or "Filesystem" by volume name, for each volume whose claim is known."""
+    claim_specs = {}
+    stored_claims = cluster.all(PersistentVolumeClaim)
     for volume in spec.volumes:
-        source = volume.persistent_volume_claim
-        if template := volume.ephemeral and volume.ephemeral.volume_claim_template:
-            claims[volume.name] = template.spec
-        elif source and (claim := stored.get(f"{item.namespace}/{source.claim_name}")):
-            claims[volume.name] = claim.spec
+        template = volume.ephemeral.volume_claim_template if volume.ephemeral else None
+        reference = volume.persistent_volume_claim
+        if template:
+            claim_specs[volume.name] = template.spec
+        elif reference and (claim := stored_claims.get(f"{item.namespace}/{reference.claim_name}")):
+            claim_specs[volume.name] = claim.spec
     if isinstance(item, Workload):
-        claims |= {each.metadata.name: each.spec for each in item.claim_templates}
-    return {name: claim.volume_mode or FILESYSTEM for name, claim in claims.items()}
+        # A StatefulSet gives its pods a volume with the name of each claim template.
+        for claim_template in item.claim_templates:
+            claim_specs[claim_template.metadata.name] = claim_template.spec
+    return {name: claim_spec.volume_mode or FILESYSTEM for name, claim_spec in claim_specs.items()}

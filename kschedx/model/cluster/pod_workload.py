@@ -1,6 +1,7 @@
-"""Which workload does a pod belong to? Use `top_workload`, unless the difference below matters.
+"""Names the workload that a pod belongs to, such as Deployment web for the pod web-5d9c7-x2x4f.
 
-The functions differ for the pod of a CronJob, for a bare pod, and if the owner is not in the
+Use `top_workload` unless you need the special behaviour of another function. The functions differ
+for the pod of a CronJob, for a bare pod (one without a controller), and if the owner is not in the
 snapshot. All build on `template_owner` and `top_controller_of` in `ownership.py`.
 """
 
@@ -21,37 +22,49 @@ from kschedx.model.ecosystem.top_owners import TOPS_BY_LABEL
 from kschedx.model.snapshot.snapshot import Snapshot
 
 BARE_POD: Final = "pod"
-"""What stands for the kind of workload of a pod that has none."""
+"""The value in place of a workload's kind for a pod that belongs to no workload."""
 
-_POOLS: Final = tuple(rule for rule in TOPS_BY_LABEL if (rule.group, rule.kind) in PARTS)
-"""The rules that name a pod's node pool, which users know better than its direct owner."""
+_OPERATOR_PART_RULES: Final = tuple(
+    rule for rule in TOPS_BY_LABEL if (rule.group, rule.kind) in PARTS
+)
+"""The rules by which a pod's label names one part of an operator's resource.
+
+An example is Strimzi's KafkaNodePool, which users know better than the pod's direct owner, a
+StrimziPodSet. A rule applies if the direct owner's kind is in `rule.below`.
+"""
 
 
 def workload_kind_and_name(pod: Pod, snapshot: Snapshot) -> tuple[str, str]:
     """Return the kind and name of the pod's workload; BARE_POD and its own name if it has none."""
     workload = template_owner(pod, snapshot)
+    if workload is not None:
+        is_owned_replica_set = workload.holds_one_revision and workload.metadata.controller
+        if not is_owned_replica_set:
+            return workload.kind, workload.name
+
+    # The workload is not in the snapshot, so only references and labels can name it.
     owner = owner_of(pod.metadata)
-    kind = BARE_POD
-    name = pod.name
-    if workload is not None and not (workload.holds_one_revision and workload.metadata.controller):
-        kind = workload.kind
-        name = workload.name
-    elif owner is not None and workload_kind(owner.kind).holds_one_revision:
-        top = top_controller_of(pod, snapshot) or owner  # its name has no hash
-        kind = top.kind
-        name = top.name
-    elif owner is not None and owner.kind != "Node":
-        kind = owner.kind
-        name = owner.name
-        for rule in _POOLS:
-            if owner.kind in rule.below and rule.label in pod.labels:
-                kind = rule.kind
-                name = pod.labels[rule.label]
+    if owner is None or owner.kind == "Node":  # a static pod is owned by its Node
+        return BARE_POD, pod.name
+    if workload_kind(owner.kind).holds_one_revision:
+        # Prefer the ReplicaSet's controller, whose name has no hash.
+        top = top_controller_of(pod, snapshot) or owner
+        return top.kind, top.name
+    kind = owner.kind
+    name = owner.name
+    for rule in _OPERATOR_PART_RULES:
+        if owner.kind in rule.below and rule.label in pod.labels:
+            kind = rule.kind
+            name = pod.labels[rule.label]
     return kind, name
 
 
 def top_workload(pod: Pod, snapshot: Snapshot) -> ObjectName:
-    """Like `workload_kind_and_name`, but the pod of a CronJob's Job gives the CronJob."""
+    """Return the workload that users know the pod by, such as its Deployment or its CronJob.
+
+    Unlike `workload_kind_and_name`, this gives the CronJob, and not the Job, for the pod of a
+    CronJob.
+    """
     top = top_controller_of(pod, snapshot)
     if top is not None and pod_owner_kind(top.kind).runs_on_schedule:
         return ObjectName(top.kind, pod.namespace, top.name)
@@ -66,6 +79,9 @@ def top_controller_key(pod: Pod, snapshot: Snapshot) -> tuple[str, str, str]:
 
 
 def template_owner_or_controller(pod: Pod, snapshot: Snapshot) -> Owner | None:
-    """Return the workload with the pod's template, or else its controller; None for a bare pod."""
+    """Return the workload whose template defines the pod; None for a bare pod.
+
+    If that workload is not in the snapshot, return the pod's direct controller.
+    """
     item = template_owner(pod, snapshot)
     return Owner.of(item) if item is not None else owner_of(pod.metadata)

@@ -1,4 +1,9 @@
-"""Builders of the commands that users paste. Names and values are quoted for the shell."""
+"""Builds the shell commands that answers print for users to paste, such as `kubectl patch ...`.
+
+Nothing here runs a command. Names and values come from a cluster or a file and cannot be trusted,
+so they are quoted for the shell. A builder returns an empty string if it cannot write a safe
+command.
+"""
 
 import json
 import re
@@ -12,14 +17,19 @@ from kschedx.base.record import Record
 from kschedx.model.api.json_patch import Operation, as_merge_patch
 from kschedx.model.api.meta import Object
 from kschedx.model.api.other_object import OtherObject
-from kschedx.model.api.pod import ContainerState, Pod
+from kschedx.model.api.pod import ContainerState, ContainerStatus, Pod
 
 IF_FOUND: Final = ("--wait=false", "--ignore-not-found")
-"""Options for a pod that may be gone. kubectl would else wait for the end of its successor."""
-_WITH_VALUE: Final = frozenset(("-c", "-f", "-l", "-L", "-n", "-o", "-p"))
-_SOURCES: Final = ("-f", "--filename", "--context", "--kubeconfig")
-_REPLACE: Final = ("replace", "--force")
-_OPTION: Final = lazy_compile(
+"""The options of `kubectl delete` for a pod that may be gone already.
+
+Without `--wait=false`, kubectl could wait for the end of a replacement pod with the same name.
+"""
+_SHORT_OPTIONS: Final = frozenset(("-c", "-f", "-l", "-L", "-n", "-o", "-p"))
+"""The short options that these commands may contain. Each takes the next argument as its value."""
+_SOURCE_OPTIONS: Final = ("-f", "--filename", "--context", "--kubeconfig")
+"""The options of kschedx that say which cluster or file to read."""
+_FORCED_REPLACE: Final = ("replace", "--force")
+_LONG_OPTION: Final = lazy_compile(
     r"--(all-containers|all-namespaces|containers|cascade=(foreground|orphan)|to-revision=\d+"
     r"|delete-emptydir-data|disable-eviction|force|grace-period=\d+"
     r"|skip-wait-for-delete-timeout=\d+|field-selector=.*|ignore-(daemonsets|not-found)"
@@ -38,12 +48,14 @@ def kubectl(*arguments: str, program: str = "kubectl") -> str:
     read a name as an option. For example, a file can contain a pod named "--all", and "kubectl
     delete pod --all" would delete every pod in the namespace.
     """
-    before = ""
+    expects_value = False
     for argument in arguments:
-        is_expected = before in _WITH_VALUE or argument in _WITH_VALUE
-        if argument.startswith("-") and not (is_expected or _OPTION.fullmatch(argument)):
+        if expects_value:  # the value of an option may be any text
+            expects_value = False
+        elif argument in _SHORT_OPTIONS:
+            expects_value = True
+        elif argument.startswith("-") and not _LONG_OPTION.fullmatch(argument):
             return ""
-        before = "" if before in _WITH_VALUE else argument
     return shlex.join((program, *arguments))
 
 
@@ -52,31 +64,40 @@ def kschedx(command: str, *arguments: str, options: Sequence[str] = ()) -> str:
 
     If an argument begins with "-", "--" is inserted so that it is not read as an option.
     """
-    end = ("--",) if any(argument.startswith("-") for argument in arguments) else ()
-    words = (*options, *end, *arguments) if end else (*arguments, *options)
-    return shlex.join(("kschedx", command, *words))
+    if any(argument.startswith("-") for argument in arguments):
+        return shlex.join(("kschedx", command, *options, "--", *arguments))
+    return shlex.join(("kschedx", command, *arguments, *options))
 
 
 def source_options(arguments: Sequence[str]) -> Iterator[str]:
     """Yield the command-line arguments that say which cluster or snapshot to read."""
     for previous, word in pairwise(("", *arguments)):
-        if previous in _SOURCES or word.partition("=")[0] in _SOURCES:
+        if previous in _SOURCE_OPTIONS or word.partition("=")[0] in _SOURCE_OPTIONS:
             yield word
 
 
 def with_source(command: str, arguments: Sequence[str]) -> str:
-    """Make a kschedx command, and no other, read the source that the user's `arguments` name."""
+    """Add the user's `-f`, `--context` and `--kubeconfig` options to a suggested kschedx command.
+
+    `arguments` is the user's command line. The suggested command then reads the same cluster or
+    file. A command of another program, or one that already names a cluster, is returned unchanged.
+    """
     if not command.startswith("kschedx "):
         return command
     words = shlex.split(command)
     if any(word.startswith(("--context=", "--kubeconfig=")) for word in words):
         return command
-    end = words.index("--") if "--" in words else len(words)
-    return shlex.join((*words[:end], *source_options(arguments), *words[end:]))
+    end_of_options = words.index("--") if "--" in words else len(words)
+    return shlex.join(
+        (*words[:end_of_options], *source_options(arguments), *words[end_of_options:])
+    )
 
 
 def check_output_of(arguments: Sequence[str], options: Sequence[str] = ()) -> str:
-    """Return a command line that pipes the output of a command into `kschedx check`."""
+    """Return a command line that pipes the output of the command `arguments` into `kschedx check`.
+
+    `options` are added to `kschedx check`.
+    """
     return f"{shlex.join(arguments)} | {shlex.join(('kschedx', 'check', '-', *options))}"
 
 
@@ -89,7 +110,8 @@ def join_commands(commands: Iterable[str], separator: str = " && ") -> str:
 def patch_command(kind: str, namespace: str, name: str, patch: object) -> str:
     """Return the kubectl command that patches an object.
 
-    A merge patch is preferred, because it reads like the manifest.
+    `patch` is a JSON patch, or a merge patch if it is a dict. A JSON patch is converted to a merge
+    patch if possible, because that reads like the manifest.
     """
     if isinstance(patch, list | tuple):
         patch = as_merge_patch(patch) or patch
@@ -106,8 +128,10 @@ def patch_command(kind: str, namespace: str, name: str, patch: object) -> str:
 
 def merge_patch(item: str, name: str, namespace: str, spec: Mapping[str, Any]) -> str:
     """Return the command that patches a custom resource's spec. `item` is its kind and group."""
-    place = ("-n", namespace) if namespace else ()
-    return kubectl("patch", item, name, *place, "--type=merge", "-p", compact_json({"spec": spec}))
+    namespace_option = ("-n", namespace) if namespace else ()
+    return kubectl(
+        "patch", item, name, *namespace_option, "--type=merge", "-p", compact_json({"spec": spec})
+    )
 
 
 def _patch_type(patch: object) -> str:
@@ -116,10 +140,15 @@ def _patch_type(patch: object) -> str:
 
 
 def await_revision_command(namespace: str, name: str, old: str) -> str:
-    """Return a command that waits until a StatefulSet has another revision than `old`."""
+    """Return a command that waits until a StatefulSet's `updateRevision` is no longer `old`.
+
+    The result is empty if `old` is empty.
+    """
     path = "jsonpath={.status.updateRevision}"
-    get = kubectl("get", f"statefulset/{name}", "-n", namespace, "-o", path)
-    return get and old and f"while {get} | grep -qxFe {shlex.quote(old)}; do sleep 5; done"
+    get_revision = kubectl("get", f"statefulset/{name}", "-n", namespace, "-o", path)
+    if not get_revision or not old:
+        return ""
+    return f"while {get_revision} | grep -qxFe {shlex.quote(old)}; do sleep 5; done"
 
 
 class ResourcePatch(Record):
@@ -137,9 +166,12 @@ class ResourcePatch(Record):
         return patch_command(f"{self.kind}.{self.group}", self.namespace, self.name, self.change)
 
 
-def replace_command(item: Sequence[str], *patches: object, then: Sequence[str] = _REPLACE) -> str:
+def replace_command(
+    item: Sequence[str], *patches: object, then: Sequence[str] = _FORCED_REPLACE
+) -> str:
     """Return a command line that recreates an object, in order to change immutable fields.
 
+    The line gets the object, patches it locally, and pipes it into the kubectl subcommand `then`.
     `item` holds the kubectl arguments that name the object, such as ("pod", "web-0", "-n",
     "default"). Each patch is a JSON patch, or a merge patch if it is a dict.
     """
@@ -158,7 +190,7 @@ def create_command(manifest: Mapping[str, Any]) -> str:
 
 
 def helm(*arguments: str) -> str:
-    """Return a helm command, as `kubectl` does for kubectl."""
+    """Return a helm command, with the same quoting and the same check of options as `kubectl`."""
     return kubectl(*arguments, program="helm")
 
 
@@ -174,27 +206,35 @@ def delete_command(pods: Iterable[str], *options: str) -> str:
 
 
 def log_command(pod: Pod, container: str = "") -> str:
-    """Return the command that shows the log of a container: its last run, if it has crashed.
+    """Return the command that shows a container's log, or that of its last run if it has crashed.
 
-    By default, that is the only container, or else all of them.
+    If `container` is empty, the command is for the pod's only container, or else for all of them.
     """
-    name = container or "".join(
-        only.name for only in pod.spec.containers if not pod.spec.containers[1:]
-    )
+    name = container
+    if not name and len(pod.spec.containers) == 1:
+        name = pod.spec.containers[0].name
     statuses = (*pod.status.init_container_statuses, *pod.status.container_statuses)
-    crashed = any(
-        (
-            status.restart_count
-            and not status.ready
-            and (container or status.state != ContainerState())
-        )
-        or (status.state.waiting and status.state.waiting.reason == "CrashLoopBackOff")
+    has_crashed = any(
+        _has_crashed(status, is_asked_for=bool(container))
         for status in statuses
         if status.name == name
     )
-    which = ("-c", name) if name else ("--all-containers",)
-    previous = ("--previous",) if crashed and not pod.terminal else ()
-    return kubectl("logs", pod.name, "-n", pod.namespace, *which, *previous)
+    container_option = ("-c", name) if name else ("--all-containers",)
+    previous_option = ("--previous",) if has_crashed and not pod.terminal else ()
+    return kubectl("logs", pod.name, "-n", pod.namespace, *container_option, *previous_option)
+
+
+def _has_crashed(status: ContainerStatus, *, is_asked_for: bool) -> bool:
+    """Return whether a container is in CrashLoopBackOff, or has restarted and is not ready.
+
+    A restart counts for a status without any state only if the caller asked for this container.
+    """
+    waiting = status.state.waiting
+    if waiting and waiting.reason == "CrashLoopBackOff":
+        return True
+    if not status.restart_count or status.ready:
+        return False
+    return is_asked_for or status.state != ContainerState()
 
 
 def describe_command(item: Object) -> str:

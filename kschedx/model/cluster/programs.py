@@ -1,9 +1,15 @@
-"""The programs that run in a cluster, and how well their names match what a pod waits for."""
+"""Lists the programs that run in a cluster, and guesses by name which one a pod waits for.
+
+A program is a workload with its pods, such as a CSI driver's DaemonSet. If a pod waits for a volume
+from `ebs.csi.aws.com`, the answer should point at the program that provides it. Kubernetes records
+no such link, so `word_scores` compares the words of that name with each program's name, labels,
+namespace and images.
+"""
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Sequence
-from operator import add
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import pairwise
 from typing import Final
 
 from kschedx.base.caching import cached_for_last
@@ -24,7 +30,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 _APP_LABELS: Final = ("k8s-app", "app", "app.kubernetes.io/name", "component")
 _RELEASE_LABELS: Final = ("app.kubernetes.io/instance", "app.kubernetes.io/part-of", "release")
-_COMMON: Final = """
+_COMMON_WORDS_TEXT: Final = """
     admission agent ai alpha api app apps batch beta block cloud cluster cni com controller csi
     daemon default dev device disk driver enabled file for init io k8s kube kubernetes manager
     mutate net node not operator org plugin pod probe provisioner ready scheduler service sh sigs
@@ -32,18 +38,21 @@ _COMMON: Final = """
     amazon amazonaws aws azure docker eks gcr ghcr gke google microsoft quay registry
     blocked check feature gate hold placement present runtime starting version
 """
-COMMON_WORDS: Final = frozenset(_COMMON.split())
+COMMON_WORDS: Final = frozenset(_COMMON_WORDS_TEXT.split())
 """Words that many unrelated products have in their names."""
-_AUXILIARY: Final = lazy_compile(
+_AUXILIARY_NAME: Final = lazy_compile(
     r"\b(dashboard|ui|console|exporter|metrics|monitor|docs|demo|example|test|guard|envoy"
     r"|logs?|logger|logging|forwarder|collector|reporter|audit)\b"
 )
-"""Matches the parts of a product on which none of its other parts depend."""
-_SERVES: Final = lazy_compile(r"controller|operator|manager|provisioner|csi|scheduler|webhook")
+"""Matches the names of a product's side components, on which its other parts do not depend."""
+_CONTROLLER_NAME: Final = lazy_compile(
+    r"controller|operator|manager|provisioner|csi|scheduler|webhook"
+)
+"""Matches the names of programs that serve the cluster, unlike a company's own applications."""
 _MAX_NAMESPACES: Final = 3
 """A word that occurs in more namespaces than this is the name of a company, not of a product."""
 _MIN_PREFIX: Final = 4
-"""The number of letters from which the start of a word still identifies it, as kata does."""
+"""The number of letters from which the start of a word identifies that word, such as "kata"."""
 
 
 class Program(Record, dict=True):
@@ -53,6 +62,7 @@ class Program(Record, dict=True):
     namespace: str
     name: str
     workload: Workload | None
+    """The workload object; None if it was not read, or if the pods have none."""
     pods: Sequence[Pod]
 
     @property
@@ -65,19 +75,19 @@ class Program(Record, dict=True):
 
     @property
     def example(self) -> Pod:
-        """One of its pods, or else one made from its template."""
+        """One of the program's pods. If it has none, a pod that is made from its template."""
         if self.pods or self.workload is None:
             return self.pods[0]
         return Pod(metadata=self.workload.template.metadata, spec=self.workload.template.spec)
 
     @cached_property
     def names(self) -> tuple[str, ...]:
-        """Its own name and its app labels."""
+        """The program's name, followed by the values of its app labels."""
         return self.name, *filter(None, map(self.example.labels.get, _APP_LABELS))
 
     @cached_property
     def images(self) -> str:
-        """The images of its containers, without their tags."""
+        """The images of the program's containers, without tags or digests, joined by spaces."""
         spec = self.example.spec
         containers = (*spec.init_containers, *spec.containers)
         return " ".join(
@@ -86,45 +96,62 @@ class Program(Record, dict=True):
 
     @cached_property
     def surroundings(self) -> str:
-        """Its namespace, and the names of its containers and of their images.
+        """The text that hints at the program, besides its names: namespace, images and containers.
 
-        A company's name is in the registry and the path of all its images, so these count only for
-        an agent or a controller.
+        A company's name is in the registry and the path of all its images. So these parts of an
+        image count only for a program that runs on every node or is named like a controller.
         """
         spec = self.example.spec
-        serves = self.per_node or _SERVES.search(self.name)
+        is_infrastructure = self.per_node or _CONTROLLER_NAME.search(self.name)
         containers = (container.name for container in (*spec.init_containers, *spec.containers))
-        images = self.images if serves else re.sub(r"\S*/", "", self.images)
+        images = self.images if is_infrastructure else re.sub(r"\S*/", "", self.images)
         return " ".join((self.namespace, images, *containers))
 
     @property
     def releases(self) -> set[str]:
-        """The names of what it was installed with: from its labels, and the start of its name."""
+        """The likely names of the installation, such as a Helm release, that includes the program.
+
+        They are the values of its release labels and app labels, and the first word of its name.
+        """
         items = filter(None, (self.example, self.workload))
-        named = {item.metadata.labels.get(key, "") for item in items for key in _RELEASE_LABELS}
-        return {*named, *self.names[1:], self.name.partition("-")[0]} - {""}
+        release_names = {
+            item.metadata.labels.get(key, "") for item in items for key in _RELEASE_LABELS
+        }
+        app_names = self.names[1:]
+        first_word = self.name.partition("-")[0]
+        return {*release_names, *app_names, first_word} - {""}
 
     @property
     def is_auxiliary(self) -> bool:
-        return _AUXILIARY.search(self.name) is not None
+        """Whether the name is that of a side component, such as a dashboard or an exporter."""
+        return _AUXILIARY_NAME.search(self.name) is not None
 
     def is_made_by(self, group: str) -> bool:
-        """Return whether a resource of this API group controls it."""
+        """Return whether a resource of the API group controls the program's workload or pods."""
         owners = (member.metadata.controller for member in (self.workload, self.example) if member)
         return any(owner and owner.api_version.startswith(f"{group}/") for owner in owners)
 
     def title(self, namespace: str = "") -> str:
-        """Return its kind and name, such as "DaemonSet kube-system/cilium", without `namespace`."""
+        """Return the kind and name, such as "DaemonSet kube-system/cilium".
+
+        The program's namespace is left out if it equals `namespace`.
+        """
         return f"{self.kind} {relative_name(f'{self.namespace}/{self.name}', namespace)}"
 
     def weight_of(self, word: str) -> int:
-        """Return 2 if the word is in its names, 1 if it is in its surroundings, and else 0."""
-        return 2 if has_word(" ".join(self.names), word) else int(has_word(self.surroundings, word))
+        """Return 2 if the word is in `names`, 1 if it is only in `surroundings`, and else 0."""
+        if has_word(" ".join(self.names), word):
+            return 2
+        return 1 if has_word(self.surroundings, word) else 0
 
     def is_known_as(self, identity: str) -> bool:
         """Return whether a Lease's holder, an event's source or a field manager is this program."""
-        generated = rf"(^|_){re.escape(self.name)}(-[a-z0-9]{{6,10}})?(-[a-z0-9]{{5}}|-\d+)?(_|$)"
-        return self.name in identity and re.search(generated, identity) is not None
+        # An identity is often a pod's name: the workload's name with a ReplicaSet's hash, a random
+        # suffix or an ordinal. A Lease's holder may join it to an ID with "_".
+        pod_name_pattern = (
+            rf"(^|_){re.escape(self.name)}(-[a-z0-9]{{6,10}})?(-[a-z0-9]{{5}}|-\d+)?(_|$)"
+        )
+        return self.name in identity and re.search(pod_name_pattern, identity) is not None
 
 
 def words_in(text: str) -> list[str]:
@@ -133,85 +160,146 @@ def words_in(text: str) -> list[str]:
 
 
 def has_word(text: str, word: str) -> bool:
-    """Return whether a text has the word, also shortened, hyphenated or inside a longer one."""
-    if word[:2] not in text:  # much faster than the rest
+    """Return whether `text` has `word`, also shortened, hyphenated or as part of a longer word.
+
+    For example, "cert-manager" has the word "certmanager", and "longhornio" has "longhorn".
+    """
+    if word[:2] not in text:  # every match contains these letters, and this test is much faster
         return False
-    words = words_in(text)
-    return any(
-        word in (part, joined)
-        or (len(word) >= _MIN_PREFIX - 1 and part.startswith(word) and part not in COMMON_WORDS)
-        or (len(word) >= _MIN_PREFIX and part.endswith(word))
-        or (len(part) >= _MIN_PREFIX and word.startswith(part) and part not in COMMON_WORDS)
-        for part, joined in zip(words, map(add, words, (*words[1:], "")), strict=False)
-    )
+    parts = words_in(text)
+    for part, next_part in pairwise((*parts, "")):
+        if word in (part, part + next_part):
+            return True
+        if len(word) >= _MIN_PREFIX and part.endswith(word):
+            return True
+        if part in COMMON_WORDS:
+            continue
+        if len(word) >= _MIN_PREFIX - 1 and part.startswith(word):
+            return True
+        if len(part) >= _MIN_PREFIX and word.startswith(part):
+            return True
+    return False
 
 
 def word_scores(name: str, programs: Sequence[Program], asker: Pod) -> dict[int, int]:
-    """Return how well the words of a key or driver match the programs, by their position.
+    """Score how likely each program is to be the one behind `name`, by the words that they share.
 
-    In "product.vendor.com/feature", the product says most. The feature counts only in a program's
-    name, unless the domain names nobody. A word that many programs have, or `asker`, links nothing.
+    `name` is what the pod `asker` waits for, such as a driver or the key of a taint. The result
+    maps positions in `programs` to scores, and omits the programs that do not match at all.
     """
-    domain, _, feature = name.partition("/")
-    *product, vendor = domain.split(".")[:-1] or [domain]
-    factors = dict.fromkeys(words_in(feature), int(COMMON_WORDS.issuperset(words_in(domain))))
-    factors |= dict.fromkeys(words_in(" ".join(product)), 2) | dict.fromkeys(words_in(vendor), 1)
-    as_program = Program("", asker.namespace, asker.name, None, [asker])
-    ours = " ".join((*as_program.names, as_program.surroundings, as_program.images))
-    may_be_actor = is_one_per_node(asker) or re.search("csi|provisioner", asker.name)
-    same = (name, f"{name}-scheduler")
-    scores = Counter(n for n, each in enumerate(programs) if each.name in same)
+    factors = _word_factors(name)
+    has_domain = "." in name.partition("/")[0]
+    asker_program = Program("", asker.namespace, asker.name, None, [asker])
+    asker_text = " ".join((*asker_program.names, asker_program.surroundings, asker_program.images))
+    asker_is_infrastructure = is_one_per_node(asker) or re.search("csi|provisioner", asker.name)
+
+    exact_names = (name, f"{name}-scheduler")
+    scores = Counter(index for index, program in enumerate(programs) if program.name in exact_names)
     for word, factor in factors.items():
-        is_ours = factor <= 1 and has_word(ours, word) and not may_be_actor
-        if word in COMMON_WORDS or word.isdecimal() or (is_ours and "." in domain):
+        if word in COMMON_WORDS or word.isdecimal():
             continue
-        weights = {n: weight for n, each in enumerate(programs) if (weight := each.weight_of(word))}
-        users = (o for n, o in enumerate(programs) if n in weights or has_word(o.images, word))
-        if len({each.namespace for each in users}) <= _MAX_NAMESPACES:
-            scores += Counter({n: w * factor if factor else w - 1 for n, w in weights.items()})
-    for word in factors:  # such as "disk" in disk.csi.example.com
-        scores.update([n for n in scores if has_word(programs[n].name, word)])
+        # A word that the waiting pod has too is probably the name of the user's own company or
+        # application. That does not hold if the pod may itself be a part of the product.
+        is_askers_word = factor <= 1 and has_word(asker_text, word) and not asker_is_infrastructure
+        if not (is_askers_word and has_domain):
+            scores += _score_word(word, factor, programs)
+    # Among the programs that match, even a common word of the program's name counts, such as
+    # "disk" in disk.csi.example.com.
+    for word in factors:
+        scores.update([index for index in scores if has_word(programs[index].name, word)])
     return scores
 
 
+def _word_factors(name: str) -> dict[str, int]:
+    """Return how much each word of a name like "product.vendor.com/feature" says about its owner.
+
+    The product has the factor 2, and the vendor 1. The feature has 0, or 1 if the domain consists
+    only of common words, as "node.kubernetes.io" does.
+    """
+    domain, _, feature = name.partition("/")
+    without_top_level = domain.split(".")[:-1] or [domain]
+    *product, vendor = without_top_level
+    is_generic_domain = COMMON_WORDS.issuperset(words_in(domain))
+    factors = dict.fromkeys(words_in(feature), 1 if is_generic_domain else 0)
+    factors |= dict.fromkeys(words_in(" ".join(product)), 2)
+    factors |= dict.fromkeys(words_in(vendor), 1)
+    return factors
+
+
+def _score_word(word: str, factor: int, programs: Sequence[Program]) -> Counter[int]:
+    """Return the points that one word gives to the programs, by their positions.
+
+    A word with the factor 0 counts only in a program's names. A word that occurs in many
+    namespaces gives no points.
+    """
+    points: Counter[int] = Counter()
+    namespaces: set[str] = set()
+    for index, program in enumerate(programs):
+        weight = program.weight_of(word)
+        if weight:
+            points[index] = weight * factor if factor else weight - 1
+        if weight or has_word(program.images, word):
+            namespaces.add(program.namespace)
+    return points if len(namespaces) <= _MAX_NAMESPACES else Counter()
+
+
 def neighbours_of(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[Program, bool]]:
-    """Yield the other programs of a pod's namespace, and whether each is of the same release."""
-    programs = [program for program in programs_of(snapshot) if program.namespace == pod.namespace]
-    ours = [program for program in programs if any(each.key == pod.key for each in program.pods)]
-    releases = {release for member in ours for release in member.releases}
-    for program in programs:
-        if not any(program is member for member in ours):
-            yield program, not releases.isdisjoint(program.releases)
+    """Yield the other programs in the pod's namespace, each with a flag.
+
+    The flag says whether the program seems to have been installed together with the pod.
+    """
+    programs_of_pod: list[Program] = []
+    neighbours: list[Program] = []
+    for program in programs_of(snapshot):
+        if program.namespace != pod.namespace:
+            continue
+        if any(member.key == pod.key for member in program.pods):
+            programs_of_pod.append(program)
+        else:
+            neighbours.append(program)
+    releases = {release for program in programs_of_pod for release in program.releases}
+    for neighbour in neighbours:
+        yield neighbour, not releases.isdisjoint(neighbour.releases)
 
 
 @cached_for_last
 def programs_of(snapshot: Snapshot) -> list[Program]:
     """Return all programs of a cluster, sorted by namespace and name."""
     by_owner = pods_by_owner(snapshot)
-    found: dict[Owner, Program] = {}
-    for kind in WORKLOADS:
-        for item in snapshot.all(kind).values():
-            if not (item.holds_one_revision and item.metadata.controller):
-                as_owner = Owner.of(item)
-                found[as_owner] = Program(*as_owner, item, by_owner.get(as_owner, ()))
-    alone: dict[Owner, list[Pod]] = {}
+    programs = _programs_of_workloads(snapshot, by_owner)
+    bare_pods: dict[Owner, list[Pod]] = {}
     for owner, pods in by_owner.items():
         if owner is None or owner.kind == "Node":
             for pod in pods:
+                # A static pod, which its Node owns, has the node's name as a suffix. Without the
+                # suffix, the copies on all nodes form one program.
                 name = pod.name.removesuffix(f"-{pod.spec.node_name}") if owner else pod.name
-                alone.setdefault(Owner("pod", pod.namespace, name), []).append(pod)
-        elif owner not in found:
-            is_revision = workload_kind(owner.kind).holds_one_revision
-            top = top_controller_of(pods[0], snapshot) if is_revision else None
+                bare_pods.setdefault(Owner("pod", pod.namespace, name), []).append(pod)
+        elif owner not in programs:
+            # Any other owner of pods is a program too, except a ReplicaSet that has a controller.
+            is_replica_set = workload_kind(owner.kind).holds_one_revision
+            top = top_controller_of(pods[0], snapshot) if is_replica_set else None
             if top is None or top.kind == owner.kind:
-                found[owner] = Program(*owner, None, pods)
-    found |= {owner: Program(*owner, None, pods) for owner, pods in alone.items()}
+                programs[owner] = Program(*owner, None, pods)
+    programs |= {owner: Program(*owner, None, pods) for owner, pods in bare_pods.items()}
     return sorted(
-        found.values(), key=lambda program: (program.namespace, program.name, program.kind)
+        programs.values(), key=lambda program: (program.namespace, program.name, program.kind)
     )
 
 
-@cached_for_last
+def _programs_of_workloads(
+    snapshot: Snapshot, by_owner: Mapping[Owner | None, Sequence[Pod]]
+) -> dict[Owner, Program]:
+    """Return a program for each workload in the snapshot, except ReplicaSets with a controller."""
+    programs: dict[Owner, Program] = {}
+    for kind in WORKLOADS:
+        for workload in snapshot.all(kind).values():
+            if not (workload.holds_one_revision and workload.metadata.controller):
+                owner = Owner.of(workload)
+                programs[owner] = Program(*owner, workload, by_owner.get(owner, ()))
+    return programs
+
+
 @cached_for_last
 def lasting_programs(snapshot: Snapshot) -> list[Program]:
     """Return the programs that keep running, unlike Jobs."""

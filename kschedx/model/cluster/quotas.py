@@ -1,4 +1,9 @@
-"""ResourceQuotas: whether they allow one more pod, claim, Job or ReplicaSet.
+"""Checks whether ResourceQuotas allow one more pod, claim, Job or ReplicaSet.
+
+The API server refuses an object that would exceed a quota, so the object never exists. The
+functions here repeat that check, and describe each failure as a `QuotaRefusal`, such as
+"ResourceQuota team: 9 of 10 requests.cpu used, the next pod needs 2". Amounts are integers:
+millicores for cpu, and bytes or items for other resources.
 
 Upstream: apiserver admission/plugin/resourcequota, pkg/quota/v1/evaluator/core (v1.35.4).
 Differences: `activeDeadlineSeconds` is ignored, so the quota scope Terminating covers no pod. If a
@@ -49,6 +54,7 @@ from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 POD_OBJECTS: Final = "count/pods"
+"""The quota resource that counts all Pod objects. Unlike "pods", it includes finished pods."""
 JOBS: Final = "count/jobs.batch"
 REPLICA_SETS: Final = "count/replicasets.apps"
 """Name of the quota resource that limits the number of ReplicaSets."""
@@ -60,6 +66,7 @@ class QuotaRefusal(CreationRefusal, kw_only=True):
     quota: Hidden[str]
     """The ResourceQuota, as "namespace/name"."""
     resource: Hidden[str]
+    """The resource as the quota names it, such as "requests.cpu"."""
     used: Hidden[int]
     need: Hidden[int]
     """The amount that the new object needs; 0 if it omits a request or limit that is required."""
@@ -67,11 +74,11 @@ class QuotaRefusal(CreationRefusal, kw_only=True):
     claim: Hidden[str] = ""
     """The name of the refused claim; empty for a pod or a ReplicaSet."""
     added_amounts: Hidden[tuple[int, ...]] = ()
-    """For each of `additions`, its part of `need`."""
+    """For each change in `additions`, such as an injected sidecar, how much it adds to `need`."""
     is_overdrawn: Hidden[bool] = False
     """Whether the existing objects alone use more than the quota allows."""
     is_miscounted: Hidden[bool] = False
-    """Whether only the quota's status forbids the pod, and the namespace's pods use less."""
+    """Whether the quota's status overstates the usage, and the real usage would allow the pod."""
 
 
 def quota_refusals(
@@ -88,26 +95,23 @@ def quota_refusals(
     quota has a status, `status.used` is taken instead. The pods in `idle` count only as objects,
     because they have finished or have been terminating for too long. Upstream: QuotaV1Pod.
     """
-    in_namespace = [quota for quota in quotas if quota.namespace == pod.namespace]
-    counted = not by_status or any(not quota.status.hard for quota in in_namespace)
-    existing = list(others) if in_namespace and counted else []
-    for quota in sorted(in_namespace, key=lambda quota: quota.name):
+    namespace_quotas = [quota for quota in quotas if quota.namespace == pod.namespace]
+    # `others` may be a lazy iterator over many pods, so it is read only if a quota needs the sum.
+    needs_sum = not by_status or any(not quota.status.hard for quota in namespace_quotas)
+    existing = list(others) if namespace_quotas and needs_sum else []
+    for quota in sorted(namespace_quotas, key=lambda quota: quota.name):
         if not _covers(quota, pod.pod):
             continue
-        reported = by_status and bool(quota.status.hard)
-        covered = [] if reported else existing
+        uses_status = by_status and bool(quota.status.hard)
+        covered = [] if uses_status else existing
         if quota.spec.scopes or quota.spec.scope_selector is not None:
             covered = [other for other in covered if _covers(quota, other.pod)]
         charged = [other for other in covered if other.key not in idle] if idle else covered
-        required = [name for name in sorted(quota.spec.hard) if _lacking(name, pod)]
-        if required:
-            names = join_names([f"requests.{r}" if r in (CPU, MEMORY) else r for r in required])
-            problem = f" requires every container to set {names}"
-            added = {addition.container for addition in additions_of(pod.pod)}
-            changed = (name for name in _lacking(required[0], pod) if name in added)
-            yield _refusal(quota, required[0], problem, 0, 0).blaming(pod.pod, next(changed, ""))
-        for resource in sorted(quota.spec.hard.keys() - required):
-            if reported:
+        omitted = [name for name in sorted(quota.spec.hard) if _containers_omitting(name, pod)]
+        if omitted:
+            yield _omission_refusal(quota, omitted, pod)
+        for resource in sorted(quota.spec.hard.keys() - omitted):
+            if uses_status:
                 used = full_amount(counted_resource(resource), quota.status.used.get(resource, 0))
             else:
                 used = _total_use(covered if resource == POD_OBJECTS else charged, resource)
@@ -116,11 +120,27 @@ def quota_refusals(
                 yield _with_additions(refusal, pod)
 
 
+def _omission_refusal(quota: ResourceQuota, omitted: Sequence[str], pod: PodView) -> QuotaRefusal:
+    """Return the refusal of a pod that omits requests or limits which the quota requires.
+
+    `omitted` has the quota's names for them, such as "limits.cpu".
+    """
+    fields = [f"requests.{name}" if name in (CPU, MEMORY) else name for name in omitted]
+    problem = f" requires every container to set {join_names(fields)}"
+    # If admission has injected or changed a container that omits the amount, blame that container.
+    mutated = {addition.container for addition in additions_of(pod.pod)}
+    at_fault = (
+        container for container in _containers_omitting(omitted[0], pod) if container in mutated
+    )
+    refusal = _refusal(quota, omitted[0], problem, used=0, need=0)
+    return refusal.blaming(pod.pod, next(at_fault, ""))
+
+
 def _with_additions(refusal: QuotaRefusal, pod: PodView) -> QuotaRefusal:
-    """Return the refusal with those additions of admission that change what the pod needs."""
+    """Record in the refusal how much each injected or changed container adds to the pod's need."""
     for addition in additions_of(pod.pod):
-        plain = PodView.of(without_additions(pod.pod, [addition]), pod.accounting)
-        if added := refusal.need - quota_use(plain, refusal.resource):
+        without_addition = PodView.of(without_additions(pod.pod, [addition]), pod.accounting)
+        if added := refusal.need - quota_use(without_addition, refusal.resource):
             additions = (*refusal.additions, addition)
             amounts = (*refusal.added_amounts, added)
             refusal = replace(refusal, additions=additions, added_amounts=amounts)
@@ -130,58 +150,79 @@ def _with_additions(refusal: QuotaRefusal, pod: PodView) -> QuotaRefusal:
 def next_quota_refusals(
     item: Workload, pods: Sequence[Pod], admission: Admission
 ) -> Iterator[QuotaRefusal]:
-    """Yield the reasons why quotas, as they report their usage, reject a workload's next pod."""
+    """Yield the reasons why quotas reject the next pod of the workload `item`, or its claims.
+
+    `pods` are the workload's existing pods. The usage by pods is taken from each quota's status,
+    as the API server does.
+    """
     snapshot = admission.snapshot
     accounting = Accounting.of(admission.server)
     if item.numbers_pods_in_sequence:
-        names = (f"{item.name}-{item.first_ordinal + n}" for n in range(len(pods) + 1))
-        existing = {other.name for other in pods}
-        yield from claim_refusals(
-            item, next(name for name in names if name not in existing), snapshot
-        )
-    existing_pods = [p for p in pods_in_namespace(snapshot, item.namespace) if not p.terminal]
-    others = (PodView.of(other, accounting) for other in existing_pods)
-    overdue = _overdue([other for other in existing_pods if other.terminating], snapshot)
-    pod = PodView.of(next_pod_of(item, admission), accounting)
+        # A StatefulSet creates the claims of a pod before the pod.
+        yield from claim_refusals(item, _first_missing_pod_name(item, pods), snapshot)
+    unfinished = [pod for pod in pods_in_namespace(snapshot, item.namespace) if not pod.terminal]
+    others = (PodView.of(pod, accounting) for pod in unfinished)
+    overdue = _overdue_pod_keys([pod for pod in unfinished if pod.terminating], snapshot)
+    next_pod = PodView.of(next_pod_of(item, admission), accounting)
     quotas = snapshot.all(ResourceQuota)
-    for refusal in quota_refusals(pod, quotas.values(), others, idle=overdue, by_status=True):
-        charged = (
-            PodView.of(each, accounting) for each in existing_pods if each.key not in overdue
-        )
-        # count/pods includes finished pods, which a dump often leaves out.
-        is_countable = snapshot.complete and refusal.need and refusal.resource != POD_OBJECTS
-        yield _recounted(refusal, quotas[refusal.quota], charged) if is_countable else refusal
+    for refusal in quota_refusals(next_pod, quotas.values(), others, idle=overdue, by_status=True):
+        # The status can be verified only with all pods. count/pods includes finished pods, which a
+        # dump often leaves out.
+        can_verify = snapshot.complete and refusal.need and refusal.resource != POD_OBJECTS
+        if can_verify:
+            charged = (PodView.of(pod, accounting) for pod in unfinished if pod.key not in overdue)
+            yield _verify_quota_status(refusal, quotas[refusal.quota], charged)
+        else:
+            yield refusal
+
+
+def _first_missing_pod_name(workload: Workload, pods: Sequence[Pod]) -> str:
+    """Return the name with the lowest ordinal that none of `pods` has, such as "db-2"."""
+    names = (f"{workload.name}-{workload.first_ordinal + n}" for n in range(len(pods) + 1))
+    existing = {pod.name for pod in pods}
+    return next(name for name in names if name not in existing)
 
 
 def present_use(refusal: QuotaRefusal, admission: Admission) -> int:
-    """Return what the snapshot uses of the quota. A simulation's refusal counts new pods too."""
+    """Return how much of the refused resource the pods in `admission.snapshot` use.
+
+    This can be less than `refusal.used`, which also counts the pods that a simulation has added.
+    """
     snapshot = admission.snapshot
     accounting = Accounting.of(admission.server)
     quota = snapshot.all(ResourceQuota)[refusal.quota]
     resource = refusal.resource
-    pods = (p for p in pods_in_namespace(snapshot, quota.namespace) if not p.terminal)
-    summed = _total_use([PodView.of(p, accounting) for p in pods if _covers(quota, p)], resource)
+    unfinished = (pod for pod in pods_in_namespace(snapshot, quota.namespace) if not pod.terminal)
+    covered = [PodView.of(pod, accounting) for pod in unfinished if _covers(quota, pod)]
+    summed = _total_use(covered, resource)
     reported = full_amount(counted_resource(resource), quota.status.used.get(resource, 0))
     return min(refusal.used, max(summed, reported))
 
 
-def _recounted(
+def _verify_quota_status(
     refusal: QuotaRefusal, quota: ResourceQuota, pods: Iterable[PodView]
 ) -> QuotaRefusal:
-    """Say so if a quota would allow the pod, but for a status that its pods contradict."""
+    """Sum the usage of `pods`, and blame the quota's status if that sum leaves room for the pod.
+
+    If the sum leaves no room either, return `refusal` unchanged.
+    """
     resource = refusal.resource
-    name = counted_resource(refusal.resource)
+    name = counted_resource(resource)
     used = _total_use([pod for pod in pods if _covers(quota, pod.pod)], resource)
-    if used + refusal.need > (hard := full_amount(name, quota.spec.hard[resource])):
+    hard = full_amount(name, quota.spec.hard[resource])
+    if used + refusal.need > hard:
         return refusal
     stated, maximum, real = format_amounts(name, refusal.used, hard, used)
-    truth = f"the namespace has {real}" if resource == PODS else f"its pods use {real}"
-    clause = f"ResourceQuota {quota.name} counts {stated} of {maximum} {resource}, but {truth}"
+    real_use = f"the namespace has {real}" if resource == PODS else f"its pods use {real}"
+    clause = f"ResourceQuota {quota.name} counts {stated} of {maximum} {resource}, but {real_use}"
     return replace(refusal, message=clause, clause=clause, is_miscounted=True)
 
 
-def _overdue(terminating: Sequence[Pod], snapshot: Snapshot) -> set[str]:
-    """Return the pods whose deletion timestamp is more than a grace period ago."""
+def _overdue_pod_keys(terminating: Sequence[Pod], snapshot: Snapshot) -> set[str]:
+    """Return the keys of the pods whose deletion timestamp is more than a grace period ago.
+
+    Kubernetes stops charging such a pod to a quota, as it may be stuck on a lost node.
+    """
     if not terminating:
         return set()
     calendar = latest_time(snapshot)
@@ -192,6 +233,7 @@ def _overdue(terminating: Sequence[Pod], snapshot: Snapshot) -> set[str]:
 def _refusal(
     quota: ResourceQuota, resource: str, problem: str, used: int, need: int
 ) -> QuotaRefusal:
+    """Build a refusal. `problem` follows the quota's name, so it begins with " " or ":"."""
     return QuotaRefusal(
         "quota-exceeded",
         f"ResourceQuota {quota.name}{problem}",
@@ -207,12 +249,16 @@ def _refusal(
 def quota_exceeded(
     quota: ResourceQuota, resource: str, used: int, need: int, what: str
 ) -> Iterator[QuotaRefusal]:
-    """Yield a refusal if `what` needs more of a resource than the quota has left."""
+    """Yield a refusal if a new object needs more of `resource` than the quota has left.
+
+    `what` names the object in the message, such as "the next pod".
+    """
     name = counted_resource(resource)
     if need and used + need > (hard := full_amount(name, quota.spec.hard[resource])):
         in_use, maximum, more = format_amounts(name, used, hard, need)
         if name == CPU:  # "4 of 4500m" would not show that these are cores and millicores
-            in_use, maximum, more = map(Unit.of(CPU, need, (used, hard)).number, (used, hard, need))
+            common_unit = Unit.of(CPU, need, (used, hard))
+            in_use, maximum, more = map(common_unit.number, (used, hard, need))
         usage = f"{in_use} of {maximum} {resource} used"
         needs = f"{what} needs {more}"
         refusal = _refusal(quota, resource, f": {usage}, {needs}", used, need)
@@ -251,18 +297,22 @@ def new_claim_refusals(
     for claim in claims:
         if key_of(claim) in existing:
             continue
-        new = Admission(snapshot, Release()).claim(claim)
+        # Admission gives the claim the default StorageClass, for which a quota may have a limit.
+        admitted = Admission(snapshot, Release()).claim(claim)
         for _, quota in quotas:
             for resource in sorted(quota.spec.hard):
                 used = sum(claim_use(other, resource) for other in existing.values())
-                need = claim_use(new, resource)
-                found = quota_exceeded(quota, resource, used, need, f"claim {claim.name}")
-                yield from (replace(refusal, claim=claim.name) for refusal in found)
-        existing[key_of(claim)] = new
+                need = claim_use(admitted, resource)
+                refusals = quota_exceeded(quota, resource, used, need, f"claim {claim.name}")
+                yield from (replace(refusal, claim=claim.name) for refusal in refusals)
+        existing[key_of(claim)] = admitted
 
 
 def job_refusal(quotas: Iterable[ResourceQuota], existing: int) -> QuotaRefusal | None:
-    """Return the rejection from the first of a namespace's quotas that allows no further Job."""
+    """Return the rejection from the first of a namespace's quotas that allows no further Job.
+
+    `existing` is the number of Jobs in the namespace. None means that all quotas allow another.
+    """
     for quota in sorted(quotas, key=lambda quota: quota.name):
         has_scope = quota.spec.scopes or quota.spec.scope_selector  # no Job is in any scope
         if JOBS in quota.spec.hard and not has_scope:
@@ -273,6 +323,7 @@ def job_refusal(quotas: Iterable[ResourceQuota], existing: int) -> QuotaRefusal 
 
 def claim_use(claim: PersistentVolumeClaim, resource: str) -> int:
     """Return how much of a quota's resource the claim uses."""
+    # A limit for one class has a name like "gold.storageclass.storage.k8s.io/requests.storage".
     name = resource.removeprefix(f"{storage_class_name(claim)}{OF_STORAGE_CLASS}")
     if name == "requests.storage":
         return storage_bytes(claim.spec.resources.requests)
@@ -282,23 +333,23 @@ def claim_use(claim: PersistentVolumeClaim, resource: str) -> int:
 def replica_set_refusal(
     namespace: str, existing: int, quotas: Iterable[ResourceQuota], read: int | None = None
 ) -> QuotaRefusal | None:
-    """Return the rejection from the first ResourceQuota that allows no further ReplicaSet.
+    """Return the rejection from the first quota that allows no further ReplicaSet, or None.
 
-    There are `existing` ones now. If `status.used` is above those that were `read`, a dump lacks
-    the others, and they count too.
+    `existing` is the number of ReplicaSets that the namespace has now. `read` is the number that
+    the input had. If a quota's `status.used` is above `read`, the input lacks some ReplicaSets,
+    and those count too.
     """
     resource = REPLICA_SETS
     for quota in sorted(quotas, key=lambda quota: quota.name):
         hard = quota.spec.hard.get(resource) if quota.namespace == namespace else None
-        unread = (
-            0 if read is None else full_amount(resource, quota.status.used.get(resource, 0)) - read
-        )
-        used = existing + max(0, unread)
+        used = existing
+        if read is not None:
+            reported = full_amount(resource, quota.status.used.get(resource, 0))
+            used += max(0, reported - read)
         if hard is not None and used + 1 > full_amount(resource, hard):
             problem = f": {used} of {hard} {resource} used, and one more is needed"
-            return replace(
-                _refusal(quota, resource, problem, used, 1), hard=full_amount(resource, hard)
-            )
+            refusal = _refusal(quota, resource, problem, used, need=1)
+            return replace(refusal, hard=full_amount(resource, hard))
     return None
 
 
@@ -324,24 +375,30 @@ def _total_use(pods: Sequence[PodView], resource: str) -> int:
     return sum([pod.requests.get(name, 0) for pod in pods])
 
 
-def _lacking(resource: str, pod: PodView) -> list[str]:
+def _containers_omitting(resource: str, pod: PodView) -> list[str]:
     """Return the containers that lack a request or limit which a quota requires them to set.
 
     For example, a quota on "limits.cpu" requires a cpu limit in every container.
 
     Upstream: Constraints.
     """
-    kind, _, name = resource.rpartition(".")
-    if name not in (CPU, MEMORY) or kind not in ("", "requests", "limits"):
+    prefix, _, name = resource.rpartition(".")
+    if name not in (CPU, MEMORY) or prefix not in ("", "requests", "limits"):
         return []
-    whole = pod.pod.spec.resources if pod.accounting.pod_level else None
-    if whole and any(map(supported_at_pod_level, (*whole.requests, *whole.limits))):
+    # The containers need no amounts of their own if the pod has `spec.resources`.
+    pod_level = pod.pod.spec.resources if pod.accounting.pod_level else None
+    if pod_level and any(map(supported_at_pod_level, (*pod_level.requests, *pod_level.limits))):
         return []
-    containers = containers_of(pod.pod.spec)
-    return [c.name for c in containers if name not in getattr(c.resources, kind or "requests")]
+    field = prefix or "requests"  # in a quota, "cpu" means "requests.cpu"
+    return [
+        container.name
+        for container in containers_of(pod.pod.spec)
+        if name not in getattr(container.resources, field)
+    ]
 
 
 def _covers(quota: ResourceQuota, pod: Pod) -> bool:
+    """Return whether the quota applies to the pod, which must be in all of the quota's scopes."""
     scopes = [ScopedResourceSelectorRequirement(scope, "Exists") for scope in quota.spec.scopes]
     if quota.spec.scope_selector is not None:
         scopes += quota.spec.scope_selector.match_expressions
@@ -354,9 +411,9 @@ def _in_scope(scope: ScopedResourceSelectorRequirement, pod: Pod) -> bool:
         case "NotTerminating":
             return True
         case "BestEffort":
-            return _best_effort(pod)
+            return _is_best_effort(pod)
         case "NotBestEffort":
-            return not _best_effort(pod)
+            return not _is_best_effort(pod)
         case "PriorityClass":
             name = pod.spec.priority_class_name
             return {
@@ -373,22 +430,24 @@ def _in_scope(scope: ScopedResourceSelectorRequirement, pod: Pod) -> bool:
     return False
 
 
-def _best_effort(pod: Pod) -> bool:
+def _is_best_effort(pod: Pod) -> bool:
     """Return whether the pod has no cpu or memory requests or limits. Upstream: GetPodQOS."""
     resources = [container.resources for container in containers_of(pod.spec)]
     if pod.spec.resources is not None:
         resources.append(pod.spec.resources)
-    return not any(
-        to_milli(values.get(name, 0))
-        for r in resources
-        for values in (r.requests, r.limits)
-        for name in (CPU, MEMORY)
-    )
+    for requirements in resources:
+        for amounts in (requirements.requests, requirements.limits):
+            if to_milli(amounts.get(CPU, 0)) or to_milli(amounts.get(MEMORY, 0)):
+                return False
+    return True
 
 
 def _affinity_terms(pod: Pod) -> Iterator[PodAffinityTerm]:
+    """Yield all required and preferred terms of the pod's inter-pod affinity and anti-affinity."""
     affinity = pod.spec.affinity
-    for side in (affinity.pod_affinity, affinity.pod_anti_affinity) if affinity else ():
-        if side is not None:
-            yield from side.required
-            yield from (preferred.pod_affinity_term for preferred in side.preferred)
+    if not affinity:
+        return
+    for rules in (affinity.pod_affinity, affinity.pod_anti_affinity):
+        if rules is not None:
+            yield from rules.required
+            yield from (preferred.pod_affinity_term for preferred in rules.preferred)

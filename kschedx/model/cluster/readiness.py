@@ -1,4 +1,9 @@
-"""Whether nodes and pods are Ready, and how many pods of a workload are during a disruption."""
+"""Reads whether nodes and pods are Ready, and records the Ready pods of a disrupted workload.
+
+The functions interpret the Ready conditions of the real cluster. `WorkloadReadiness` is the part of
+a report that says how a simulated disruption, such as a drain, affects one workload: for example, 3
+Ready pods before, 2 at the lowest point, and 3 after.
+"""
 
 from kschedx.base.published import Hidden
 from kschedx.base.record import Record
@@ -40,18 +45,29 @@ class WorkloadReadiness(Record):
 
 
 def why_not_ready(node: Node) -> str | None:
-    """Return the known phrase of a node that reports Ready=False; None for any other node."""
+    """Return why a node reports Ready=False; None if it does not report that.
+
+    Only known phrases of the kubelet are kept when a node is read, such as "container runtime is
+    down". For any other message, the result is empty.
+    """
     ready = (condition for condition in node.status.conditions if condition.type == "Ready")
     return next((condition.message for condition in ready if condition.status == "False"), None)
 
 
 def is_dead(node: Node) -> bool:
-    """Return whether the kubelet starts and stops no pod. Only a living one reports Ready=False."""
-    return (
-        any(t.key == "node.kubernetes.io/unreachable" for t in node.spec.taints)
-        or node.readiness == "Unknown"
-        or why_not_ready(node) not in (None, "", NO_NETWORK_PLUGIN)
+    """Return whether the node can neither start nor stop pods.
+
+    That is so if its kubelet has stopped reporting, or reports a grave fault such as a container
+    runtime that is down.
+    """
+    is_unreachable = any(
+        taint.key == "node.kubernetes.io/unreachable" for taint in node.spec.taints
     )
+    if is_unreachable or node.readiness == "Unknown":
+        return True
+    # Only a running kubelet reports Ready=False, so a missing network plugin or an unknown reason
+    # does not make the node dead.
+    return why_not_ready(node) not in (None, "", NO_NETWORK_PLUGIN)
 
 
 def ready_since(pod: Pod) -> str | None:
@@ -63,4 +79,5 @@ def ready_since(pod: Pod) -> str | None:
         return None
     if (ready := pod.condition("Ready")) is not None:
         return (ready.last_transition_time or "") if ready.status == "True" else None
-    return "" if not pod.status.conditions and pod.status.phase in ("", "Running") else None
+    counts_as_ready = not pod.status.conditions and pod.status.phase in ("", "Running")
+    return "" if counts_as_ready else None

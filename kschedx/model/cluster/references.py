@@ -1,4 +1,9 @@
-"""References to objects in reports, with enough detail to identify them."""
+"""The small records with which reports refer to objects, instead of embedding whole objects.
+
+`ObjectName` only names an object. `ObjectIdentity` and `PodReference` add the UID and the
+resourceVersion, so that a reader of a JSON report can tell whether the object has changed since
+kschedx read it. The docstrings of the classes and fields appear in the JSON schemas.
+"""
 
 from typing import Self
 
@@ -111,6 +116,7 @@ class TerminatingPod(Record):
 
     @classmethod
     def of(cls, pod: Pod, taken_at: str | None = None) -> Self:
+        """Describe a terminating pod. `overdue_seconds` counts up to the timestamp `taken_at`."""
         return cls(
             PodReference.of(pod),
             pod.metadata.deletion_timestamp or "",

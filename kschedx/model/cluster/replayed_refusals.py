@@ -1,4 +1,9 @@
-"""Whether the replay explains the API server's refusal of a pod in a dry run."""
+"""Tells whether kschedx's own admission checks reproduce a refusal by the real API server.
+
+With `--dry-run=server`, the real server may refuse a workload's pod, for example with "violates
+PodSecurity". kschedx also replays (recomputes) many of the server's checks, in `pod_creation.py`.
+If the replay finds the same reason, the answer uses the replay's result.
+"""
 
 from collections.abc import Collection
 from typing import Final
@@ -11,7 +16,7 @@ from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.pod_creation import creation_refusals
 from kschedx.model.snapshot.admission.admit import Admission
 
-_REPLAYED: Final = {
+_SERVER_MESSAGES: Final = {
     "pod-security-violated": r"violates PodSecurity",
     "limit-range-violated": r"(maximum|minimum) \S+ usage per|limit to request ratio",
     "resources-invalid": r"resources\.(requests|limits)\S*: (Invalid|Required) value",
@@ -19,20 +24,21 @@ _REPLAYED: Final = {
     "runtime-class-missing": r"RuntimeClass \S+ not found",
     "service-account-missing": r"serviceaccount \S+ not found",
 }
-"""The server's words for the refusals of a pod that a replay finds too, by their codes."""
+"""For each code of a refusal that kschedx can replay, a pattern for the server's own message."""
 
 
 def replayed_codes(reply: Reply) -> frozenset[str]:
-    """Return the codes with which a replay would report the server's refusal of a pod."""
-    return frozenset(code for code, words in _REPLAYED.items() if reply.says(words))
+    """Return the codes of the replayable refusals that the server's reply states; often none."""
+    return frozenset(code for code, pattern in _SERVER_MESSAGES.items() if reply.says(pattern))
 
 
 def is_replayed(codes: Collection[str], item: Object | None, admission: Admission) -> bool:
-    """Return whether the replay refuses an object's pods for the same reason as the server.
+    """Return whether the replay refuses the next pod of `item` with one of the server's `codes`.
 
-    The replay then speaks alone, because it can also tell whether a fix ends the refusal.
+    If so, the answer needs only the replay's refusal, which is more useful: unlike the dry run, the
+    replay can tell whether a fix ends the refusal.
     """
     if not (codes and isinstance(item, PodOwner | Pod)):
         return False
     pod = next_pod_of(item, admission, item.template if isinstance(item, PodOwner) else None)
-    return any(each.code in codes for each in creation_refusals(pod, admission, item))
+    return any(refusal.code in codes for refusal in creation_refusals(pod, admission, item))

@@ -1,6 +1,9 @@
-"""What a controller's report of a refusal means, and whether its cause still exists.
+"""Interprets a controller's report that its pods were refused, and checks if that is still so.
 
-A controller tries again after up to 17 minutes, so its report can outlast the cause.
+When the API server refuses a pod, the controller records the error in a FailedCreate event or a
+ReplicaFailure condition, such as "exceeded quota: team". `refusal_in` classifies that message. A
+controller waits up to 17 minutes before it tries again, so the report can outlast its cause:
+`lasts` compares the report with the cluster's present objects.
 """
 
 import re
@@ -9,7 +12,7 @@ from typing import Final, NamedTuple
 
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
-from kschedx.model.api.policy import LimitRange, ResourceQuota
+from kschedx.model.api.policy import LimitRange, LimitRangeItem, ResourceQuota
 from kschedx.model.api.quantity import QuantityError, to_milli
 from kschedx.model.cluster.events import Reported
 from kschedx.model.cluster.named_objects import NAMED, exists
@@ -21,58 +24,72 @@ from kschedx.model.snapshot.admission.pod_security import ENFORCE
 from kschedx.model.snapshot.snapshot import Snapshot
 
 RECORDED: Final = "creation-refused"
-"""The code for pods whose creation failed, as a condition or event reports."""
+"""The code for a failed creation of pods that a condition or event reports, for any reason."""
 WEBHOOK_FAILS: Final = "webhook-fails"
-_LEVELS: Final = ("privileged", "baseline", "restricted")
 
 
 class RefusalKind(NamedTuple):
-    """How a message shows one kind of refusal, and how an answer says it."""
+    """One kind of refusal: how to recognize it in a message, and how to word it in an answer."""
 
     meaning: Meaning | None
-    """What a phrase in the controller's message must mean."""
+    """The meaning of the phrase that identifies this kind in a message; None for the fallback."""
     noun: str = ""
+    """The kind of object that is at fault, such as "ResourceQuota"; empty if there is none."""
     cause: str = "{it} forbids {them}"
-    """The reason, in which {it} is the object that `noun` names, and {them} is what is refused."""
+    """The template of the reason.
+
+    {it} stands for the object at fault, and {them} for what is refused, such as "new pods".
+    """
     article: str = "a"
 
     def it(self, name: str) -> str:
+        """Name the object at fault: "LimitRange small", or "a LimitRange" if `name` is empty."""
         return f"{self.noun} {name}" if name else f"{self.article} {self.noun}"
 
 
-_K: Final = RefusalKind
 _MISSING = "{it} does not exist"
 _DENIES = "{it} denies {them}"
 KINDS: Final = {
-    WEBHOOK_FAILS: _K(Meaning.WEBHOOK_FAILED, "admission webhook", "the call to {it} fails", "an"),
-    "webhook-denies": _K(Meaning.WEBHOOK_DENIED, "admission webhook", _DENIES, "an"),
-    "admission-policy-denies": _K(Meaning.POLICY_DENIED, "ValidatingAdmissionPolicy", _DENIES),
-    "priority-class-missing": _K(Meaning.NO_PRIORITY_CLASS, "PriorityClass", _MISSING),
-    "runtime-class-missing": _K(Meaning.NO_RUNTIME_CLASS, "RuntimeClass", _MISSING),
-    "service-account-missing": _K(Meaning.NO_SERVICE_ACCOUNT, "ServiceAccount", _MISSING),
-    "pod-security-violated": _K(Meaning.POD_SECURITY, "", "Pod Security forbids {them}"),
-    "no-security-policy": _K(
+    WEBHOOK_FAILS: RefusalKind(
+        Meaning.WEBHOOK_FAILED, "admission webhook", "the call to {it} fails", "an"
+    ),
+    "webhook-denies": RefusalKind(Meaning.WEBHOOK_DENIED, "admission webhook", _DENIES, "an"),
+    "admission-policy-denies": RefusalKind(
+        Meaning.POLICY_DENIED, "ValidatingAdmissionPolicy", _DENIES
+    ),
+    "priority-class-missing": RefusalKind(Meaning.NO_PRIORITY_CLASS, "PriorityClass", _MISSING),
+    "runtime-class-missing": RefusalKind(Meaning.NO_RUNTIME_CLASS, "RuntimeClass", _MISSING),
+    "service-account-missing": RefusalKind(Meaning.NO_SERVICE_ACCOUNT, "ServiceAccount", _MISSING),
+    "pod-security-violated": RefusalKind(Meaning.POD_SECURITY, "", "Pod Security forbids {them}"),
+    "no-security-policy": RefusalKind(
         Meaning.SECURITY_POLICY, "PodSecurityPolicy", "no PodSecurityPolicy allows {them}"
     ),
-    "no-security-constraint": _K(
+    "no-security-constraint": RefusalKind(
         Meaning.SECURITY_CONSTRAINT,
         "SecurityContextConstraints",
         "no SecurityContextConstraints allow {them}",
     ),
-    "limit-range-violated": _K(Meaning.LIMIT_RANGE, "LimitRange"),
-    "quota-exceeded": _K(Meaning.QUOTA, "ResourceQuota"),
-    RECORDED: _K(None, "", "its controller has failed to create {them}"),
+    "limit-range-violated": RefusalKind(Meaning.LIMIT_RANGE, "LimitRange"),
+    "quota-exceeded": RefusalKind(Meaning.QUOTA, "ResourceQuota"),
+    RECORDED: RefusalKind(None, "", "its controller has failed to create {them}"),
 }
 """The refusals that a message can describe, by their codes. The first that applies is taken."""
 
 
 def refusal_in(report: Reported) -> CreationRefusal:
     """Return the refusal that a controller's condition or event describes."""
-    found = ((code, report.phrase(kind.meaning)) for code, kind in KINDS.items() if kind.meaning)
-    code, phrase = next((pair for pair in found if pair[1]), (RECORDED, None))
-    name = "".join(phrase.names[:1]) if phrase else ""
-    message = KINDS[code].cause.format(it=KINDS[code].it(name), them="new pods")
+    code, name = _classify(report)
+    kind = KINDS[code]
+    message = kind.cause.format(it=kind.it(name), them="new pods")
     return CreationRefusal(code, message, name=name, report=report)
+
+
+def _classify(report: Reported) -> tuple[str, str]:
+    """Return the code of the reported refusal, and the name of the object at fault or ""."""
+    for code, kind in KINDS.items():
+        if kind.meaning and (phrase := report.phrase(kind.meaning)):
+            return code, phrase.names[0] if phrase.names else ""
+    return RECORDED, ""
 
 
 def demands_amounts(report: Reported) -> bool:
@@ -82,42 +99,70 @@ def demands_amounts(report: Reported) -> bool:
 
 
 def lasts(report: Reported, namespace: str, snapshot: Snapshot) -> bool | None:
-    """Return whether the same pod would be refused again; None if the snapshot leaves it open."""
+    """Return whether the same pod would be refused again; None if the snapshot leaves it open.
+
+    A refusal that cannot be checked at all, such as a webhook's denial, is assumed to last.
+    """
     refusal = refusal_in(report)
-    if refusal.code in NAMED:
+    if refusal.code in NAMED:  # a missing PriorityClass, RuntimeClass or ServiceAccount
         return not exists(NAMED[refusal.code], refusal.name, namespace, snapshot)
+    if refusal.code not in _LASTING_CHECKS:
+        return True
     try:
-        return refusal.code not in _LASTS or _LASTS[refusal.code](report, namespace, snapshot)
+        return _LASTING_CHECKS[refusal.code](report, namespace, snapshot)
     except QuantityError:  # the message has something else in the place of an amount
         return None
 
 
-def _is_listed(kind: type[Object], namespace: str, snapshot: Snapshot) -> bool:
-    """A report outweighs --complete for a dump that has no object of the kind at all."""
+def _absence_is_certain(kind: type[Object], namespace: str, snapshot: Snapshot) -> bool:
+    """Return whether an object of this kind that the snapshot lacks really does not exist.
+
+    If a dump has no object of the kind at all, the controller's report is trusted more than the
+    user's `--complete`.
+    """
     return snapshot.read(kind, namespace) and bool(snapshot.taken_at or snapshot.all(kind))
 
 
-def _webhook_lasts(report: Reported, namespace: str, snapshot: Snapshot) -> bool:
-    """A call that found no endpoint fails until its Service selects a Ready pod."""
-    named = webhooks_named(refusal_in(report).name, snapshot)
-    if named and not any(webhook.fails_closed for _, webhook in named):
+def _webhook_still_fails(report: Reported, namespace: str, snapshot: Snapshot) -> bool:
+    """Return whether a failed call to a webhook would still refuse a pod.
+
+    It would not if the webhook now ignores failures, or if the call found no endpoint and the
+    webhook's Service now selects a Ready pod.
+    """
+    webhooks = webhooks_named(refusal_in(report).name, snapshot)
+    if webhooks and not any(webhook.fails_closed for _, webhook in webhooks):
         return False
-    called = report.phrase(Meaning.SERVICE)
-    name, _, place = "".join(called.names[:1] if called else ()).partition(".")
-    return not (report.phrase(Meaning.NO_ENDPOINTS) and has_endpoint(f"{place}/{name}", snapshot))
+    if not report.phrase(Meaning.NO_ENDPOINTS):
+        return True
+    # The message has the URL that was called: https://SERVICE.NAMESPACE.svc.
+    url_phrase = report.phrase(Meaning.SERVICE)
+    host = url_phrase.names[0] if url_phrase and url_phrase.names else ""
+    service, _, service_namespace = host.partition(".")
+    return not has_endpoint(f"{service_namespace}/{service}", snapshot)
 
 
-def _security_lasts(report: Reported, namespace: str, snapshot: Snapshot) -> bool | None:
-    """Without a label, the level may be the API server's default, or the label may be gone."""
-    item = snapshot.get(Namespace, namespace)
-    labels = item.metadata.labels if item is not None else {}
-    if (level := labels.get(ENFORCE)) not in _LEVELS[1:]:
-        return False if level == _LEVELS[0] else None
-    if stated := re.search(r'PodSecurity "(\w+):([\w.]+)"', report.text):
-        if stated[1] == "restricted" != level and not re.search(_ALSO_BASELINE, report.text):
-            return False
-        return stated.groups() == (level, labels.get(f"{ENFORCE}-version", "latest")) or None
-    return None
+def _pod_security_still_refuses(
+    report: Reported, namespace: str, snapshot: Snapshot
+) -> bool | None:
+    """Return whether Pod Security would still refuse the pod; None if that is not known."""
+    namespace_object = snapshot.get(Namespace, namespace)
+    labels = namespace_object.metadata.labels if namespace_object is not None else {}
+    level = labels.get(ENFORCE)
+    if level == "privileged":
+        return False
+    if level not in ("baseline", "restricted"):
+        # The reported level may be the API server's default, or the label may have been removed.
+        return None
+    match = re.search(r'PodSecurity "(\w+):([\w.]+)"', report.text)
+    if not match:
+        return None
+    reported_level, reported_version = match.groups()
+    was_relaxed = reported_level == "restricted" and level == "baseline"
+    if was_relaxed and not re.search(_ALSO_BASELINE, report.text):
+        return False
+    version = labels.get(f"{ENFORCE}-version", "latest")
+    is_unchanged = reported_level == level and reported_version == version
+    return True if is_unchanged else None
 
 
 _ALSO_BASELINE: Final = (
@@ -127,53 +172,57 @@ _ALSO_BASELINE: Final = (
 """A pattern for the violations of the level restricted that baseline may forbid too."""
 
 
-def _limit_range_lasts(report: Reported, namespace: str, snapshot: Snapshot) -> bool | None:
-    ranges = (
-        limit_range
-        for limit_range in snapshot.all(LimitRange).values()
-        if limit_range.namespace == namespace
-    )
-    items = [item for limit_range in ranges for item in limit_range.spec.limits]
+def _limit_range_still_refuses(report: Reported, namespace: str, snapshot: Snapshot) -> bool | None:
+    """Return whether a LimitRange would still refuse the pod; None if that is not known.
+
+    It would if a bound that the message quotes is unchanged.
+    """
+    items: list[LimitRangeItem] = []
+    for limit_range in snapshot.all(LimitRange).values():
+        if limit_range.namespace == namespace:
+            items += limit_range.spec.limits
     if not items:
-        return False if _is_listed(LimitRange, namespace, snapshot) else None
-    stated = re.findall(r"(min|max)imum (\S+) usage per (\w+) is ([\w.]*\w)", report.text)
-    bounds = (
-        (getattr(item, bound), name, value)
-        for bound, name, per, value in stated
-        for item in items
-        if item.type == per
-    )
-    return (
-        any(to_milli(amounts.get(name, 0)) == to_milli(value) for amounts, name, value in bounds)
-        or None
-    )
+        return False if _absence_is_certain(LimitRange, namespace, snapshot) else None
+    # The message says, for example, "maximum memory usage per Container is 2Gi".
+    quoted_bounds = re.findall(r"(min|max)imum (\S+) usage per (\w+) is ([\w.]*\w)", report.text)
+    for min_or_max, resource, item_type, quoted_amount in quoted_bounds:
+        for item in items:
+            if item.type != item_type:
+                continue
+            present_amount = getattr(item, min_or_max).get(resource, 0)
+            if to_milli(present_amount) == to_milli(quoted_amount):
+                return True
+    return None
 
 
-def _quota_lasts(report: Reported, namespace: str, snapshot: Snapshot) -> bool | None:
-    """The message has what the pod requested, with any containers that a webhook added."""
+def _quota_still_refuses(report: Reported, namespace: str, snapshot: Snapshot) -> bool | None:
+    """Return whether the quota would still refuse the pod; None if that is not known."""
     name = refusal_in(report).name
     quota = snapshot.get(ResourceQuota, f"{namespace}/{name}")
-    if quota is None:  # OpenShift's ClusterResourceQuota refuses with the same words
-        has_others = is_openshift(snapshot)
-        return (
-            False
-            if name and _is_listed(ResourceQuota, namespace, snapshot) and not has_others
-            else None
-        )
-    stated = re.search(r"requested: (\S+), used", report.text)
-    if stated is None or not quota.status.hard:
+    if quota is None:
+        # OpenShift's ClusterResourceQuota refuses with the same words.
+        may_be_cluster_quota = is_openshift(snapshot)
+        is_deleted = name and _absence_is_certain(ResourceQuota, namespace, snapshot)
+        return False if is_deleted and not may_be_cluster_quota else None
+    # The message has what the pod requested, including any containers that a webhook added:
+    # "requested: limits.cpu=2,limits.memory=1Gi, used: ...".
+    requested = re.search(r"requested: (\S+), used", report.text)
+    if requested is None or not quota.status.hard:
         return None
     hard = quota.spec.hard
     used = quota.status.used
-    return any(
-        key in hard and to_milli(used.get(key, 0)) + to_milli(value) > to_milli(hard[key])
-        for key, value in re.findall(r"([^=,]+)=([^,]+)", stated[1])
-    )
+    for resource, amount in re.findall(r"([^=,]+)=([^,]+)", requested[1]):
+        if resource not in hard:
+            continue
+        if to_milli(used.get(resource, 0)) + to_milli(amount) > to_milli(hard[resource]):
+            return True
+    return False
 
 
-_LASTS: Final[Mapping[str, Callable[[Reported, str, Snapshot], bool | None]]] = {
-    WEBHOOK_FAILS: _webhook_lasts,
-    "pod-security-violated": _security_lasts,
-    "limit-range-violated": _limit_range_lasts,
-    "quota-exceeded": _quota_lasts,
+_LASTING_CHECKS: Final[Mapping[str, Callable[[Reported, str, Snapshot], bool | None]]] = {
+    WEBHOOK_FAILS: _webhook_still_fails,
+    "pod-security-violated": _pod_security_still_refuses,
+    "limit-range-violated": _limit_range_still_refuses,
+    "quota-exceeded": _quota_still_refuses,
 }
+"""For each code of a refusal, the function that tells whether its cause still exists."""

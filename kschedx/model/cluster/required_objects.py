@@ -1,8 +1,12 @@
-"""Whether the ConfigMaps, Secrets and keys that a pod requires are known, missing or in doubt.
+"""Checks whether the ConfigMaps, Secrets and keys that a pod requires exist after a change.
 
-One is known if the change writes it, if it was read, or if a Ready pod requires it. It is missing
-only if the change takes it away, or if its kind was really read. What --read-keys has found counts
-more than a Ready pod, which may have started before the object was deleted.
+A pod that needs the key `password` of Secret `db` does not start without that key. But a snapshot
+usually has no Secrets, so the answer rests on indirect evidence. An object is taken to exist if the
+simulated change writes it, if it was read, or if a Ready pod requires it. It counts as missing only
+if the change takes it away, or if its kind was really read. Otherwise it is in doubt.
+
+The option `--read-keys` reads the names of the keys from the cluster. What it finds counts more
+than a Ready pod, which may have started before the object was deleted.
 """
 
 from collections.abc import Container, Iterator
@@ -28,6 +32,7 @@ from kschedx.model.snapshot.admission.unread_fields import account_of
 from kschedx.model.snapshot.kinds import APPLIED
 from kschedx.model.snapshot.snapshot import Contents, Snapshot
 
+# The templates of the messages. They also serve to tell the cases apart.
 _DELETED: Final = "it needs {}, which the change deletes"
 _ABSENT: Final = "it needs {}, which does not exist"
 _MAY_BE_REMOVED: Final = "it needs {}, which the change may remove"
@@ -35,101 +40,142 @@ _NOT_KNOWN: Final = "it needs {}, and it is not known whether that exists"
 _NOT_MADE_YET: Final = "it needs {}, which exists only if a Job or a controller makes it"
 _BINARY: Final = "it needs {} for a variable, which cannot use a key of binaryData"
 _ROOT_CA: Final = RequiredObject("ConfigMap", "kube-root-ca.crt", "ca.crt")
-"""Upstream: pkg/controller/certificates/rootcacertpublisher keeps it in every namespace."""
+"""The ConfigMap that every namespace has, with its only key.
+
+Upstream: pkg/controller/certificates/rootcacertpublisher.
+"""
 
 
 class RequiredObjects(Record, dict=True):
-    """What the pods of one template require."""
+    """The check of the ConfigMaps, Secrets and keys that the pods of one template require."""
 
     source: Object
+    """The workload or pod whose requirements are checked."""
     stored: Object | None
-    """The workload before the change. What that requires is no news."""
+    """The workload before the change; None if it is new. What it required is assumed to exist."""
     cluster: Snapshot
+    """The cluster after the change."""
 
     def lacks(self) -> Iterator[StartObstacle]:
-        if self.source is self.stored and not (self.cluster.rewritten or self.cluster.read_keys):
-            return
-        for wanted in dict.fromkeys(self._required()):
-            if found := self._lack(wanted):
-                lacking, words = found
-                is_certain = words in (_DELETED, _ABSENT, _BINARY) and not wanted.may_be_needless
-                yield StartObstacle(
-                    words.format(lacking),
-                    NeedKind.OBJECT,
-                    is_certain,
-                    requirement=lacking,
-                    is_unread=words == _NOT_KNOWN,
-                    keys=self._mismatch(lacking.whole)
-                    if lacking.key and words == _ABSENT
-                    else None,
-                )
+        """Yield an obstacle for each required object or key that is missing or in doubt."""
+        has_evidence = self.cluster.rewritten or self.cluster.read_keys
+        if self.source is self.stored and not has_evidence:
+            return  # the workload is unchanged, and nothing shows that it lacks anything
+        for wanted in dict.fromkeys(self._requirements()):
+            problem = self._find_problem(wanted)
+            if problem is None:
+                continue
+            missing, message = problem
+            is_certain = message in (_DELETED, _ABSENT, _BINARY) and not wanted.may_be_needless
+            lacks_only_key = missing.key and message == _ABSENT
+            yield StartObstacle(
+                message.format(missing),
+                NeedKind.OBJECT,
+                is_certain,
+                requirement=missing,
+                is_unread=message == _NOT_KNOWN,
+                keys=self._compare_keys(missing.whole) if lacks_only_key else None,
+            )
 
-    def _mismatch(self, source: RequiredObject) -> KeyMismatch | None:
-        """Compare the keys of an object that was read. One that the change writes is left out."""
+    def _compare_keys(self, target: RequiredObject) -> KeyMismatch | None:
+        """Compare the keys that the ConfigMap or Secret `target` has with those that the pods need.
+
+        Return None if its keys were not read, or if the change writes it.
+        """
         cluster = self.cluster
-        address = (source.kind, self.source.namespace, source.name)
+        address = (target.kind, self.source.namespace, target.name)
         document = cluster.unread_object(*address)
         keys = cluster.read_keys.get(address) if document is None else keys_in(document)
         if keys is None or cluster.contents_of(*address):
             return None
-        named = {each.key for each in self._required() if each.key and each.whole == source}
-        owners = (e for e in items_at(document, "metadata.ownerReferences") if e.get("controller"))
-        controller = next((f"{e.get('kind')} {e.get('name')}" for e in owners), "")
-        lacking = sorted(named.difference(keys))
-        unused = sorted(set(keys) - named)
-        return KeyMismatch(source, tuple(lacking), tuple(unused), controller)
+        needed = {
+            wanted.key for wanted in self._requirements() if wanted.key and wanted.whole == target
+        }
+        owners = items_at(document, "metadata.ownerReferences")
+        controllers = (
+            f"{owner.get('kind')} {owner.get('name')}"
+            for owner in owners
+            if owner.get("controller")
+        )
+        lacking = sorted(needed.difference(keys))
+        unused = sorted(set(keys) - needed)
+        return KeyMismatch(target, tuple(lacking), tuple(unused), next(controllers, ""))
 
-    def _required(self) -> Iterator[RequiredObject]:
-        own = requirements_of(self.source, self.cluster) or ()
-        yield from own
+    def _requirements(self) -> Iterator[RequiredObject]:
+        """Yield the objects and keys that the pods require, possibly with duplicates."""
+        of_template = requirements_of(self.source, self.cluster) or ()
+        yield from of_template
         # Admission gives a pod without pull secrets those of its ServiceAccount.
-        if self.cluster.rewritten and not any(each.is_for_images for each in own):
+        if self.cluster.rewritten and not any(wanted.is_for_images for wanted in of_template):
             key = f"{self.source.namespace}/{account_of(self.source, self.cluster)}"
             if account := self.cluster.get(ServiceAccount, key):
                 yield from requirements_of(account, self.cluster) or ()
 
-    def _lack(self, wanted: RequiredObject) -> tuple[RequiredObject, str] | None:
-        """Return the object or the key that is missing or in doubt, and the words for that."""
+    def _find_problem(self, wanted: RequiredObject) -> tuple[RequiredObject, str] | None:
+        """Return the object or key that is missing or in doubt, with the template of the message.
+
+        Return None if `wanted` exists, or is assumed to.
+        """
         if wanted.whole == _ROOT_CA.whole:
             return None if wanted.key in ("", _ROOT_CA.key) else (wanted, _ABSENT)
+        # What the change has left of the object; None if the change does not touch it.
         written = self.cluster.contents_of(wanted.kind, self.source.namespace, wanted.name)
         if wanted.key and self._is_binary_variable(wanted, written):
             return wanted, _BINARY
-        if written is not None and not written.exists:
-            return wanted.whole, _DELETED
-        has_key = written and written.keys.get(wanted.key, written.others)
-        if written and (not wanted.key or written.keys.get(wanted.key) or written.is_assumed):
-            return None
-        if written and not has_key:
-            was_there = not written.is_new and self._is_in_use(wanted)
-            if has_key is False:
-                return wanted, _DELETED if was_there else _ABSENT
-            if written.keys and self._was_read_without(wanted):
-                return self._lack_in_input(wanted)
-            unsure = _NOT_KNOWN if written.keys else _NOT_MADE_YET
-            return wanted, _MAY_BE_REMOVED if was_there else unsure
+        if written is not None:
+            if not written.exists:
+                return wanted.whole, _DELETED
+            if not wanted.key or written.keys.get(wanted.key) or written.is_assumed:
+                return None
+            keeps_key = written.keys.get(wanted.key, written.others)
+            if not keeps_key:
+                return self._problem_after_write(wanted, written, is_gone=keeps_key is False)
+
+        # The change leaves the object or key as it was. Did it exist before?
         if wanted.may_be_needless or self.cluster.assumed_nodes:
             return None
         is_read = (wanted.kind, self.source.namespace, wanted.name) in self.cluster.read_keys
         if not is_read and self._is_in_use(wanted):
             return None
-        return self._lack_in_input(wanted)
+        return self._problem_in_input(wanted)
+
+    def _problem_after_write(
+        self, wanted: RequiredObject, written: Contents, *, is_gone: bool
+    ) -> tuple[RequiredObject, str] | None:
+        """Like `_find_problem`, for a key of an object that the change writes without that key.
+
+        `is_gone` is true if the written object certainly lacks the key, and false if the write may
+        have kept it.
+        """
+        existed = not written.is_new and self._is_in_use(wanted)
+        if is_gone:
+            return wanted, _DELETED if existed else _ABSENT
+        if written.keys and self._was_read_without(wanted):
+            return self._problem_in_input(wanted)
+        if existed:
+            return wanted, _MAY_BE_REMOVED
+        return wanted, _NOT_KNOWN if written.keys else _NOT_MADE_YET
 
     def _was_read_without(self, wanted: RequiredObject) -> bool:
-        """Return whether the stored object, which a write may keep in part, lacks a key."""
+        """Return whether `--read-keys` found that the key did not exist before the change."""
         read = self.cluster.read_keys
         address = (wanted.kind, self.source.namespace, wanted.name)
         return address in read and wanted.key not in (read[address] or ())
 
     def _is_binary_variable(self, wanted: RequiredObject, written: Contents | None) -> bool:
-        address = wanted.kind, self.source.namespace, wanted.name
-        keys = (
-            written.binary_keys if written else binary_keys_in(self.cluster.unread_object(*address))
-        )
-        settings = start_settings_of(self.source, self.cluster) if wanted.key in keys else None
+        """Return whether an environment variable refers to a key in a ConfigMap's `binaryData`."""
+        if written:
+            binary_keys = written.binary_keys
+        else:
+            document = self.cluster.unread_object(wanted.kind, self.source.namespace, wanted.name)
+            binary_keys = binary_keys_in(document)
+        if wanted.key not in binary_keys:
+            return False
+        settings = start_settings_of(self.source, self.cluster)
         return settings is not None and wanted in settings.setup.variables
 
-    def _lack_in_input(self, wanted: RequiredObject) -> tuple[RequiredObject, str] | None:
+    def _problem_in_input(self, wanted: RequiredObject) -> tuple[RequiredObject, str] | None:
+        """Like `_find_problem`, but judged only by what a dump or `--read-keys` shows."""
         cluster = self.cluster
         namespace = self.source.namespace
         address = wanted.kind, namespace, wanted.name
@@ -141,46 +187,68 @@ class RequiredObjects(Record, dict=True):
         if keys is None and not is_read:
             return wanted, _NOT_KNOWN
         lacking = wanted.whole if keys is None else wanted
+        # A Job or an operator that the change starts may still create the object.
         return lacking, _NOT_MADE_YET if namespace in cluster.may_gain_objects else _ABSENT
 
     def _is_in_use(self, wanted: RequiredObject) -> bool:
-        return wanted in self._own_before or wanted in self._of_ready_pods
+        """Return whether the workload before the change, or any Ready pod, required `wanted`."""
+        return wanted in self._required_before_change or wanted in self._required_by_ready_pods
 
     @cached_property
-    def _own_before(self) -> set[RequiredObject]:
+    def _required_before_change(self) -> set[RequiredObject]:
         return with_whole_objects(self.stored, self.cluster.as_read or self.cluster)
 
     @cached_property
-    def _of_ready_pods(self) -> set[RequiredObject]:
+    def _required_by_ready_pods(self) -> set[RequiredObject]:
         return required_by_ready_pods(self.cluster.as_read or self.cluster, self.source.namespace)
 
 
 def worst_lack(item: Object, cluster: Snapshot) -> StartObstacle | None:
-    """Return what a change has taken away from the pods of an object that it leaves as it is."""
-    if cluster.read_keys:  # what was missing before is not the change's doing
+    """Return an object or key that a change takes away from the unchanged workload `item`.
+
+    A certain loss is preferred to a possible one. Return None if the workload loses nothing.
+    """
+    # Only what the change takes away counts. So ignore what was missing before, and what a newly
+    # created object lacks.
+    if cluster.read_keys:
         cluster = replace(cluster, read_keys={})
-    if any(contents.is_new for contents in cluster.rewritten.values()):  # nor what a new one lacks
-        rewritten = {key: each for key, each in cluster.rewritten.items() if not each.is_new}
+    if any(contents.is_new for contents in cluster.rewritten.values()):
+        rewritten = {
+            address: contents
+            for address, contents in cluster.rewritten.items()
+            if not contents.is_new
+        }
         cluster = replace(cluster, rewritten=rewritten)
-    lacks = RequiredObjects(item, item, cluster).lacks()
-    return max(lacks, key=lambda each: each.is_certain, default=None)
+    obstacles = RequiredObjects(source=item, stored=item, cluster=cluster).lacks()
+    return max(obstacles, key=lambda obstacle: obstacle.is_certain, default=None)
 
 
 def required_by_ready_pods(cluster: Snapshot, namespace: str) -> set[RequiredObject]:
     """Return the objects and keys that must have existed when the running pods started."""
-    items = (each for kind in APPLIED for each in cluster.in_namespace(kind, namespace).values())
-    running = (item for item in items if has_only_ready_pods(item, cluster))
-    return {each for item in running for each in with_whole_objects(item, cluster)}
+    required: set[RequiredObject] = set()
+    for kind in APPLIED:
+        for workload in cluster.in_namespace(kind, namespace).values():
+            if has_only_ready_pods(workload, cluster):
+                required |= with_whole_objects(workload, cluster)
+    return required
 
 
 def with_whole_objects(item: Object | None, cluster: Snapshot) -> set[RequiredObject]:
-    """Return an object's requirements, and for each key the object that has it."""
-    found = (item and requirements_of(item, cluster)) or ()
-    return {part for each in found if not each.is_for_images for part in (each, each.whole)}
+    """Return what must exist if the pods of `item` run: its requirements, and each key's object.
+
+    Image pull secrets are left out, because a pod may start without them.
+    """
+    required: set[RequiredObject] = set()
+    if item is None:
+        return required
+    for wanted in requirements_of(item, cluster) or ():
+        if not wanted.is_for_images:
+            required.update((wanted, wanted.whole))
+    return required
 
 
 def has_only_ready_pods(item: Object, cluster: Snapshot) -> bool:
-    """Return whether an object's current template is shown to work."""
+    """Return whether `item` is a Ready pod, or a workload that has pods, all of them Ready."""
     if isinstance(item, Pod):
         return item.ready
     pods = pods_of(cluster, item) if isinstance(item, Workload) else ()
@@ -190,12 +258,15 @@ def has_only_ready_pods(item: Object, cluster: Snapshot) -> bool:
 def lost_account(
     source: Object, before: Snapshot, cluster: Snapshot, created: Container[str]
 ) -> Iterator[StartObstacle]:
-    """Yield a deleted ServiceAccount. A pod that was admitted just before gets no token.
+    """Yield an obstacle if the change has deleted the ServiceAccount that `source` uses.
 
-    `created` has the keys of the accounts that the change has created since `before`.
+    A pod that was admitted just before the deletion gets no token, and so cannot start. `before`
+    and `cluster` are the cluster before and after the change. `created` has the keys of the
+    accounts that the change has created.
     """
     name = account_of(source, cluster)
     key = f"{source.namespace}/{name}"
+    # Kubernetes recreates the account "default".
     was_there = name != "default" and (key in created or before.get(ServiceAccount, key))
     if was_there and not cluster.get(ServiceAccount, key):
         yield StartObstacle(_DELETED.format(f"ServiceAccount {name}"), NeedKind.OBJECT)

@@ -206,7 +206,7 @@ def template_of_revision(revision: Revision) -> PodTemplate:
 
 
 def kind_referred_to(path: str) -> str:
-    """Return the kind of what a field of a template names, such as "Secret"; else empty."""
+    """Return what the template's field at `path` names, such as "Secret"; else empty."""
     kinds = (kind for kind, pattern in _REFERENCES.items() if pattern.search(path))
     return "" if _FREE_TEXT.search(path) else next(kinds, "")
 

@@ -1,7 +1,9 @@
-"""The amounts that a person would write, such as 250m, 1500m or 1536Mi, and the steps between them.
+"""The round amounts that a person would write, such as 250m, 1500m or 1536Mi.
 
-Every amount that a fix proposes is one of these. A step is at most a quarter of the amount, unless
-the resource cannot be divided so finely.
+When kschedx proposes a new request or limit, it picks a round amount rather than the exact one,
+such as 1437m. Amounts are integers: millicores for cpu, and bytes or items for other resources. The
+step between two round amounts grows with the amount, and is at most a quarter of it, unless the
+resource cannot be divided so finely.
 """
 
 import math
@@ -14,32 +16,41 @@ from kschedx.model.api.quantity import CPU, HUGEPAGES, is_quantity, to_whole_uni
 _MI: Final = 1 << 20
 _GI: Final = 1 << 30
 _CPU_STEPS: Final = ((40, 5), (200, 10), (1000, 50), (4000, 100), (8000, 500))
-"""The step in millicores below each amount. Larger amounts are whole cores."""
+"""Pairs of (bound, step) in millicores: below 40m, round amounts are multiples of 5m.
+
+Amounts beyond the last bound are whole cores.
+"""
 _STEPS_TO_DOUBLE: Final = 8
+"""The number of steps from one power of two bytes to the next, such as 1Gi to 2Gi by 128Mi."""
 
 
 def smallest_amount(resource: str) -> int:
-    """Return the amount of which all round ones are multiples: 1Mi, a huge page, or else 1."""
-    page = resource.removeprefix(HUGEPAGES)
-    if page != resource and is_quantity(page):
-        return max(1, to_whole_units(page))
+    """Return the smallest step of a resource: its page size for huge pages, 1Mi for bytes, or 1."""
+    page_size = resource.removeprefix(HUGEPAGES)
+    if page_size != resource and is_quantity(page_size):
+        return max(1, to_whole_units(page_size))
     return _MI if unit(resource) == "bytes" else 1
 
 
 def _step_at(resource: str, value: int) -> int:
+    """Return the distance between the round amounts near `value`."""
     if resource == CPU:
-        fine = (step for below, step in _CPU_STEPS if value < below)
-        return next(fine, 1000 * _two_digits(value // 1000))
+        for bound, step in _CPU_STEPS:
+            if value < bound:
+                return step
+        return 1000 * _two_digit_step(value // 1000)
     if unit(resource) != "bytes":
-        return _two_digits(value)
-    if value >= _STEPS_TO_DOUBLE * _GI:
-        return math.lcm(_GI * _two_digits(value // _GI), smallest_amount(resource))
-    power_of_two = 1 << max(value // _STEPS_TO_DOUBLE, 1).bit_length() - 1
-    return math.lcm(power_of_two, smallest_amount(resource))
+        return _two_digit_step(value)
+    if value >= _STEPS_TO_DOUBLE * _GI:  # from here on, round amounts are whole Gi
+        step = _GI * _two_digit_step(value // _GI)
+    else:  # the largest power of two that is at most an eighth of the value
+        eighth = max(value // _STEPS_TO_DOUBLE, 1)
+        step = 1 << (eighth.bit_length() - 1)
+    return math.lcm(step, smallest_amount(resource))
 
 
-def _two_digits(count: int) -> int:
-    """Return the step that leaves a number two significant digits."""
+def _two_digit_step(count: int) -> int:
+    """Return the step that rounds `count` to two significant digits, such as 10 for 437."""
     return int(10 ** max(len(str(count)) - 2, 0))
 
 
@@ -49,8 +60,10 @@ def round_up(resource: str, value: int) -> int:
 
 
 def round_amounts(resource: str, above: int, below: int) -> Iterator[int]:
-    """Yield the round amounts between two amounts, in ascending order and without these two."""
-    above = max(above, -1)  # an amount that has overflowed is negative
-    while (above := round_up(resource, above + 1)) < below:
-        charge_work(Units.NODE_OR_POD_PASSED)
-        yield above
+    """Yield the round amounts strictly between `above` and `below`, in ascending order."""
+    lowest = max(above + 1, 0)  # an amount that has overflowed is negative
+    amount = round_up(resource, lowest)
+    while amount < below:
+        charge_work(Units.NODE_OR_POD_PASSED)  # counts towards the limit on a search's effort
+        yield amount
+        amount = round_up(resource, amount + 1)

@@ -1,4 +1,8 @@
-"""What a HorizontalPodAutoscaler measures, and how that compares with its target.
+"""Reads what a HorizontalPodAutoscaler (HPA) measures, and how that compares with its target.
+
+This explains why a workload wants so many pods, as in "cpu is at 90% of the request, and the target
+is 70%". kschedx's own class for an HPA has no status, so the values are read from the HPA's full
+JSON, or from an annotation in a saved snapshot.
 
 Upstream: api/autoscaling/v1 and v2 for the fields, and GetResourceUtilizationRatio in
 pkg/controller/podautoscaler/metrics for the utilization of a request.
@@ -18,7 +22,7 @@ from kschedx.model.snapshot.custom_resources import list_or_empty, value_at
 from kschedx.model.snapshot.snapshot import Snapshot, decode_annotation
 
 SCALER_STATUS: Final = "kschedx.io/scaler-status"
-"""The annotation that has a `ScalerStatus` in a snapshot, which stores no status of an HPA."""
+"""The annotation in which a saved snapshot keeps the `ScalerStatus` of an HPA."""
 _NAME_PATHS: Final = {
     "resource": "name",
     "containerResource": "name",
@@ -32,7 +36,7 @@ _AVERAGE: Final = "averageValue"
 
 
 class Measure(Struct, frozen=True):
-    """One metric of an autoscaler."""
+    """One metric of an HPA, with its target and its current value."""
 
     name: str
     field: str
@@ -41,7 +45,7 @@ class Measure(Struct, frozen=True):
     current: str = ""
     """A quantity, like `target`; empty if it is not known."""
     container: str = ""
-    """The container, if the metric is not of whole pods."""
+    """The container that is measured; empty if the metric is not about a single container."""
 
     @property
     def load(self) -> float | None:
@@ -65,20 +69,20 @@ class Measure(Struct, frozen=True):
 
 
 class ScalerStatus(Struct, frozen=True):
-    """What the whole object of an autoscaler says about its metrics and its last step."""
+    """The metrics of an HPA, and the time at which it last scaled."""
 
     measures: tuple[Measure, ...] = ()
     scaled_at: str = ""
-    """When it last changed the replicas; empty if that is not known."""
+    """When the HPA last changed the number of replicas; empty if that is not known."""
 
 
 def status_of(scaler: HorizontalPodAutoscaler, snapshot: Snapshot) -> ScalerStatus:
     """Return the autoscaler's status. An older or redacted snapshot has only the targets."""
     if saved := decode_annotation(scaler, SCALER_STATUS, ScalerStatus):
         return saved
-    whole = snapshot.original(scaler)
-    measures = tuple(_measures_in(whole)) or tuple(_stored_targets(scaler))
-    return ScalerStatus(measures, _text(value_at(whole, "status.lastScaleTime")))
+    manifest = snapshot.original(scaler)
+    measures = tuple(_measures_in(manifest)) or tuple(_stored_targets(scaler))
+    return ScalerStatus(measures, _as_text(value_at(manifest, "status.lastScaleTime")))
 
 
 def deciding_measure(
@@ -98,45 +102,57 @@ def deciding_measure(
     return max(measures, key=lambda measure: measure.load or 0, default=None)
 
 
-def _measures_in(whole: Any) -> Iterator[Measure]:
-    conditions = list_or_empty(value_at(whole, "status.conditions"))
-    states = {(_text(value_at(c, "type")), _text(value_at(c, "status"))) for c in conditions}
-    # An autoscaler that gets no metrics keeps their last values.
-    status = None if ("ScalingActive", "False") in states else value_at(whole, "status")
-    if target := _text(value_at(whole, "spec.targetCPUUtilizationPercentage")):
-        current = _text(value_at(status, "currentCPUUtilizationPercentage"))
+def _measures_in(manifest: Any) -> Iterator[Measure]:
+    """Yield the metrics in the full JSON of an HPA, of either autoscaling/v1 or v2."""
+    conditions = list_or_empty(value_at(manifest, "status.conditions"))
+    states = {
+        (_as_text(value_at(condition, "type")), _as_text(value_at(condition, "status")))
+        for condition in conditions
+    }
+    # An autoscaler that gets no metrics keeps their last values. These are stale, so ignore them.
+    status = None if ("ScalingActive", "False") in states else value_at(manifest, "status")
+    # autoscaling/v1 has this one field in place of the list of metrics.
+    if target := _as_text(value_at(manifest, "spec.targetCPUUtilizationPercentage")):
+        current = _as_text(value_at(status, "currentCPUUtilizationPercentage"))
         yield Measure(CPU, _UTILIZATION, target, current)
     readings = list_or_empty(value_at(status, "currentMetrics"))
-    for place, metric in enumerate(list_or_empty(value_at(whole, "spec.metrics"))):
+    for position, metric in enumerate(list_or_empty(value_at(manifest, "spec.metrics"))):
         # The status lists the metrics in the order of the spec.
-        reading = readings[place] if place < len(readings) else None
+        reading = readings[position] if position < len(readings) else None
         if measure := _measure_of(metric, reading):
             yield measure
 
 
 def _measure_of(metric: Any, reading: Any) -> Measure | None:
-    """Return an item of `spec.metrics`, with the value in its item of `status.currentMetrics`."""
+    """Combine an item of `spec.metrics` with its `reading` from `status.currentMetrics`.
+
+    Return None if the item has no name or no valid target.
+    """
     for source, path in _NAME_PATHS.items():
-        name = _text(value_at(metric, f"{source}.{path}"))
+        name = _as_text(value_at(metric, f"{source}.{path}"))
         for field in (_UTILIZATION, _AVERAGE, "value"):
-            target = _text(value_at(metric, f"{source}.target.{field}"))
+            target = _as_text(value_at(metric, f"{source}.target.{field}"))
             if not (name and is_quantity(target)):
                 continue
-            is_same = value_at(reading, f"{source}.{path}") == name
-            current = _text(value_at(reading, f"{source}.current.{field}")) if is_same else ""
-            container = _text(value_at(metric, f"{source}.container"))
+            is_same_metric = value_at(reading, f"{source}.{path}") == name
+            current = (
+                _as_text(value_at(reading, f"{source}.current.{field}")) if is_same_metric else ""
+            )
+            container = _as_text(value_at(metric, f"{source}.container"))
             return Measure(name, field, target, current if is_quantity(current) else "", container)
     return None
 
 
 def _stored_targets(scaler: HorizontalPodAutoscaler) -> Iterator[Measure]:
+    """Yield the utilization targets of an HPA whose full JSON is not available."""
     for metric in scaler.spec.metrics:
         if metric.resource and metric.resource.target.average_utilization:
             target = str(metric.resource.target.average_utilization)
             yield Measure(metric.resource.name, _UTILIZATION, target)
 
 
-def _text(value: Any) -> str:
+def _as_text(value: Any) -> str:
+    """Return a JSON string or number as text; empty for any other value."""
     return str(value) if isinstance(value, str | int | float) else ""
 
 
@@ -147,12 +163,12 @@ def _utilization(measure: Measure, workload: Workload, snapshot: Snapshot) -> in
         use = use_of(pod, measure.name, snapshot, measure.container)
         if use is None or not pod.ready or pod.terminating:
             continue
-        sidecars = (each for each in pod.spec.init_containers if each.restartable)
+        sidecars = (init for init in pod.spec.init_containers if init.restartable)
         for container in (*pod.spec.containers, *sidecars):
             if measure.container not in ("", container.name):
                 continue
             if measure.name not in container.resources.requests:
-                return None  # the autoscaler gives up too
+                return None  # without a request, the real HPA computes no utilization either
             requested += scheduler_amount(measure.name, container.resources.requests[measure.name])
         used += use
     return used * 100 // requested if requested else None

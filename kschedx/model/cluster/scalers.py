@@ -1,4 +1,9 @@
-"""The HorizontalPodAutoscaler that sets the replicas of a workload."""
+"""Finds the HorizontalPodAutoscaler (HPA) that sets the replicas of a workload.
+
+Advice such as "scale down to 2 replicas" does not last if an HPA manages the workload, because the
+HPA would undo it. The advice must then be about the HPA, or about the object that writes the HPA,
+such as KEDA's ScaledObject.
+"""
 
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object
@@ -8,18 +13,18 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 
 def scaler_of(target: ObjectIdentity, snapshot: Snapshot) -> HorizontalPodAutoscaler | None:
-    """Return the autoscaler that would undo a change of the target's replicas."""
-    wanted = target.namespace, target.name
+    """Return the HPA whose `scaleTargetRef` is `target`; None if there is none."""
+    kind = target.kind.partition(".")[0]  # the name of a custom kind may end with its API group
     for _, scaler in sorted(snapshot.all(HorizontalPodAutoscaler).items()):
         reference = scaler.spec.scale_target_ref
-        is_kind = reference.names_kind(target.kind.partition(".")[0])
-        if is_kind and (scaler.namespace, reference.name) == wanted:
+        has_name = scaler.namespace == target.namespace and reference.name == target.name
+        if reference.names_kind(kind) and has_name:
             return scaler
     return None
 
 
 def scaler_of_owner(workload: Object, snapshot: Snapshot) -> HorizontalPodAutoscaler | None:
-    """Return the autoscaler of a workload, or that of its controller if it has one."""
+    """Return the HPA of the workload's controller, or of the workload if it has no controller."""
     owner = workload.metadata.controller
     if owner is None:
         return scaler_of(ObjectIdentity.of(workload), snapshot)
@@ -28,5 +33,5 @@ def scaler_of_owner(workload: Object, snapshot: Snapshot) -> HorizontalPodAutosc
 
 def scaler_name(scaler: HorizontalPodAutoscaler) -> str:
     """Return the object that people edit, such as "ScaledObject web" for an HPA of KEDA."""
-    known, name = scaler_behind(scaler)
-    return f"{known.kind} {name}"
+    writer, name = scaler_behind(scaler)
+    return f"{writer.kind} {name}"

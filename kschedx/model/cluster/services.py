@@ -1,5 +1,8 @@
 """Lookup of the Services that select a pod.
 
+The scheduler needs them for its default topology spread: a pod without spread constraints of its
+own is spread among the pods that the same Services select.
+
 Upstream: client-go listers/core/v1 service_expansion.go (v1.11), GetPodServices;
 kubernetes pkg/scheduler/framework/plugins/helper/spread.go (v1.35.4), GetPodServices.
 Differences: none.
@@ -17,6 +20,6 @@ def services_of(pod: PodView, snapshot: Snapshot) -> Iterator[Service]:
     """Yield the Services that select the pod. A Service without a selector selects no pod."""
     for service in snapshot.all(Service).values():
         selector = service.spec.selector
-        mine = selector and service.namespace == pod.namespace
-        if mine and from_labels(selector).matches(pod.labels):
+        may_select = selector and service.namespace == pod.namespace
+        if may_select and from_labels(selector).matches(pod.labels):
             yield service

@@ -1,6 +1,9 @@
-"""The table of what keeps a pod from starting or from becoming Ready, whatever its image does.
+"""The mistakes in a pod spec that the API server accepts, but that keep the pod from running.
 
-Each function names its upstream source (v1.35.4).
+For example, a container with `runAsNonRoot: true` and `runAsUser: 0` is scheduled, and then the
+kubelet refuses to start it. Each function in `KUBELET_RULES` looks for one such mistake, and yields
+a `StartObstacle` if the pod cannot start or cannot become Ready, whatever its image does. Each
+function names its upstream source (v1.35.4).
 """
 
 import re
@@ -22,9 +25,11 @@ from kschedx.model.snapshot.admission.start_settings import RunSettings, StartSe
 OS_LABEL: Final = "kubernetes.io/os"
 _SMALLEST_MEMORY_LIMIT: Final = 1 << 20
 _MAX_HOST_NAME: Final = 64
-_USUAL_DOMAIN: Final = "cluster.local"
+_USUAL_CLUSTER_DOMAIN: Final = "cluster.local"
 MEDIA: Final = ("Memory", "HugePages")
-_LISTS_OF_MODES: Final = {"Block": "volumeDevices", "Filesystem": "volumeMounts"}
+"""The valid values of `emptyDir.medium`, besides "" and "HugePages-<size>"."""
+_FIELD_BY_VOLUME_MODE: Final = {"Block": "volumeDevices", "Filesystem": "volumeMounts"}
+"""For each volumeMode of a claim, the field in which a container must list the volume."""
 _HOST_PART: Final = r"[a-zA-Z0-9]+(-+[a-zA-Z0-9]+)*"
 _PATH_PART: Final = r"[a-z0-9]+(([._]|__|-+)[a-z0-9]+)*"
 _IMAGE: Final = lazy_compile(
@@ -32,23 +37,27 @@ _IMAGE: Final = lazy_compile(
     r"(:[a-zA-Z0-9_][a-zA-Z0-9_.-]{0,127})?"
     r"(@sha(256:[a-f0-9]{64}|384:[a-f0-9]{96}|512:[a-f0-9]{128}))?"
 )
+"""Matches a valid image reference: [registry[:port]/]path[:tag][@digest]."""
 
 
 class KeyMismatch(Record):
-    """The keys that a pod needs of a ConfigMap or a Secret, beside those that it has."""
+    """A comparison of the keys that a pod needs from a ConfigMap or Secret with its real keys."""
 
     source: RequiredObject
+    """The ConfigMap or Secret."""
     lacking: tuple[str, ...]
+    """The keys that the pod needs, and that the object does not have."""
     unused: tuple[str, ...]
-    """The keys that it has, and that the pod does not name."""
+    """The keys that the object has, and that the pod does not name."""
     controller: str
-    """What writes the object, such as "ExternalSecret db"; empty if nothing is known to."""
+    """The object's controller, such as "ExternalSecret db"; empty if none is known."""
 
 
 class StartObstacle(Record):
-    """Why a pod that has a node never becomes Ready, or may not."""
+    """A reason why a pod that has a node cannot start or become Ready, or may be unable to."""
 
     clause: str
+    """The reason, worded as a part of a sentence about the pod."""
     need: NeedKind | None = None
     """What the pod waits for; None if its own spec is at fault."""
     is_certain: bool = True
@@ -56,104 +65,138 @@ class StartObstacle(Record):
     path: tuple[str, ...] = ()
     """The field at fault, in the container or else in the pod spec."""
     only_unready: bool = False
-    """Whether the containers run, so that a Job still completes."""
+    """Whether the containers do run, and only readiness is blocked. A Job then still completes."""
     value: str = ""
-    """The value of that field, if another one was probably meant."""
+    """The value of the field at `path`, if it looks like a slip; otherwise empty."""
     meant: str = ""
+    """The value that the author probably intended instead of `value`; empty if none is likely."""
     requirement: RequiredObject | None = None
-    """The ConfigMap, Secret or key that it lacks."""
+    """The ConfigMap, Secret or key that the pod lacks; None for other obstacles."""
     is_unread: bool = False
-    """Whether reading that object would settle it."""
+    """Whether the obstacle is uncertain only because `requirement` was not read."""
     keys: KeyMismatch | None = None
+    """If a key is missing from an object whose keys were read, the comparison of the keys."""
 
     @property
     def may_be_filled_in(self) -> bool:
-        """Whether a pipeline may still replace or provide it, before it applies the manifests."""
+        """Whether a deployment pipeline may remove the obstacle before it applies the manifests.
+
+        A pipeline may create a missing object, set an image, or substitute a "${VARIABLE}".
+        """
         return self.need is NeedKind.OBJECT or self.path == ("image",) or "${" in self.value
 
     @property
     def predicate(self) -> str:
+        """The words that follow the pod's name in a sentence about the obstacle."""
         return "never becomes Ready" if self.only_unready else "cannot start"
 
 
 class PodToStart(Record):
-    """What a kubelet knows of a pod."""
+    """The input of the rules: what a kubelet would know about a pod."""
 
     spec: PodSpec
     settings: StartSettings
+    """The fields of the spec that `PodSpec` drops, such as probes and security contexts."""
     systems: frozenset[str] = frozenset()
-    """The operating systems of the nodes that it may get; none if they are not known."""
+    """The operating systems of the nodes that the pod may get; empty if they are not known."""
     namespace: str = ""
     volume_modes: Mapping[str, str] = field(default_factory=dict)
-    """The mode of each volume whose claim is known."""
+    """The volumeMode, "Block" or "Filesystem", of each volume whose claim is known."""
 
 
 def _invalid_image(pod: PodToStart) -> Iterator[StartObstacle]:
-    """Upstream: pkg/util/parsers/parsers.go ParseImageName, with distribution/reference."""
-    for each in (*pod.spec.init_containers, *pod.spec.containers):
-        if each.image and not _IMAGE.fullmatch(each.image):
-            without_password = re.sub(r"//.*@", "//", each.image[:200])
+    """Find image references that cannot be parsed.
+
+    Upstream: pkg/util/parsers/parsers.go ParseImageName, with distribution/reference.
+    """
+    for container in (*pod.spec.init_containers, *pod.spec.containers):
+        if container.image and not _IMAGE.fullmatch(container.image):
+            # The value may be a URL with credentials: https://user:password@host.
+            without_password = re.sub(r"//.*@", "//", container.image[:200])
             clause = f'the image "{printable(without_password)}" has no valid name'
-            yield StartObstacle(clause, container=each.name, path=("image",))
+            yield StartObstacle(clause, container=container.name, path=("image",))
 
 
 def _root_user(pod: PodToStart) -> Iterator[StartObstacle]:
-    """Upstream: pkg/kubelet/kuberuntime/security_context_others.go verifyRunAsNonRoot."""
-    of_pod = pod.settings.security_context or RunSettings()
-    for each in (*pod.settings.init_containers, *pod.settings.containers):
-        own = each.security_context or RunSettings()
-        user = of_pod.run_as_user if own.run_as_user is None else own.run_as_user
-        forbids_root = (
-            of_pod.run_as_non_root if own.run_as_non_root is None else own.run_as_non_root
-        )
+    """Find containers that are set to run as user 0, although `runAsNonRoot` is true.
+
+    Upstream: pkg/kubelet/kuberuntime/security_context_others.go verifyRunAsNonRoot.
+    """
+    pod_context = pod.settings.security_context or RunSettings()
+    for container in (*pod.settings.init_containers, *pod.settings.containers):
+        # Each setting of the container overrides that of the pod.
+        context = container.security_context or RunSettings()
+        user = pod_context.run_as_user if context.run_as_user is None else context.run_as_user
+        forbids_root = context.run_as_non_root
+        if forbids_root is None:
+            forbids_root = pod_context.run_as_non_root
         if forbids_root and user == 0:
-            clause = f"container {each.name} has runAsUser 0, which runAsNonRoot forbids"
-            holder = "" if own.run_as_user is None else each.name
-            yield StartObstacle(clause, container=holder, path=("securityContext", "runAsUser"))
+            yield StartObstacle(
+                f"container {container.name} has runAsUser 0, which runAsNonRoot forbids",
+                container="" if context.run_as_user is None else container.name,
+                path=("securityContext", "runAsUser"),
+            )
 
 
-def _other_system(pod: PodToStart) -> Iterator[StartObstacle]:
-    """Upstream: pkg/kubelet/lifecycle/predicate.go rejectPodAdmissionBasedOnOSField."""
-    if (wanted := pod.settings.os) and pod.systems and wanted.name not in pod.systems:
-        clause = f"it is for {wanted.name}, and its node runs {min(pod.systems)}"
-        yield StartObstacle(clause, path=("os", "name"), value=wanted.name, meant=min(pod.systems))
+def _wrong_operating_system(pod: PodToStart) -> Iterator[StartObstacle]:
+    """Find a `spec.os.name` that none of the pod's possible nodes runs.
+
+    Upstream: pkg/kubelet/lifecycle/predicate.go rejectPodAdmissionBasedOnOSField.
+    """
+    pod_os = pod.settings.os
+    if pod_os and pod.systems and pod_os.name not in pod.systems:
+        node_os = min(pod.systems)
+        clause = f"it is for {pod_os.name}, and its node runs {node_os}"
+        yield StartObstacle(clause, path=("os", "name"), value=pod_os.name, meant=node_os)
 
 
 def _unknown_probe_port(pod: PodToStart) -> Iterator[StartObstacle]:
-    """Upstream: pkg/probe/util.go ResolveContainerPort; pkg/kubelet/prober/worker.go doProbe."""
-    sidecars = (each for each in pod.spec.init_containers if each.restartable)
-    ports = {c.name: [p.name for p in c.ports if p.name] for c in (*sidecars, *pod.spec.containers)}
-    for each in (*pod.settings.init_containers, *pod.settings.containers):
-        for name, probe in each.probes.items() if each.name in ports else ():
+    """Find probes that refer to a port by a name which their container does not declare.
+
+    Upstream: pkg/probe/util.go ResolveContainerPort; pkg/kubelet/prober/worker.go doProbe.
+    """
+    # Among the init containers, only sidecars are probed.
+    sidecars = (container for container in pod.spec.init_containers if container.restartable)
+    port_names_by_container = {
+        container.name: [port.name for port in container.ports if port.name]
+        for container in (*sidecars, *pod.spec.containers)
+    }
+    for container in (*pod.settings.init_containers, *pod.settings.containers):
+        if container.name not in port_names_by_container:
+            continue
+        port_names = port_names_by_container[container.name]
+        for probe_name, probe in container.probes.items():
             action = probe.http_get or probe.tcp_socket
-            names = ports[each.name]
-            if action and not (str(action.port).isdigit() or action.port in names):
+            if action and not (str(action.port).isdigit() or action.port in port_names):
                 yield StartObstacle(
-                    f"the {name} of container {each.name} uses the port {action.port}, "
+                    f"the {probe_name} of container {container.name} uses the port {action.port}, "
                     "and the container has no port of that name",
-                    container=each.name,
-                    path=(name, "httpGet" if probe.http_get else "tcpSocket", "port"),
+                    container=container.name,
+                    path=(probe_name, "httpGet" if probe.http_get else "tcpSocket", "port"),
                     only_unready=True,
                     value=str(action.port),
-                    meant=names[0] if len(names) == 1 else "",
+                    meant=port_names[0] if len(port_names) == 1 else "",
                 )
 
 
 def is_too_little_memory(limit: Quantity) -> bool:
-    """Return whether no container starts with this limit."""
+    """Return whether a memory limit is below 1Mi, so that no container starts with it."""
     return is_quantity(limit) and 0 < to_whole_units(limit) < _SMALLEST_MEMORY_LIMIT
 
 
 def _tiny_memory_limit(pod: PodToStart) -> Iterator[StartObstacle]:
-    """Upstream: pkg/kubelet/cm/helpers_linux.go ResourceConfigForPod. runc's init needs more."""
-    for each in (*pod.spec.init_containers, *pod.spec.containers):
-        limit = each.resources.limits.get("memory", 0)
+    """Find memory limits that are too low for runc's init process, such as 512m for 512Mi.
+
+    Upstream: pkg/kubelet/cm/helpers_linux.go ResourceConfigForPod.
+    """
+    for container in (*pod.spec.init_containers, *pod.spec.containers):
+        limit = container.resources.limits.get("memory", 0)
         if is_too_little_memory(limit):
             meant = likely_intended_memory(str(limit))
             why = meant.explanation if meant else "no container starts with so little"
             yield StartObstacle(
-                f"the memory limit of container {each.name} is {limit}, and {why}",
-                container=each.name,
+                f"the memory limit of container {container.name} is {limit}, and {why}",
+                container=container.name,
                 path=("resources", "limits", "memory"),
                 value=str(limit),
                 meant=meant.amount if meant else "",
@@ -161,7 +204,10 @@ def _tiny_memory_limit(pod: PodToStart) -> Iterator[StartObstacle]:
 
 
 def _unknown_medium(pod: PodToStart) -> Iterator[StartObstacle]:
-    """Upstream: pkg/volume/emptydir/empty_dir.go SetUpAt. The API server takes any medium."""
+    """Find emptyDir volumes with an unknown medium. The API server accepts any medium.
+
+    Upstream: pkg/volume/emptydir/empty_dir.go SetUpAt.
+    """
     for volume, medium in pod.settings.setup.media:
         if medium not in MEDIA and not medium.startswith("HugePages-"):
             yield StartObstacle(
@@ -172,35 +218,50 @@ def _unknown_medium(pod: PodToStart) -> Iterator[StartObstacle]:
             )
 
 
-def _other_volume_mode(pod: PodToStart) -> Iterator[StartObstacle]:
-    """Upstream: pkg/kubelet/volumemanager/populator createVolumeSpec."""
-    for each in pod.settings.setup.mounts:
-        mode = pod.volume_modes.get(each.volume, "")
-        if (right := _LISTS_OF_MODES.get(mode, each.field)) != each.field:
+def _wrong_volume_mode(pod: PodToStart) -> Iterator[StartObstacle]:
+    """Find block volumes in `volumeMounts`, and file systems in `volumeDevices`.
+
+    Upstream: pkg/kubelet/volumemanager/populator createVolumeSpec.
+    """
+    for mount in pod.settings.setup.mounts:
+        mode = pod.volume_modes.get(mount.volume, "")
+        right_field = _FIELD_BY_VOLUME_MODE.get(mode, mount.field)
+        if right_field != mount.field:
             clause = (
-                f"the claim of volume {each.volume} has the volumeMode {mode}, so container "
-                f"{each.container} needs it in {right} instead of {each.field}"
+                f"the claim of volume {mount.volume} has the volumeMode {mode}, so container "
+                f"{mount.container} needs it in {right_field} instead of {mount.field}"
             )
-            yield StartObstacle(clause, container=each.container, path=(each.field,))
+            yield StartObstacle(clause, container=mount.container, path=(mount.field,))
 
 
 def _unset_variable(pod: PodToStart) -> Iterator[StartObstacle]:
-    """Upstream: pkg/kubelet/container/helpers.go ExpandContainerVolumeMounts."""
-    for each in (each for each in pod.settings.setup.mounts if each.unset_variable):
+    """Find mounts whose `subPathExpr` uses an environment variable without a value.
+
+    Upstream: pkg/kubelet/container/helpers.go ExpandContainerVolumeMounts.
+    """
+    for mount in pod.settings.setup.mounts:
+        if not mount.unset_variable:
+            continue
         yield StartObstacle(
-            f"a subPathExpr of container {each.container} uses the variable "
-            f"{printable(each.unset_variable[:60])}, which "
-            f"{'may have' if each.may_be_set else 'has'} no value there",
-            is_certain=not each.may_be_set,
-            container=each.container,
-            path=(each.field, "subPathExpr"),
+            f"a subPathExpr of container {mount.container} uses the variable "
+            f"{printable(mount.unset_variable[:60])}, which "
+            f"{'may have' if mount.may_be_set else 'has'} no value there",
+            is_certain=not mount.may_be_set,
+            container=mount.container,
+            path=(mount.field, "subPathExpr"),
         )
 
 
 def _long_host_name(pod: PodToStart) -> Iterator[StartObstacle]:
-    """Upstream: pkg/kubelet/util/util.go GetNodenameForKernel. The domain cannot be read."""
-    lengths = [n + len(f".{pod.namespace}.svc.") for n in pod.settings.setup.host_name_lengths]
-    if lengths and max(lengths) + len(_USUAL_DOMAIN) > _MAX_HOST_NAME:
+    """Find a host name that `setHostnameAsFQDN` makes too long for the Linux kernel.
+
+    Upstream: pkg/kubelet/util/util.go GetNodenameForKernel.
+    """
+    # The name is HOST.SUBDOMAIN.NAMESPACE.svc.DOMAIN. The cluster's domain cannot be read, so the
+    # obstacle is certain only if the name is too long with any domain.
+    suffix = f".{pod.namespace}.svc."
+    lengths = [length + len(suffix) for length in pod.settings.setup.host_name_lengths]
+    if lengths and max(lengths) + len(_USUAL_CLUSTER_DOMAIN) > _MAX_HOST_NAME:
         is_certain = min(lengths) >= _MAX_HOST_NAME
         clause = (
             f"with setHostnameAsFQDN, its host name {'has' if is_certain else 'may have'} "
@@ -210,15 +271,23 @@ def _long_host_name(pod: PodToStart) -> Iterator[StartObstacle]:
 
 
 def _unsafe_sysctl(pod: PodToStart) -> Iterator[StartObstacle]:
-    """Upstream: pkg/kubelet/sysctl/allowlist.go. A kubelet's own list cannot be read."""
-    for each in (pod.settings.security_context or RunSettings()).sysctls:
-        if not re.fullmatch(SAFE_SYSCTLS, each.name.replace("/", ".")):
-            clause = f"a kubelet refuses the sysctl {each.name}, unless it is set to allow it"
+    """Find sysctls that a kubelet refuses by default. Its own allowlist cannot be read.
+
+    Upstream: pkg/kubelet/sysctl/allowlist.go.
+    """
+    for sysctl in (pod.settings.security_context or RunSettings()).sysctls:
+        if not re.fullmatch(SAFE_SYSCTLS, sysctl.name.replace("/", ".")):
+            clause = f"a kubelet refuses the sysctl {sysctl.name}, unless it is set to allow it"
             yield StartObstacle(clause, is_certain=False, path=("securityContext", "sysctls"))
 
 
 def _readiness_gate(pod: PodToStart) -> Iterator[StartObstacle]:
-    """Upstream: pkg/kubelet/status/generate.go GeneratePodReadyCondition."""
+    """Yield an uncertain obstacle for each readiness gate, as some controller must satisfy it.
+
+    `pod_starts.py` drops the obstacle if a Ready pod has the gate's condition.
+
+    Upstream: pkg/kubelet/status/generate.go GeneratePodReadyCondition.
+    """
     for gate in pod.settings.readiness_gates:
         yield StartObstacle(
             f"its readiness gate {gate.condition_type} needs a controller, and no Ready pod has it",
@@ -229,12 +298,12 @@ def _readiness_gate(pod: PodToStart) -> Iterator[StartObstacle]:
 
 
 KUBELET_RULES: Final[tuple[Callable[[PodToStart], Iterator[StartObstacle]], ...]] = (
-    _other_system,
+    _wrong_operating_system,
     _invalid_image,
     _root_user,
     _tiny_memory_limit,
     _unknown_medium,
-    _other_volume_mode,
+    _wrong_volume_mode,
     _unset_variable,
     _long_host_name,
     _unknown_probe_port,
@@ -244,5 +313,5 @@ KUBELET_RULES: Final[tuple[Callable[[PodToStart], Iterator[StartObstacle]], ...]
 
 
 def obstacles_in(pod: PodToStart) -> list[StartObstacle]:
-    """Return what all rules find."""
+    """Return the obstacles that the rules find in a pod, in the order of `KUBELET_RULES`."""
     return [obstacle for rule in KUBELET_RULES for obstacle in rule(pod)]

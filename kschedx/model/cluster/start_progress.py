@@ -1,4 +1,9 @@
-"""How far a pod has started on its node."""
+"""Reads how far the kubelet has come with a pod that has a node but is still Pending.
+
+Such a pod shows as ContainerCreating, ImagePullBackOff or Init:0/1. The kubelet first mounts the
+volumes, then creates the sandbox, and then pulls images and starts containers. `StartProgress`
+collects what the pod's status, its events and its node say about these steps.
+"""
 
 import re
 from collections.abc import Sequence
@@ -56,7 +61,7 @@ class StartProgress(Record):
     setback: Reported | None
     """The event that says why the pod's volumes or its sandbox are still not ready."""
     pulling: bool
-    """Whether the kubelet last reported that it pulls an image."""
+    """Whether the kubelet's latest event about images says that it is pulling one."""
     awaits_scheduler: bool
     """Whether a WaitForFirstConsumer claim is never bound, as the pod bypassed the scheduler."""
     repeated: RepeatedClaim | None
@@ -67,28 +72,30 @@ class StartProgress(Record):
         """Read the progress of a Pending pod that has a node."""
         status = pod.status
         statuses = (*status.init_container_statuses, *status.container_statuses)
-        failing = next(
-            (container_status for container_status in statuses if _fails(container_status)), None
-        )
+        failing = next(filter(_is_failing, statuses), None)
         current = failing or _running_init_container(pod)
-        events = [each for each in events_of(snapshot, pod) if not is_refuted(each, pod, snapshot)]
+        events = [
+            event for event in events_of(snapshot, pod) if not is_refuted(event, pod, snapshot)
+        ]
+
+        # Once the kubelet works on containers, the volumes and the sandbox are ready.
         sandbox = pod.condition("PodReadyToStartContainers")
-        prepared = current is not None or (sandbox is not None and sandbox.status == "True")
-        setback = None if prepared or pod.runs_its_containers else _setback(events)
-        claims = (f"{pod.namespace}/{claim_name(pod, volume)}" for volume in pod.spec.volumes)
-        pulls = [event.reason for event in events if event.reason in ("Pulling", "Pulled")]
+        has_sandbox = current is not None or (sandbox is not None and sandbox.status == "True")
+        setback = None if has_sandbox or pod.runs_its_containers else _find_setback(events)
+        claim_keys = (f"{pod.namespace}/{claim_name(pod, volume)}" for volume in pod.spec.volumes)
+        pull_reasons = [event.reason for event in events if event.reason in ("Pulling", "Pulled")]
         return cls(
-            seconds=_age(pod, snapshot, calendar),
+            seconds=_seconds_on_node(pod, snapshot, calendar),
             exact=calendar.known and bool(status.start_time or not snapshot.unknown_fields_of(pod)),
             node_ready=node_readiness(pod.spec.node_name, snapshot),
             silent=not statuses,
-            container=_container(pod, current.name) if current is not None else None,
+            container=_container_named(pod, current.name) if current is not None else None,
             restarts=current.restart_count if current is not None else 0,
-            error=_error(pod, failing, events) if failing else None,
+            error=_container_error(pod, failing, events) if failing else None,
             setback=setback,
-            pulling=pulls[:1] == ["Pulling"],
-            awaits_scheduler=any(_awaits_scheduler(key, snapshot) for key in claims),
-            repeated=None if prepared or pulls else _repeated_claim(pod, setback),
+            pulling=bool(pull_reasons) and pull_reasons[0] == "Pulling",  # the newest is first
+            awaits_scheduler=any(_awaits_scheduler(key, snapshot) for key in claim_keys),
+            repeated=None if has_sandbox or pull_reasons else _repeated_claim(pod, setback),
         )
 
     @property
@@ -107,6 +114,7 @@ class StartProgress(Record):
         lacks_key = self.setback is not None and self.setback.meaning is Meaning.MISSING_KEY
         if faulty or lacks_key or self.seconds is None:
             return False
+        # These states are normal only at the very start. Pulling an image may take longer.
         if self.silent or self.setback is not None or self.node_ready == "False":
             return self.exact and self.seconds < KUBELET_SECONDS
         return self.seconds < RETRY_SECONDS
@@ -114,44 +122,58 @@ class StartProgress(Record):
 
 def unmounted_volumes(event: Reported) -> list[str]:
     """Return the volumes for which the kubelet has timed out waiting, if its event lists them."""
-    return " ".join(re.findall(r"unmounted volumes=\[([^\]]*)\]", event.text)[:1]).split()
+    match = re.search(r"unmounted volumes=\[([^\]]*)\]", event.text)
+    return match[1].split() if match else []
 
 
 def _repeated_claim(pod: Pod, setback: Reported | None) -> RepeatedClaim | None:
+    """Return a claim that the pod lists twice, if that explains why it waits for its volumes."""
     if setback is None:  # newer kubelets wait without an event
-        waits = pod.condition("PodReadyToStartContainers") and not pod.has_started_container
+        is_waiting = pod.condition("PodReadyToStartContainers") and not pod.has_started_container
     else:
-        waits = setback.reason == "FailedMount" and setback.meaning is Meaning.TIMED_OUT
-    names: dict[str, list[str]] = {}
-    for volume in pod.spec.volumes if waits else ():
+        is_waiting = setback.reason == "FailedMount" and setback.meaning is Meaning.TIMED_OUT
+    if not is_waiting:
+        return None
+    volumes_by_claim: dict[str, list[str]] = {}
+    for volume in pod.spec.volumes:
         if claim := claim_name(pod, volume):
-            names.setdefault(claim, []).append(volume.name)
+            volumes_by_claim.setdefault(claim, []).append(volume.name)
     unmounted = set(unmounted_volumes(setback)) if setback else set()
-    for claim, volumes in names.items():
+    for claim, volumes in volumes_by_claim.items():
         # If none of the names is mounted, the volume itself is at fault.
         if len(volumes) > 1 and unmounted < set(volumes):
             return RepeatedClaim(claim, tuple(volumes))
     return None
 
 
-def _fails(status: ContainerStatus) -> bool:
+def _is_failing(status: ContainerStatus) -> bool:
+    """Return whether a container waits for any reason that is not a normal step of starting."""
     return status.state.waiting is not None and status.state.waiting.reason not in IN_PROGRESS
 
 
-def _error(pod: Pod, status: ContainerStatus, events: Sequence[Reported]) -> Reported:
-    """Return why a container waits. If its status does not say, the kubelet's last event may."""
+def _container_error(pod: Pod, status: ContainerStatus, events: Sequence[Reported]) -> Reported:
+    """Return why a container waits, from the best matching Failed event or else from its status.
+
+    An event is preferred because it has a count and an age, and may have a better message.
+    """
     waiting = status.state.waiting or Waiting()
-    stated = Reported.of(waiting.reason, waiting.message, container_origin(pod, status))
-    is_pull = waiting.reason in IMAGE_ERRORS
-    failures = [each for each in events if each.reason == "Failed" and not is_echo(each)]
-    if (stated.meaning if is_pull else stated.text) or waiting.reason == "CrashLoopBackOff":
-        # The event with the same error has its count and its age.
-        failures = [each for each in failures if stated.quote and stated.quote in each.quote]
-    elif not is_echo(stated):
-        failures = [each for each in failures if each.meaning or not is_pull]
-    return next(
-        (replace(each, reason=stated.reason, event_reason=each.reason) for each in failures), stated
-    )
+    from_status = Reported.of(waiting.reason, waiting.message, container_origin(pod, status))
+    is_pull_error = waiting.reason in IMAGE_ERRORS
+    # An "echo" is a message that only repeats the reason, such as "Error: ImagePullBackOff".
+    failures = [event for event in events if event.reason == "Failed" and not is_echo(event)]
+    status_names_cause = from_status.meaning if is_pull_error else from_status.text
+    if status_names_cause or waiting.reason == "CrashLoopBackOff":
+        # Take only an event about the same error.
+        failures = [
+            event for event in failures if from_status.quote and from_status.quote in event.quote
+        ]
+    elif is_pull_error and not is_echo(from_status):
+        # The status has a message of its own. Only an event with a recognized cause says more.
+        failures = [event for event in failures if event.meaning]
+    if not failures:
+        return from_status
+    newest = failures[0]
+    return replace(newest, reason=from_status.reason, event_reason=newest.reason)
 
 
 def _running_init_container(pod: Pod) -> ContainerStatus | None:
@@ -165,22 +187,29 @@ def _running_init_container(pod: Pod) -> ContainerStatus | None:
     return started[-1] if started and not started[-1].ready else None
 
 
-def _container(pod: Pod, name: str) -> Container:
+def _container_named(pod: Pod, name: str) -> Container:
+    """Return the pod's container with this name, or a blank one if the spec lacks it."""
     containers = (*pod.spec.init_containers, *pod.spec.containers)
     return next((container for container in containers if container.name == name), Container(name))
 
 
-def _age(pod: Pod, snapshot: Snapshot, calendar: Calendar) -> int | None:
+def _seconds_on_node(pod: Pod, snapshot: Snapshot, calendar: Calendar) -> int | None:
+    """Return the seconds since the pod got its node; None if that is not known."""
     scheduled = pod.condition("PodScheduled")
     since = scheduled.last_transition_time if scheduled is not None else None
-    at = calendar.seconds(since or pod.status.start_time or pod.metadata.creation_timestamp)
+    # The offset counts from the time of the snapshot, so it is negative for the past.
+    offset = calendar.seconds(since or pod.status.start_time or pod.metadata.creation_timestamp)
     node = snapshot.get(Node, pod.spec.node_name)
-    beats = node is not None and any(
+    has_heartbeat = node is not None and any(
         condition.last_heartbeat_time for condition in node.status.conditions
     )
-    if at is None or not (calendar.known or beats or at):  # its own timestamp is no clock
+    if offset is None:
         return None
-    return max(0, -at)
+    # If the snapshot's time is unknown, its newest timestamp stands in. An offset of 0 may then
+    # only mean that the pod's own timestamp is the newest.
+    if offset == 0 and not (calendar.known or has_heartbeat):
+        return None
+    return max(0, -offset)
 
 
 def node_readiness(name: str, snapshot: Snapshot) -> str:
@@ -191,7 +220,7 @@ def node_readiness(name: str, snapshot: Snapshot) -> str:
     return node.readiness
 
 
-def _setback(events: Sequence[Reported]) -> Reported | None:
+def _find_setback(events: Sequence[Reported]) -> Reported | None:
     """Return the event that best explains why the pod's volumes or sandbox are not ready, if any.
 
     `events` are newest first. The kubelet mounts the volumes, creates the sandbox, and then pulls
@@ -203,20 +232,22 @@ def _setback(events: Sequence[Reported]) -> Reported | None:
         if event.reason in ("Pulling", "Pulled"):
             break
         attached = attached or event.reason == "SuccessfulAttachVolume"
-        over = attached and event.reason == "FailedAttachVolume"
-        if event.reason in (*SANDBOX_EVENTS, *VOLUME_EVENTS) and not over:
+        is_resolved = attached and event.reason == "FailedAttachVolume"
+        if event.reason in (*SANDBOX_EVENTS, *VOLUME_EVENTS) and not is_resolved:
             failures.append(event)
-    step = SANDBOX_EVENTS if failures and failures[0].reason in SANDBOX_EVENTS else VOLUME_EVENTS
+    latest_step_reasons = (
+        SANDBOX_EVENTS if failures and failures[0].reason in SANDBOX_EVENTS else VOLUME_EVENTS
+    )
     # While one volume fails, the kubelet also reports that it has timed out waiting for all.
     return min(
-        (failure for failure in failures if failure.reason in step),
+        (failure for failure in failures if failure.reason in latest_step_reasons),
         key=lambda failure: failure.meaning is Meaning.TIMED_OUT,
         default=None,
     )
 
 
 def _awaits_scheduler(key: str, snapshot: Snapshot) -> bool:
-    """Return whether the claim is not bound until the scheduler chooses a node."""
+    """Return whether the claim `key` stays unbound until the scheduler chooses a node for it."""
     claim = snapshot.get(PersistentVolumeClaim, key)
     if claim is None or SELECTED_NODE in claim.metadata.annotations:
         return False

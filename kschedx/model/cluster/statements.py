@@ -1,7 +1,9 @@
-"""The statements of an answer, and what each rests on.
+"""The sentences of an answer, each with the kind of evidence behind it.
 
-A headline or a row takes what is replayed, reported or derived. A guess has another type,
-`ManualStep`, and so can only stand under "What to do".
+A JSON report tells for each sentence whether kschedx computed it by replaying the scheduler, quoted
+it from a field of an object, or derived it otherwise. A quoted sentence also names the field, such
+as "status.conditions[Ready]" of a Node. A mere guess is never a `Statement`: it has another type,
+`ManualStep`, which answers show only under "What to do".
 """
 
 import enum
@@ -39,7 +41,8 @@ class Origin(Record):
     @classmethod
     def of(cls, item: Object, field: str) -> Self:
         if isinstance(item, OtherObject):
-            return cls(item.identity[1], item.namespace, item.identity[2], field)
+            _, custom_kind, name = item.identity
+            return cls(custom_kind, item.namespace, name, field)
         kind = BY_NAME.get(item.kind_name)
         return cls(kind.kind if kind else item.kind_name, item.namespace, item.name, field)
 
@@ -51,6 +54,7 @@ class Statement(Record):
     source: Origin | None = None
     """The field that says it; null unless it is reported."""
     is_replayed: Hidden[bool] = False
+    """Whether the statement is the result of a replay or a simulation."""
 
     @published
     def kind(self) -> StatementKind:
@@ -60,9 +64,9 @@ class Statement(Record):
 
 
 Sentence = str | Statement
-"""The text of a row. A plain text is derived."""
+"""The text of one line of an answer. A plain string counts as a derived statement."""
 
 
 def as_statement(sentence: Sentence) -> Statement:
-    """Return the sentence with its kind."""
+    """Return the sentence as a `Statement`. A plain string becomes a derived statement."""
     return Statement(sentence) if isinstance(sentence, str) else sentence

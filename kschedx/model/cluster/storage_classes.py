@@ -1,4 +1,9 @@
-"""The StorageClasses that can create volumes, and the one that a fix proposes."""
+"""Tells which StorageClasses can create volumes, and which one to suggest for a claim.
+
+A claim stays Pending if its class does not exist, has no provisioner, or needs a CSI driver that is
+not installed. The answer can then propose a class that works in this cluster, such as "gp3" for a
+misspelt "gp-3".
+"""
 
 from collections import Counter
 
@@ -16,15 +21,24 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 
 def classes_by_use(snapshot: Snapshot) -> list[StorageClass]:
-    """Return the StorageClasses, first those with the most bound claims, and then the default."""
+    """Return the StorageClasses, those with the most bound claims first.
+
+    Among classes with equally many claims, the default class comes first.
+    """
     claims = snapshot.all(PersistentVolumeClaim).values()
-    bound = Counter(storage_class_name(claim) for claim in claims if claim.spec.volume_name)
+    bound_claims = Counter(storage_class_name(claim) for claim in claims if claim.spec.volume_name)
     classes = snapshot.all(StorageClass).values()
-    return sorted(classes, key=lambda each: (-bound[each.name], not each.is_default, each.name))
+    return sorted(
+        classes, key=lambda item: (-bound_claims[item.name], not item.is_default, item.name)
+    )
 
 
 def driver_of(storage_class: StorageClass, snapshot: Snapshot) -> str:
-    """Return the name of the class's provisioner."""
+    """Return the name of the class's provisioner, or of the CSI driver that has replaced it.
+
+    An in-tree provisioner, such as kubernetes.io/aws-ebs, is translated to its CSI driver only if
+    the snapshot has CSINode objects.
+    """
     name = storage_class.provisioner
     return MIGRATED.get(name, name) if snapshot.all(CSINode) else name
 
@@ -37,7 +51,7 @@ def is_static(storage_class: StorageClass) -> bool:
 def is_registered(driver: str, snapshot: Snapshot) -> bool:
     """Return whether any node has registered the CSI driver."""
     nodes = snapshot.all(CSINode).values()
-    return any(each.name == driver for node in nodes for each in node.spec.drivers)
+    return any(registered.name == driver for node in nodes for registered in node.spec.drivers)
 
 
 def is_absent(storage_class: StorageClass, snapshot: Snapshot) -> bool:
@@ -47,14 +61,16 @@ def is_absent(storage_class: StorageClass, snapshot: Snapshot) -> bool:
     read.
     """
     driver = driver_of(storage_class, snapshot)
-    has_nodes = bool(snapshot.all(CSINode))
-    return is_csi_name(driver) and has_nodes and not is_registered(driver, snapshot)
+    has_csi_nodes = bool(snapshot.all(CSINode))
+    return is_csi_name(driver) and has_csi_nodes and not is_registered(driver, snapshot)
 
 
 def usable_classes(snapshot: Snapshot) -> tuple[str, ...]:
     """Return the names of the classes that can probably create a volume, the most used first."""
     classes = classes_by_use(snapshot)
-    return tuple(c.name for c in classes if not is_static(c) and not is_absent(c, snapshot))
+    return tuple(
+        item.name for item in classes if not is_static(item) and not is_absent(item, snapshot)
+    )
 
 
 def can_be_provisioned(claim: PersistentVolumeClaim) -> bool:
@@ -63,14 +79,17 @@ def can_be_provisioned(claim: PersistentVolumeClaim) -> bool:
 
 
 def default_turned_off(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
-    """Return the working default class that the claim's empty storageClassName turns off.
+    """Return the default class that the claim would get, if it had no `storageClassName: ""`.
 
-    Return "" if there is none, or if the claim seems to be meant for a volume made by hand.
+    An empty name turns dynamic provisioning off, which is often a mistake. Return "" if the claim
+    has no empty name, if it seems to be meant for a volume made by hand, or if no default class
+    works.
     """
     if claim.takes_default or storage_class_name(claim) or not snapshot.read(PersistentVolume):
         return ""
     # The default class usually makes disks, which several nodes cannot share.
     is_shared = any(mode.endswith("Many") for mode in claim.spec.access_modes)
+    # A volume without a class was made by hand, and only a claim without a class can bind to it.
     has_volumes_by_hand = not all(map(volume_class, snapshot.all(PersistentVolume).values()))
     if claim.spec.volume_name or claim.spec.selector or is_shared or has_volumes_by_hand:
         return ""
@@ -79,7 +98,10 @@ def default_turned_off(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
 
 
 def class_in_place_of(missing: str, snapshot: Snapshot) -> str:
-    """Return a usable class with a similar name, or else the most used; empty if none is usable."""
+    """Return the class to suggest in place of the class `missing`; empty if no class is usable.
+
+    That is a usable class with a similar name, or else the most used one.
+    """
     usable = usable_classes(snapshot)
     similar = near_names(missing, usable) or closest_names(missing, usable)
     return next(iter(similar or usable), "")

@@ -1,4 +1,9 @@
-"""The choice of one unit, such as Mi, for all amounts of a resource in an explanation."""
+"""Chooses one unit, such as Mi, for all amounts of a resource in an explanation.
+
+"It needs 2Gi, and 1946Mi are free" is hard to compare, so an answer says "2048Mi" and "1946Mi".
+`Unit.of` picks the unit for a set of amounts, and `Unit.number` formats each of them. Amounts are
+integers: millicores for cpu, and bytes or items for other resources.
+"""
 
 from collections.abc import Collection, Iterable
 from typing import Final, Self
@@ -7,6 +12,7 @@ from kschedx.base.record import Record, replace
 from kschedx.model.api.quantity import CPU, unit
 
 _CORE: Final = 1000
+"""The millicores in one core."""
 _KI: Final = 1 << 10
 _MI: Final = 1 << 20
 _GI: Final = 1 << 30
@@ -18,14 +24,15 @@ _MIN_MILLI_FOR_DECIMALS: Final = 10_000
 This applies only if the request is over twice as large as each amount that it is compared with.
 """
 _MIN_WHOLE_CORES_MILLI: Final = 5000
-"""Millicores from which a request of whole cores stays in cores, unless it exceeds all else.
+"""Millicores from which a request of whole cores is shown in cores.
 
-One that does is compared with a node's size, which kubectl shows in millicores.
+This does not apply to a request that exceeds all other amounts. Such a request is compared with a
+node's size, which kubectl shows in millicores.
 """
 
 
 def _is_many_gi(value: int) -> bool:
-    """Whether somebody has written the amount in Gi, and would not recognize it as 49152Mi."""
+    """Return whether an amount is many whole Gi, which its author would not know as 49152Mi."""
     return value >= _MIN_BYTES_FOR_DECIMALS and value % _GI == 0
 
 
@@ -37,7 +44,7 @@ class Unit(Record):
     """The size of the unit in millicores, bytes or items, such as 1048576 for Mi."""
     suffix: str = ""
     more_decimals: int = 0
-    """The decimals that it takes, beyond the usual ones, to tell the compared amounts apart."""
+    """The number of extra decimals that are needed to tell the compared amounts apart."""
 
     @classmethod
     def of(
@@ -45,49 +52,63 @@ class Unit(Record):
     ) -> Self:
         """Choose the unit for a pod's request and the other amounts that it is compared with.
 
-        The `parts` of the request, such as a small sidecar's, need not be told apart from it.
+        `parts` are amounts that make up the request, such as a small sidecar's. They are shown too,
+        but need not be told apart from the request.
         """
         compared = set(others) - {request}
         amounts = {request, *compared, *parts}
         if resource == CPU:
-            whole = all(amount % 1000 == 0 for amount in amounts)
-            rest = max(amounts - {request}, default=0)
-            far = request >= _MIN_MILLI_FOR_DECIMALS and request > 2 * rest
-            is_cores = request % 1000 == 0 and _MIN_WHOLE_CORES_MILLI <= request <= rest
-            return cls(resource, 1000) if whole or far or is_cores else cls(resource, 1, "m")
+            are_whole_cores = all(amount % _CORE == 0 for amount in amounts)
+            largest_other = max(amounts - {request}, default=0)
+            is_far_larger = request >= _MIN_MILLI_FOR_DECIMALS and request > 2 * largest_other
+            is_many_cores = (
+                request % _CORE == 0 and _MIN_WHOLE_CORES_MILLI <= request <= largest_other
+            )
+            if are_whole_cores or is_far_larger or is_many_cores:
+                return cls(resource, _CORE)
+            return cls(resource, 1, "m")
         if unit(resource) != "bytes":
             return cls(resource)
+        # Gi has one decimal, which shows a difference well only if that is more than 0.2Gi.
         gap = min((abs(request - amount) for amount in compared), default=_GI)
         is_large = _is_many_gi(request) or (request >= _MIN_BYTES_FOR_DECIMALS and gap > _GI // 5)
         if is_large or all(amount % _GI == 0 for amount in amounts):
-            return cls(resource, _GI, "Gi")._telling_apart(request, compared)
-        small = cls(resource, _MI, "Mi") if request >= _MI else cls(resource, _KI, "Ki")
-        return small._telling_apart(request, compared)
+            return cls(resource, _GI, "Gi")._with_enough_decimals(request, compared)
+        small_unit = cls(resource, _MI, "Mi") if request >= _MI else cls(resource, _KI, "Ki")
+        return small_unit._with_enough_decimals(request, compared)
 
     @classmethod
     def of_quota(cls, resource: str, request: int, used: int, hard: int) -> Self:
-        """Choose the unit for a request that a quota refuses. Whole cores and Gi stay so."""
-        if resource == CPU and request >= _CORE and not hard % _CORE:
+        """Choose the unit for a request that a ResourceQuota refuses, given its usage and limit.
+
+        A limit of whole cores or whole Gi keeps that unit, unless the request is small.
+        """
+        if resource == CPU and request >= _CORE and hard % _CORE == 0:
             return cls(resource, _CORE)
-        if unit(resource) == "bytes" and (_is_many_gi(hard) or (request >= _GI and not hard % _GI)):
-            chosen = cls(resource, _GI, "Gi")._telling_apart(request, [hard])
+        if unit(resource) != "bytes":
+            return cls.of(resource, request, (used, hard))
+        if _is_many_gi(hard) or (request >= _GI and hard % _GI == 0):
+            chosen = cls(resource, _GI, "Gi")._with_enough_decimals(request, [hard])
         else:
             chosen = cls.of(resource, request, (used, hard))
-        return chosen._telling_apart(used, [hard]) if unit(resource) == "bytes" else chosen
+        return chosen._with_enough_decimals(used, [hard])
 
-    def _telling_apart(self, needed: int, others: Collection[int]) -> Self:
-        """Add decimals until each larger amount also prints as larger."""
+    def _with_enough_decimals(self, needed: int, others: Collection[int]) -> Self:
+        """Return a unit with enough decimals that all `others` above `needed` print as larger."""
         shown = self._rounded(needed, up=True)
         if all(self._rounded(other, up=False) > shown for other in others if other > needed):
             return self
-        return replace(self, more_decimals=self.more_decimals + 1)._telling_apart(needed, others)
+        return replace(self, more_decimals=self.more_decimals + 1)._with_enough_decimals(
+            needed, others
+        )
 
     @property
     def _decimals(self) -> int:
-        return (self.size == _GI) + self.more_decimals
+        usual_decimals = 1 if self.size == _GI else 0
+        return usual_decimals + self.more_decimals
 
     def _rounded(self, value: int, *, up: bool) -> int:
-        """Return an amount in steps of the last decimal."""
+        """Return an amount as a count of the last decimal, such as 15 for 1.5Gi."""
         steps, rest = divmod(value * int(10**self._decimals), self.size)
         return steps + 1 if up and rest else steps
 
@@ -109,7 +130,7 @@ class Unit(Record):
 
         A `needed` amount is rounded up and any other down, so a shortfall never disappears.
         """
-        if self.resource == CPU and not self.suffix:
+        if self.resource == CPU and not self.suffix:  # the unit is cores, and nothing is rounded
             cores, milli = divmod(value, 1000)
             return f"{cores}.{milli:03}".rstrip("0").rstrip(".")
         if self.suffix and self.resource != CPU and _is_many_gi(value):

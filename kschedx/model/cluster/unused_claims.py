@@ -1,4 +1,9 @@
-"""Whether a claim's volume has never been used, and so holds no data."""
+"""Tells whether the volume of a PersistentVolumeClaim has never been used, and so holds no data.
+
+If a claim's volume is in the wrong zone for its pod, deleting the claim can unblock the pod. That
+advice is harmless only for an empty volume, so `is_unused` returns False whenever the evidence is
+incomplete.
+"""
 
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
@@ -12,24 +17,24 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 
 def is_unused(claim: PersistentVolumeClaim, pod: Pod, cluster: ClusterView) -> bool:
-    """Return whether the claim's volume was made empty while the pod was already waiting for it.
-
-    A pod that is younger than the volume may have had a predecessor that ran. A restored or
-    retained volume is not named after the claim's UID, as a provisioner's new one is.
-    """
+    """Return whether the claim's volume was created empty while `pod` was already waiting."""
     snapshot = cluster.snapshot
-    volume = volume_of(key_of(claim), cluster.snapshot)
+    volume = volume_of(key_of(claim), snapshot)
     if volume is None or claim.spec.data_source or claim.spec.data_source_ref:
         return False
+    # A provisioner names a new volume after the claim's UID. A volume with another name may have
+    # been restored or retained.
     if not (claim.metadata.uid and volume.name.endswith(claim.metadata.uid)):
         return False
-    real = snapshot.get(Pod, pod.key)  # `pod` may be a simulated replacement
-    if real is None or real.spec.node_name or not pod.metadata.uid:
+    real_pod = snapshot.get(Pod, pod.key)  # `pod` may be a simulated replacement
+    if real_pod is None or real_pod.spec.node_name or not pod.metadata.uid:
         return False
-    created, made = (
-        cluster.calendar.seconds(o.metadata.creation_timestamp) for o in (real, volume)
-    )
-    if created is None or made is None or created > made or not snapshot.read(VolumeAttachment):
+    pod_created = cluster.calendar.seconds(real_pod.metadata.creation_timestamp)
+    volume_created = cluster.calendar.seconds(volume.metadata.creation_timestamp)
+    # A pod that is younger than the volume may have had a predecessor that wrote to it.
+    if pod_created is None or volume_created is None or pod_created > volume_created:
+        return False
+    if not snapshot.read(VolumeAttachment):
         return False
     attachments = snapshot.all(VolumeAttachment).values()
     is_attached = any(
@@ -39,13 +44,21 @@ def is_unused(claim: PersistentVolumeClaim, pod: Pod, cluster: ClusterView) -> b
 
 
 def _has_other_users(claim: PersistentVolumeClaim, pod: Pod, snapshot: Snapshot) -> bool:
-    """Return whether another pod names the claim, or a workload whose pods may be gone by now."""
-    uids = {pod.metadata.uid, *(owner.metadata.uid for owner in controller_chain(pod, snapshot))}
+    """Return whether any pod or workload names the claim, besides `pod` and its controllers.
+
+    Workloads count too, because their pods may have used the volume and be gone by now.
+    """
+    own_uids = {
+        pod.metadata.uid,
+        *(owner.metadata.uid for owner in controller_chain(pod, snapshot)),
+    }
     kinds: tuple[type[Object], ...] = (Pod, CronJob, *WORKLOADS_BY_NAME.values())
-    return any(
-        volume.persistent_volume_claim and volume.persistent_volume_claim.claim_name == claim.name
-        for kind in kinds
-        for item in snapshot.all(kind).values()
-        if item.namespace == pod.namespace and item.metadata.uid not in uids
-        for volume in written_spec(item).volumes
-    )
+    for kind in kinds:
+        for item in snapshot.all(kind).values():
+            if item.namespace != pod.namespace or item.metadata.uid in own_uids:
+                continue
+            for volume in written_spec(item).volumes:
+                reference = volume.persistent_volume_claim
+                if reference and reference.claim_name == claim.name:
+                    return True
+    return False

@@ -1,4 +1,10 @@
-"""What pods really use of their cpu and memory, and how low a request may therefore be."""
+"""Measures how much cpu and memory pods really use, and how low their requests may therefore be.
+
+Nodes are often full only on paper: a container requests 4 cpu and uses 200m. Before kschedx advises
+lowering such a request, it weighs the evidence in a `ContainerUse`: the PodMetrics of all pods of
+the workload (as `kubectl top` shows them), and the recommendation of a VerticalPodAutoscaler (VPA).
+Amounts are millicores or bytes.
+"""
 
 from collections.abc import Sequence
 from typing import Final, Self
@@ -17,56 +23,67 @@ from kschedx.model.cluster.views import ClusterView
 from kschedx.model.snapshot.snapshot import Snapshot
 
 MEASURED: Final = (CPU, MEMORY)
+"""The resources that the metrics API reports."""
 HEADROOM: Final = 2
 """A request is oversized only beyond this multiple of the use."""
 _WARM_UP_SECONDS: Final = 600
+"""How long a pod must have been Ready before its metrics count as typical."""
 
 
 def use_of(pod: Pod, resource: str, snapshot: Snapshot, container: str = "") -> int | None:
-    """Return what a pod or one of its containers uses; None without metrics.
+    """Return what a pod uses of a resource, or one `container` of it; None without metrics.
 
-    If only the pod's sum is known, a container may use all of it.
+    If only the pod's sum is known, that sum is returned for a container too.
     """
     sample = snapshot.get(PodMetrics, pod.key)
     if sample is None or pod.terminal or not pod.spec.node_name:
         return None
     if seconds_between(pod.metadata.creation_timestamp, sample.timestamp) < 0:
-        return None  # it is of an earlier pod with this name
-    names = {each.name for each in sample.containers}
-    wanted = [container] if container else [each.name for each in pod.spec.containers]
+        return None  # the sample is of an earlier pod with this name
+    measured = {row.name for row in sample.containers}
+    wanted = [container] if container else [spec.name for spec in pod.spec.containers]
     # A row without a name is the pod's sum, which prometheus-adapter may give beside the others.
-    if names.issuperset(wanted):
-        parts = [e.usage for e in sample.containers if e.name and container in ("", e.name)]
+    if measured.issuperset(wanted):
+        usages = [
+            row.usage for row in sample.containers if row.name and container in ("", row.name)
+        ]
     else:
-        parts = [e.usage for e in sample.containers if not e.name]
-    if not parts or any(resource not in each for each in parts):
+        usages = [row.usage for row in sample.containers if not row.name]
+    if not usages or any(resource not in usage for usage in usages):
         return None
-    return sum(scheduler_amount(resource, each[resource]) for each in parts)
+    return sum(scheduler_amount(resource, usage[resource]) for usage in usages)
 
 
 def have_metrics_failed(snapshot: Snapshot) -> bool:
-    """Return whether the cluster has a metrics API that gave no answer, and no file makes up."""
+    """Return whether reading PodMetrics has failed, and no input file provides them instead."""
     return PodMetrics.kind_name in snapshot.unread and not snapshot.all(PodMetrics)
 
 
 def running_replicas(pod: Pod, snapshot: Snapshot) -> list[Pod]:
     """Return the pods of `pod`'s workload that have a node in the real cluster.
 
-    What a pod uses still speaks for its workload after a simulation has stopped that pod.
+    The real cluster counts, because a pod's metrics are still evidence about its workload after a
+    simulation has stopped that pod.
     """
-    return [each for each in _replicas(pod, snapshot) if each.spec.node_name and not each.terminal]
+    return [
+        replica
+        for replica in _real_replicas(pod, snapshot)
+        if replica.spec.node_name and not replica.terminal
+    ]
 
 
-def _replicas(pod: Pod, snapshot: Snapshot) -> Sequence[Pod]:
-    item = template_owner(pod, snapshot)
-    real = snapshot.as_read or snapshot
-    if item is None:
-        return [each for each in [real.get(Pod, pod.key)] if each]
-    return pods_of(real, item)
+def _real_replicas(pod: Pod, snapshot: Snapshot) -> Sequence[Pod]:
+    """Return the real pods of `pod`'s workload; only the pod itself if no workload is known."""
+    workload = template_owner(pod, snapshot)
+    real_cluster = snapshot.as_read or snapshot
+    if workload is None:
+        real_pod = real_cluster.get(Pod, pod.key)
+        return [real_pod] if real_pod else []
+    return pods_of(real_cluster, workload)
 
 
 def is_settled(pod: Pod, cluster: ClusterView) -> bool:
-    """Return whether the pod had been Ready for long enough to show its usual use."""
+    """Return whether the pod has metrics from a time when it had been Ready for long enough."""
     sample = cluster.snapshot.get(PodMetrics, pod.key)
     ready = pod.condition("Ready")
     if sample is None or not pod.ready or pod.terminating:
@@ -81,50 +98,57 @@ class ContainerUse(Record):
     """What one container uses of one resource, over all pods of its workload."""
 
     highest: int
+    """The highest use in any of the running pods."""
     witnesses: int
-    """The number of settled pods with metrics."""
+    """The number of pods that have metrics and are past their warm-up: see `is_settled`."""
     running: int
+    """The number of the workload's pods that have a node."""
     recommended: int
-    """The most that a VerticalPodAutoscaler thinks it needs; 0 without one."""
+    """The most that a VPA thinks the container needs; 0 if there is no recommendation."""
     bounded_by: str
-    """That autoscaler, if `recommended` is an upper bound that is current and not capped."""
+    """The name of that VPA, if `recommended` can be trusted as an upper bound; else empty."""
     is_autoscaled: bool
-    """Whether an autoscaler sets the request, or would answer a lower one with more replicas."""
+    """Whether a VPA sets the request, or an HPA may answer a lower request with more replicas."""
 
     @classmethod
     def of(cls, pod: Pod, container: str, resource: str, cluster: ClusterView) -> Self | None:
-        """Return the use in the pod's workload; None if none of its pods gives evidence."""
+        """Measure a container in all pods of `pod`'s workload; None without usable metrics."""
         snapshot = cluster.snapshot
         if resource not in MEASURED or not snapshot.all(PodMetrics):
             return None
-        item = template_owner(pod, snapshot)
+        workload = template_owner(pod, snapshot)
         running = running_replicas(pod, snapshot)
-        uses = {each.key: use_of(each, resource, snapshot, container) for each in running}
-        witnesses = sum(uses[e.key] is not None and is_settled(e, cluster) for e in running)
+        uses = {replica.key: use_of(replica, resource, snapshot, container) for replica in running}
+        witnesses = sum(
+            uses[replica.key] is not None and is_settled(replica, cluster) for replica in running
+        )
         if not witnesses:
             return None
-        vertical = autoscaler_of(Owner.of(item) if item else None, snapshot)
-        if vertical is None:
-            is_set = VpaUpdates.of(pod).has_set(pod, container, resource)
+
+        vpa = autoscaler_of(Owner.of(workload) if workload else None, snapshot)
+        if vpa is None:  # the pod's annotation may still show that a VPA has changed it
+            is_set_by_vpa = VpaUpdates.of(pod).has_set(pod, container, resource)
         else:
-            is_set = not vertical.is_off and vertical.policy_for(container).controls(resource)
-        autoscalers = with_same_target(vertical, snapshot) if vertical else []
-        recommended, bounded_by = _bound(autoscalers, container, resource)
-        # After such a kill, a working recommender raises its bound above the limit.
+            is_set_by_vpa = not vpa.is_off and vpa.policy_for(container).controls(resource)
+        autoscalers = with_same_target(vpa, snapshot) if vpa else []
+        recommended, bounded_by = _highest_recommendation(autoscalers, container, resource)
+        # After an OOM kill, a working recommender raises its bound above the limit. So a bound that
+        # would allow a lower request cannot be trusted then.
         if resource == MEMORY and any(
-            was_oom_killed(e, container) for e in _replicas(pod, snapshot)
+            was_oom_killed(replica, container) for replica in _real_replicas(pod, snapshot)
         ):
             bounded_by = ""
-        highest = max(each or 0 for each in uses.values())
-        is_autoscaled = is_set or _scales_on(resource, pod, snapshot)
+        highest = max(use or 0 for use in uses.values())
+        is_autoscaled = is_set_by_vpa or _has_hpa_for(resource, pod, snapshot)
         return cls(highest, witnesses, len(running), recommended, bounded_by, is_autoscaled)
 
     @property
     def least_request(self) -> int:
+        """The lowest request that leaves headroom above the use, and meets the recommendation."""
         return max(HEADROOM * self.highest, self.recommended)
 
 
-def _bound(
+def _highest_recommendation(
     autoscalers: Sequence[VerticalPodAutoscaler], container: str, resource: str
 ) -> tuple[int, str]:
     """Return the highest recommendation, and the name of its autoscaler.
@@ -135,11 +159,12 @@ def _bound(
     name = ""
     is_trusted = True
     for autoscaler in autoscalers:
-        found = autoscaler.recommendation_for(container)
-        upper = scheduler_amount(resource, found.upper_bound.get(resource, 0))
-        uncapped = scheduler_amount(resource, found.uncapped_target.get(resource, 0))
-        _, allowed = autoscaler.policy_for(container).bounds(resource)
-        is_capped = 0 < allowed <= upper or uncapped > upper
+        recommendation = autoscaler.recommendation_for(container)
+        upper = scheduler_amount(resource, recommendation.upper_bound.get(resource, 0))
+        uncapped = scheduler_amount(resource, recommendation.uncapped_target.get(resource, 0))
+        _, max_allowed = autoscaler.policy_for(container).bounds(resource)
+        # A VPA cuts its recommendation off at `maxAllowed`, and the real need may then be higher.
+        is_capped = 0 < max_allowed <= upper or uncapped > upper
         if is_capped or (upper and autoscaler.doubts_recommendation):
             is_trusted = False
         if max(upper, uncapped) > highest:
@@ -159,8 +184,12 @@ def was_oom_killed(pod: Pod, container: str) -> bool:
     )
 
 
-def _scales_on(resource: str, pod: Pod, snapshot: Snapshot) -> bool:
-    owners = template_owner(pod, snapshot), top_controller_of(pod, snapshot)
-    targets = (ObjectIdentity(each.kind, pod.namespace, each.name) for each in owners if each)
-    scalers = (scaler_of(target, snapshot) for target in targets)
-    return any(each.may_scale_on_utilization(resource) for each in scalers if each)
+def _has_hpa_for(resource: str, pod: Pod, snapshot: Snapshot) -> bool:
+    """Return whether an HPA may scale the pod's workload by its utilization of the resource."""
+    for owner in (template_owner(pod, snapshot), top_controller_of(pod, snapshot)):
+        if not owner:
+            continue
+        scaler = scaler_of(ObjectIdentity(owner.kind, pod.namespace, owner.name), snapshot)
+        if scaler and scaler.may_scale_on_utilization(resource):
+            return True
+    return False

@@ -1,9 +1,15 @@
-"""The immutable view of a whole cluster, which scheduling rules read."""
+"""The immutable view of a whole cluster, which scheduling rules read.
+
+A snapshot is a plain collection of API objects. A `ClusterView` indexes it for scheduling: each
+node with its pods, and the pods that wait for a node. Simulations ask many questions such as "what
+if this pod were evicted?", so the methods `with_...` and `without_...` return a new view cheaply.
+The new view shares the unchanged nodes and the caches that are still valid.
+"""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from itertools import chain
 from operator import is_
@@ -37,14 +43,22 @@ from kschedx.model.cluster.indexes import (
 )
 from kschedx.model.cluster.mutations.new_pod import replacement_of
 from kschedx.model.cluster.node_view import NodeView
+from kschedx.model.cluster.pod_indexes import (
+    NodesByAntiAffinity,
+    PodsByNamespace,
+    PodsOnNodes,
+    index_by_anti_affinity,
+    index_by_namespace,
+    select_pods,
+    update_anti_affinity_index,
+    update_namespace_index,
+)
 from kschedx.model.cluster.pod_view import PodView
 from kschedx.model.cluster.view_changes import ViewChanges
 from kschedx.model.snapshot.snapshot import Snapshot
 
 K = TypeVar("K", bound=Hashable)
 T = TypeVar("T")
-_ByNamespace = Mapping[str, Mapping[str, Sequence[PodView]]]
-"""The pods on nodes, by namespace and then by node name."""
 
 
 class ClusterView:
@@ -61,7 +75,7 @@ class ClusterView:
         accounting: Accounting,
         nodes: Mapping[str, NodeView],
         waiting: dict[str, PodView],
-        by_namespace: _ByNamespace | None = None,
+        by_namespace: PodsByNamespace | None = None,
     ) -> None:
         self.snapshot = snapshot
         self.accounting = accounting
@@ -73,12 +87,8 @@ class ClusterView:
             self._by_namespace = by_namespace
 
     @cached_property
-    def _by_namespace(self) -> _ByNamespace:
-        found: dict[str, dict[str, list[PodView]]] = {}
-        for view in self.nodes.values():
-            for pod in view.pods:
-                found.setdefault(pod.namespace, {}).setdefault(view.name, []).append(pod)
-        return found
+    def _by_namespace(self) -> PodsByNamespace:
+        return index_by_namespace(self.nodes.values())
 
     @classmethod
     def of(cls, snapshot: Snapshot, accounting: Accounting | None = None) -> ClusterView:
@@ -90,22 +100,25 @@ class ClusterView:
     def updated_to(self, snapshot: Snapshot) -> ClusterView:
         """Return the view of a similar snapshot, sharing the views of unchanged pods and nodes.
 
-        This view must show the pods and nodes of its own snapshot, as one from `of` does.
+        `self` must show exactly the pods and nodes of `self.snapshot`, as a view from `of` does.
         """
         if snapshot is self.snapshot:
             return self
-        return self._replace_nodes(*self._changes.to(snapshot)).with_snapshot(snapshot)
+        changed_nodes, waiting = self._changes.to(snapshot)
+        return self._replace_nodes(changed_nodes, waiting).with_snapshot(snapshot)
 
     @cached_property
     def _changes(self) -> ViewChanges:
         return ViewChanges(self.snapshot, self.accounting, self.nodes, self.waiting)
 
     def pod_views(self) -> dict[str, PodView]:
+        """Return the views of all bound and waiting pods, by "namespace/name"."""
         placed = {view.key: view for node in self.nodes.values() for view in node.pods}
         return placed | self.waiting
 
     @cached_property
     def nominated(self) -> NominatedPods:
+        """The waiting pods that have a `nominatedNodeName`, grouped by that node."""
         return NominatedPods(self.waiting.values())
 
     @cached_property
@@ -135,14 +148,15 @@ class ClusterView:
     def grouped(
         self, groups_of: Callable[..., Collection[K]], *args: Hashable
     ) -> Mapping[K, AbstractSet[str]]:
-        """Return the names of the nodes in each of the groups `groups_of(*args, node)`.
+        """Return the names of the nodes by group. `groups_of(*args, node)` gives a node's groups.
 
-        Only the nodes that differ from those of the last such call on a related view are looked at.
+        Views that derive from each other share the index, so only changed nodes are regrouped.
         """
         return self._shared.grouping(groups_of, *args).of(self.nodes)
 
     @cached_property
     def by_lowest_priority(self) -> Mapping[float, AbstractSet[str]]:
+        """The names of the nodes, by the lowest priority among their pods."""
         return self.grouped(lowest_priority)
 
     def nodes_with_free(self, amounts: Mapping[str, int]) -> list[NodeView]:
@@ -154,14 +168,17 @@ class ClusterView:
     def group_alike_nodes(
         self, labels: Iterable[str] = ()
     ) -> list[tuple[NodeView, AbstractSet[str]]]:
-        """Group the nodes by taints, cordon and these labels. Return any node of each group too."""
+        """Group the nodes by taints, cordon and these labels.
+
+        Each group is a pair of one example node and the names of all its nodes.
+        """
         groups = self.grouped(taints_and_labels, tuple(sorted(set(labels))))
         return [(self.nodes[next(iter(names))], names) for names in groups.values()]
 
     def cached_for_nodes(self, compute: Callable[[ClusterView, K], T], key: K) -> T:
-        """Return `compute(self, key)`, which must read only Node objects, and no pods.
+        """Return `compute(self, key)`, cached until a Node changes. `compute` must read no pods.
 
-        Views that are made from this one by changing pods share the result.
+        Views that are made from this view by changing pods share the result.
         """
         if (compute, key) not in self._node_cache:
             self._node_cache[compute, key] = compute(self, key)
@@ -171,21 +188,23 @@ class ClusterView:
     def cached_for_namespace(
         self, compute: Callable[[ClusterView, str, K], T], namespace: str, key: K
     ) -> T:
-        """Return `compute(self, namespace, key)`, which may read nodes and its pods there.
+        """Return `compute(self, namespace, key)`, cached until its inputs change.
 
-        Views that are made from this one by changing other pods share the result.
+        `compute` may read Node objects, and the bound pods of `namespace`.
         """
+        # `new_places()` makes a bounded cache. The function itself serves as that cache's key.
         if new_places not in self._node_cache:
             self._node_cache[new_places] = new_places()
         pods = self._by_namespace.get(namespace)
-        last = self._node_cache[new_places]((compute, namespace, key))
-        if not last or last[0] is not pods:
-            last[:] = pods, compute(self, namespace, key)
-        result: T = last[1]
+        # The entry is a list that is empty at first, and then holds the pods and their result.
+        entry = self._node_cache[new_places]((compute, namespace, key))
+        if not entry or entry[0] is not pods:
+            entry[:] = pods, compute(self, namespace, key)
+        result: T = entry[1]
         return result
 
     def cached_for_pods(self, compute: Callable[[ClusterView, K], T], key: K) -> T:
-        """Return `compute(self, key)`, which may read anything. Only this view has the result."""
+        """Return `compute(self, key)`, cached for this view only. `compute` may read anything."""
         if (compute, key) not in self._pod_cache:
             self._pod_cache[compute, key] = compute(self, key)
         result: T = self._pod_cache[compute, key]
@@ -201,30 +220,27 @@ class ClusterView:
 
     @cached_property
     def affinity_nodes(self) -> tuple[NodeView, ...]:
+        """The nodes that have a pod with inter-pod affinity or anti-affinity."""
         return tuple(node for node in self.nodes.values() if node.pods_with_affinity)
 
     def nodes_that_may_score(self, pod: PodView) -> Iterable[NodeView]:
-        """Return the nodes whose `scored_affinities` may select the pod, in any order."""
+        """Return, unordered, the nodes with a pod whose affinity may affect the scores of `pod`."""
         groups = self.grouped(scoring_labels)
         names = (groups.get(label, ()) for label in (None, *pod.labels.items()))
         return map(self.nodes.__getitem__, set[str]().union(*names))
 
     @cached_property
     def required_anti_affinity_nodes(self) -> tuple[NodeView, ...]:
-        return tuple(n for n in self.affinity_nodes if n.pods_with_required_anti_affinity)
+        return tuple(node for node in self.affinity_nodes if node.pods_with_required_anti_affinity)
 
     @cached_property
     def required_anti_affinities(self) -> frozenset[AffinityTerms]:
         return frozenset(self.nodes_by_anti_affinity)
 
     @cached_property
-    def nodes_by_anti_affinity(self) -> Mapping[AffinityTerms, AbstractSet[str]]:
-        """The names of the nodes whose pods have each required anti-affinity."""
-        found: dict[AffinityTerms, set[str]] = {}
-        for node in self.required_anti_affinity_nodes:
-            for terms in node.required_anti_affinities:
-                found.setdefault(terms, set()).add(node.name)
-        return found
+    def nodes_by_anti_affinity(self) -> NodesByAntiAffinity:
+        """For each required anti-affinity of a bound pod, the names of the nodes that have it."""
+        return index_by_anti_affinity(self.required_anti_affinity_nodes)
 
     def terms_that_may_repel(self, pod: PodView) -> list[tuple[AffinityTerm, AffinityTerms]]:
         """Return the required anti-affinity terms of scheduled pods that may select `pod`.
@@ -251,38 +267,26 @@ class ClusterView:
             yield node, [other for other in pods if other.affinity in selecting]
 
     def in_order(self, names: Collection[str]) -> list[str]:
-        """Return these names of nodes in the order of `nodes`, without a look at the others."""
+        """Sort these node names in the order of `nodes`, without iterating over all nodes."""
         return self._shared.order.sort(names, self.nodes)
 
-    def pods_in_namespace(self, namespace: str) -> Mapping[str, Sequence[PodView]]:
+    def pods_in_namespace(self, namespace: str) -> PodsOnNodes:
+        """Return the bound pods of a namespace, by node name."""
         return self._by_namespace.get(namespace, {})
 
-    def select(self, namespace: str, selector: Selector) -> Mapping[str, Sequence[PodView]]:
+    def select(self, namespace: str, selector: Selector) -> PodsOnNodes:
         """Return the bound pods of this namespace that match the selector, by node name.
 
         Only the nodes whose pods have changed since the last such call are searched again.
         """
-        last = self._shared.selections((namespace, shared(selector)))
+        entry = self._shared.selections((namespace, shared(selector)))
+        last_pods: PodsOnNodes = entry[0] if entry else {}
+        last_result: PodsOnNodes = entry[1] if entry else {}
         by_node = self.pods_in_namespace(namespace)
-        before: Mapping[str, Sequence[PodView]] = last[0] if last else {}
-        known: Mapping[str, Sequence[PodView]] = last[1] if last else {}
-        nodes = self.nodes
-        exact = frozenset(selector.exact)
-
-        def search(name: str, pods: Sequence[PodView]) -> Sequence[PodView]:
-            if len(pods) > 1 and not exact <= nodes[name].pod_labels:
-                return ()  # as on most nodes
-            return [pod for pod in pods if selector.matches(pod.labels)]
-
-        if before is by_node:
-            return known
-        charge_work(Units.NODE_OR_POD_PASSED * len(by_node))
-        selected = {
-            name: found
-            for name, pods in by_node.items()
-            if (found := known.get(name) if before.get(name) is pods else search(name, pods))
-        }
-        last[:] = by_node, selected
+        if last_pods is by_node:
+            return last_result
+        selected = select_pods(selector, by_node, self.nodes, last_pods, last_result)
+        entry[:] = by_node, selected
         return selected
 
     @property
@@ -297,17 +301,17 @@ class ClusterView:
         """
         terms = pod.affinity.required
         owner = pod.pod.metadata.controller
-        return tuple(
-            other.key
-            for other in self.waiting.values()
-            if terms
-            and other.key != pod.key
-            and (owner is None or other.pod.metadata.controller != owner)
-            and all(
-                term.matches(other.namespace, other.labels, self.namespace_labels(other.namespace))
-                for term in terms
-            )
-        )
+        if not terms:
+            return ()
+        partners = []
+        for other in self.waiting.values():
+            is_sibling = owner is not None and other.pod.metadata.controller == owner
+            if other.key == pod.key or is_sibling:
+                continue
+            namespace_labels = self.namespace_labels(other.namespace)
+            if all(term.matches(other.namespace, other.labels, namespace_labels) for term in terms):
+                partners.append(other.key)
+        return tuple(partners)
 
     def namespace_labels(self, name: str) -> Mapping[str, str]:
         namespace = self.snapshot.get(Namespace, name)
@@ -321,21 +325,24 @@ class ClusterView:
         if key in self.waiting:
             return self.waiting[key]
         by_node = self.pods_in_namespace(key.partition("/")[0])
-        lost = self.snapshot.get(Pod, key)
-        likely = by_node.get(lost.spec.node_name, ()) if lost is not None else ()
+        stored = self.snapshot.get(Pod, key)
+        # Try the snapshot's node first. A simulation may have put the pod on another node.
+        likely = by_node.get(stored.spec.node_name, ()) if stored is not None else ()
         for pod in chain(likely, chain.from_iterable(by_node.values())):
             if pod.key == key:
                 return pod
-        if lost is None or lost.terminal:
+        if stored is None or stored.terminal:
             return None
-        if not lost.spec.node_name or lost.spec.node_name in self.snapshot.all(Node):
+        if not stored.spec.node_name or stored.spec.node_name in self.snapshot.all(Node):
             return None
-        return self.view(lost)
+        return self.view(stored)
 
     def runs(self, pod: Pod) -> bool:
+        """Return whether the pod is on one of these nodes, and neither finished nor terminating."""
         return pod.spec.node_name in self.nodes and not pod.terminal and not pod.terminating
 
     def view(self, pod: Pod) -> PodView:
+        """Return a new `PodView` of any pod, which need not be in this cluster."""
         return PodView.of(pod, self.accounting)
 
     def _replace_nodes(
@@ -348,53 +355,41 @@ class ClusterView:
         """
         waiting = self.waiting if waiting is None else waiting
         if not nodes:
-            indexes = self.nodes, waiting, self._by_namespace
-            new = ClusterView(self.snapshot, self.accounting, *indexes)
+            new = ClusterView(
+                self.snapshot, self.accounting, self.nodes, waiting, self._by_namespace
+            )
             return self._copy_cache_to(new, _NODE_CACHES)
         charge_work(Units.CLUSTER_CHANGED)
         kept = {name: view for name, view in nodes.items() if view is not None}
-        changed = updated_mapping(self.nodes, kept, [name for name in nodes if name not in kept])
-        by_namespace = dict(self._by_namespace)
-        touched: dict[str, dict[str, Sequence[PodView]]] = {}
-        for name, view in nodes.items():
-            old = self.nodes.get(name)
-            pods = view.pods if view is not None else ()
-            for namespace in _changed_namespaces(old.pods if old is not None else (), pods):
-                if namespace not in touched:
-                    touched[namespace] = dict(by_namespace.get(namespace, {}))
-                mine = tuple([pod for pod in pods if pod.namespace == namespace])
-                if mine:
-                    touched[namespace][name] = mine
-                else:
-                    touched[namespace].pop(name, None)
-        for namespace, on_nodes in touched.items():
-            if on_nodes:
-                by_namespace[namespace] = on_nodes
-            else:
-                by_namespace.pop(namespace, None)
-        new = ClusterView(self.snapshot, self.accounting, changed, waiting, by_namespace)
+        all_nodes = updated_mapping(self.nodes, kept, [name for name in nodes if name not in kept])
+        by_namespace = update_namespace_index(self._by_namespace, self.nodes, nodes)
+        new = ClusterView(self.snapshot, self.accounting, all_nodes, waiting, by_namespace)
         self._copy_cache_to(new, ("nominated",) if waiting is self.waiting else ())
         return self._update_caches_of(new, nodes)
 
     def _update_caches_of(self, new: ClusterView, names: Collection[str]) -> ClusterView:
-        """Give `new`, in which these nodes differ, the caches that hold or are easy to correct."""
+        """Give `new` the caches that are still valid or easy to correct, and return `new`.
+
+        `names` are the nodes in which `new` differs from this view.
+        """
         pairs = [(self.nodes.get(name), new.nodes.get(name)) for name in names]
-        if all(old and view and old.node is view.node for old, view in pairs):
+        only_pods_differ = all(old and view and old.node is view.node for old, view in pairs)
+        if only_pods_differ:
             self._copy_cache_to(new, ("_node_cache",))
         if not any(view and view.pods_with_affinity for pair in pairs for view in pair):
             return self._copy_cache_to(new, _AFFINITY_CACHES)
-        if "nodes_by_anti_affinity" not in self.__dict__:
+        if "nodes_by_anti_affinity" not in self.__dict__:  # it has not been computed yet
             return new
-        index = new.__dict__["nodes_by_anti_affinity"] = dict(self.nodes_by_anti_affinity)
-        for name in names:
-            for terms in _repelling(self.nodes.get(name)) ^ _repelling(new.nodes.get(name)):
-                index[terms] = index.get(terms, frozenset()) ^ {name}
-                if not index[terms]:
-                    del index[terms]
-        is_same = index.keys() == self.nodes_by_anti_affinity.keys()
-        return self._copy_cache_to(new, ("required_anti_affinities",)) if is_same else new
+        index = update_anti_affinity_index(
+            self.nodes_by_anti_affinity, self.nodes, new.nodes, names
+        )
+        new.__dict__["nodes_by_anti_affinity"] = index
+        if index.keys() == self.nodes_by_anti_affinity.keys():
+            self._copy_cache_to(new, ("required_anti_affinities",))
+        return new
 
     def _copy_cache_to(self, new: ClusterView, names: Iterable[str]) -> ClusterView:
+        """Copy the cached properties `names`, if they have been computed, and return `new`."""
         new._shared = self._shared
         for name in self.__dict__.keys() & names:
             new.__dict__[name] = self.__dict__[name]
@@ -407,6 +402,7 @@ class ClusterView:
         return self._replace_nodes({view.name: view for view in views})
 
     def with_only(self, views: Collection[NodeView]) -> ClusterView:
+        """Return a cluster view with only these nodes, which must be among those of this view."""
         if len(views) == len(self.nodes):
             return self
         nodes = {view.name: view for view in views}
@@ -425,6 +421,7 @@ class ClusterView:
         )
 
     def with_pod_on(self, pod: PodView, node: str) -> ClusterView:
+        """Return a cluster view in which `pod` is bound to `node`, and no longer waits."""
         return self._without_waiting(pod.key, {node: self.nodes[node].with_pod(pod)})
 
     def with_replacement(self, pod: Pod) -> tuple[PodView, ClusterView]:
@@ -442,8 +439,8 @@ class ClusterView:
         It replaces any pending pod with the same namespace and name.
         """
         new = self._replace_nodes({}, {**self.waiting, pod.key: pod})
-        nominated = pod.pod.status.nominated_node_name or pod.key in self.waiting
-        return new if nominated else self._copy_cache_to(new, ("nominated",))
+        affects_nominations = pod.pod.status.nominated_node_name or pod.key in self.waiting
+        return new if affects_nominations else self._copy_cache_to(new, ("nominated",))
 
     def without_waiting(self, name: str) -> ClusterView:
         """Return a cluster view without the pending pod `name`, in O(pending pods).
@@ -456,8 +453,8 @@ class ClusterView:
         others = dict(self.waiting)
         pod = others.pop(name, None)
         new = self._replace_nodes(nodes, others)
-        nominated = pod is not None and pod.is_nominated
-        return new if nominated else self._copy_cache_to(new, ("nominated",))
+        was_nominated = pod is not None and pod.is_nominated
+        return new if was_nominated else self._copy_cache_to(new, ("nominated",))
 
     def with_reservation(self, name: str, pod: PodView) -> ClusterView:
         """Return a cluster view with an additional pending pod, stored under `name`.
@@ -468,23 +465,22 @@ class ClusterView:
         return self._replace_nodes({}, {**self.waiting, name: pod})
 
     def without_pods(self, keys: Iterable[str]) -> ClusterView:
+        """Return a cluster view without these pods. The devices that they claimed are released."""
         gone = set(keys)
         ended = list(filter(None, map(self.snapshot.all(Pod).get, gone)))
-        return self._without(gone).with_snapshot(release_devices(ended, self.snapshot))
+        return self._without_pod_views(gone).with_snapshot(release_devices(ended, self.snapshot))
 
-    def _without(self, gone: Collection[str]) -> ClusterView:
-        hosts = [
-            name
-            for namespace in {key.partition("/")[0] for key in gone}
-            for name, pods in self.pods_in_namespace(namespace).items()
-            for pod in pods
-            if pod.key in gone
-        ]
+    def _without_pod_views(self, keys: Collection[str]) -> ClusterView:
+        """Remove these pods from their nodes and from `waiting`, but not from the snapshot."""
+        hosts: list[str] = []
+        for namespace in {key.partition("/")[0] for key in keys}:
+            by_node = self.pods_in_namespace(namespace)
+            hosts += [name for name, pods in by_node.items() for pod in pods if pod.key in keys]
         nodes = {
-            name: self.nodes[name].without(pod for pod in self.nodes[name].pods if pod.key in gone)
+            name: self.nodes[name].without(pod for pod in self.nodes[name].pods if pod.key in keys)
             for name in dict.fromkeys(hosts)
         }
-        waiting = {key: view for key, view in self.waiting.items() if key not in gone}
+        waiting = {key: view for key, view in self.waiting.items() if key not in keys}
         return self._replace_nodes(nodes, waiting)
 
     def with_objects(self, items: Iterable[Object]) -> ClusterView:
@@ -494,12 +490,14 @@ class ClusterView:
         """
         items = list(items)
         pods = [self.view(item) for item in items if isinstance(item, Pod)]
-        changed = self._without({pod.key for pod in pods}) if pods else self
+        changed = self._without_pod_views({pod.key for pod in pods}) if pods else self
         changed = changed.with_snapshot(self.snapshot.with_objects(items))
         nodes = [item for item in items if isinstance(item, Node)]
         if nodes:
             old = changed.nodes
-            views = (NodeView(n, old[n.name].pods if n.name in old else ()) for n in nodes)
+            views = (
+                NodeView(node, old[node.name].pods if node.name in old else ()) for node in nodes
+            )
             changed = changed.with_nodes(views)
         for pod in pods:
             name = pod.pod.spec.node_name
@@ -516,7 +514,7 @@ class ClusterView:
             changed = changed.with_snapshot(changed.snapshot.without_object(kind, *present))
         if kind is not Pod:
             return changed
-        # Counted anew: a host port that two pods hold is still in use when one of them is deleted.
+        # Rebuild these nodes: a host port that two pods hold is still in use when one is deleted.
         touched = [changed.nodes[name] for name in changed_keys(self.nodes, changed.nodes)]
         return changed.with_nodes(NodeView(view.node, view.pods) for view in touched)
 
@@ -554,12 +552,13 @@ class ViewBuilder:
                 self._waiting[key] = view
 
     def has_pods_of(self, snapshot: Snapshot) -> bool:
+        """Return whether the added pods are the very objects that the snapshot has, in order."""
         pods = snapshot.all(Pod).values()
         return len(pods) == len(self._pods) and all(map(is_, pods, self._pods))
 
     def build(self, snapshot: Snapshot) -> ClusterView:
         nodes = snapshot.all(Node)
-        for missing in self._by_node.keys() - nodes.keys():
+        for missing in self._by_node.keys() - nodes.keys():  # pods may name a node that is gone
             for pod in self._by_node[missing]:
                 self._by_namespace[pod.namespace].pop(missing, None)
         views = {name: NodeView(node, tuple(self._by_node[name])) for name, node in nodes.items()}
@@ -580,15 +579,3 @@ anti-affinity.
 """
 _NODE_CACHES: Final = (*_AFFINITY_CACHES, "_node_cache")
 """Names of the cached properties that stay valid as long as no node or pod on a node changes."""
-
-
-def _changed_namespaces(before: Sequence[PodView], after: Sequence[PodView]) -> set[str]:
-    """Return the namespaces whose pods on a node differ, or are in another order."""
-    both = set(before).intersection(after)
-    if [pod for pod in before if pod in both] != [pod for pod in after if pod in both]:
-        both.clear()
-    return {pod.namespace for pod in (*before, *after) if pod not in both}
-
-
-def _repelling(node: NodeView | None) -> frozenset[AffinityTerms]:
-    return frozenset() if node is None else node.required_anti_affinities

@@ -1,4 +1,10 @@
-"""The admission webhooks that are asked about a new pod, and whether they can answer."""
+"""Finds the admission webhooks that are called for a new pod, and whether they can answer.
+
+If a webhook has `failurePolicy: Fail` (it "fails closed") and its Service has no Ready pod, the API
+server refuses every pod that the webhook selects. That can explain why a workload has no pods, or
+why evicting the webhook's own pods is dangerous. A Service is identified by its key,
+"namespace/name".
+"""
 
 from collections.abc import Iterator
 from typing import Final, NamedTuple
@@ -17,6 +23,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 CONFIGURATIONS: Final = (MutatingWebhookConfiguration, ValidatingWebhookConfiguration)
 _NAME_LABEL: Final = "kubernetes.io/metadata.name"
+"""The label with a namespace's own name, which the API server sets on every namespace."""
 
 
 class ConfiguredWebhook(NamedTuple):
@@ -27,31 +34,37 @@ class ConfiguredWebhook(NamedTuple):
 
 
 def _webhooks_in(snapshot: Snapshot) -> Iterator[ConfiguredWebhook]:
-    for item in snapshot.all(MutatingWebhookConfiguration).values():
-        yield from (ConfiguredWebhook(item, webhook) for webhook in item.webhooks)
-    for other in snapshot.all(ValidatingWebhookConfiguration).values():
-        yield from (ConfiguredWebhook(other, webhook) for webhook in other.webhooks)
+    for mutating in snapshot.all(MutatingWebhookConfiguration).values():
+        yield from (ConfiguredWebhook(mutating, webhook) for webhook in mutating.webhooks)
+    for validating in snapshot.all(ValidatingWebhookConfiguration).values():
+        yield from (ConfiguredWebhook(validating, webhook) for webhook in validating.webhooks)
 
 
 def webhooks_named(name: str, snapshot: Snapshot) -> list[ConfiguredWebhook]:
-    """Return the webhooks of a name. Each revision of Istio, for example, has the same names."""
-    return [each for each in _webhooks_in(snapshot) if each.webhook.name == name]
+    """Return all webhooks with this name. There may be several, as with revisions of Istio."""
+    return [entry for entry in _webhooks_in(snapshot) if entry.webhook.name == name]
 
 
 def namespace_named(name: str, snapshot: Snapshot) -> Namespace | None:
-    """Return a namespace as selectors see it, also one yet to be created; None if it is unread."""
-    item = snapshot.get(Namespace, name)
-    if item is None:
-        is_listed = snapshot.read(Namespace) and snapshot.all(Namespace)
-        if not is_listed or pods_in_namespace(snapshot.as_read or snapshot, name):
+    """Return a namespace with the labels that a namespaceSelector sees; None if they are unknown.
+
+    A namespace that does not exist yet gets only the label with its name.
+    """
+    stored = snapshot.get(Namespace, name)
+    if stored is None:
+        are_namespaces_read = snapshot.read(Namespace) and snapshot.all(Namespace)
+        # A namespace that has pods does exist, so the snapshot only lacks its object.
+        if not are_namespaces_read or pods_in_namespace(snapshot.as_read or snapshot, name):
             return None
-    labels = {_NAME_LABEL: name, **(item.labels if item else {})}
+    labels = {_NAME_LABEL: name, **(stored.labels if stored else {})}
     return Namespace(metadata=ObjectMeta(name=name, labels=labels))
 
 
 def selected_namespaces(webhook: Webhook, snapshot: Snapshot) -> Iterator[str]:
     """Yield the namespaces of the snapshot in which the webhook may be asked about new pods."""
-    for name in snapshot.all(Namespace) if webhook.sees_new_pods else ():
+    if not webhook.sees_new_pods:
+        return
+    for name in snapshot.all(Namespace):
         namespace = namespace_named(name, snapshot)
         if namespace and may_match(webhook.namespace_selector, namespace.labels):
             yield name
@@ -62,22 +75,29 @@ def is_asked(webhook: Webhook, pod: Pod, snapshot: Snapshot) -> bool | None:
     namespace = namespace_named(pod.namespace, snapshot)
     if not (webhook.sees_new_pods and webhook.selects(namespace, pod.labels)):
         return False
-    is_open = namespace is None and webhook.selects_namespaces
-    return None if is_open or webhook.match_conditions else True
+    needs_unknown_labels = namespace is None and webhook.selects_namespaces
+    if needs_unknown_labels or webhook.match_conditions:  # matchConditions are not evaluated here
+        return None
+    return True
 
 
 def webhooks_of_service(key: str, pod: Pod, snapshot: Snapshot) -> list[ConfiguredWebhook]:
-    """Return the webhooks that may refuse a new pod while a Service does not answer."""
-    return [
-        each
-        for each in _webhooks_in(snapshot)
-        if key and each.webhook.service == key and each.webhook.fails_closed
-        if is_asked(each.webhook, pod, snapshot) is not False
-    ]
+    """Return the webhooks that may refuse the new `pod` while the Service `key` does not answer."""
+    if not key:
+        return []
+    webhooks = []
+    for entry in _webhooks_in(snapshot):
+        needs_service = entry.webhook.service == key and entry.webhook.fails_closed
+        if needs_service and is_asked(entry.webhook, pod, snapshot) is not False:
+            webhooks.append(entry)
+    return webhooks
 
 
 def service_pods(key: str, snapshot: Snapshot) -> list[Pod]:
-    """Return the pods that a Service selects; none if it was not read or has no selector."""
+    """Return the unfinished pods that a Service selects.
+
+    The list is empty if the Service is not in the snapshot, or has no selector.
+    """
     service = snapshot.get(Service, key)
     if service is None or not service.spec.selector:
         return []
@@ -87,9 +107,8 @@ def service_pods(key: str, snapshot: Snapshot) -> list[Pod]:
 
 def selects(service: Service, pod: Pod) -> bool:
     """Return whether a Service with a selector sends its requests to the pod."""
-    return (
-        service.spec.selector.items() <= pod.labels.items() and pod.namespace == service.namespace
-    )
+    has_labels = service.spec.selector.items() <= pod.labels.items()
+    return has_labels and pod.namespace == service.namespace
 
 
 def has_endpoint(key: str, snapshot: Snapshot) -> bool:
@@ -98,12 +117,16 @@ def has_endpoint(key: str, snapshot: Snapshot) -> bool:
 
 
 def required_webhooks(snapshot: Snapshot) -> list[Webhook]:
-    """Return the webhooks without whose answer the pods that they select are refused."""
-    return [each for _, each in _webhooks_in(snapshot) if each.sees_new_pods and each.fails_closed]
+    """Return the webhooks that are called for new pods and fail closed."""
+    return [
+        webhook
+        for _, webhook in _webhooks_in(snapshot)
+        if webhook.sees_new_pods and webhook.fails_closed
+    ]
 
 
 def webhooks_without_endpoint(snapshot: Snapshot) -> list[Webhook]:
-    """Return the webhooks that no new pod gets past, as none of their own pods is Ready."""
+    """Return the webhooks that fail closed, and whose Service has pods but no Ready one."""
     return [
         webhook
         for webhook in required_webhooks(snapshot)

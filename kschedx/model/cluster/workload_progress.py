@@ -1,4 +1,10 @@
-"""How far a workload's controller has come: what it has seen, and which pods it has replaced."""
+"""Tells how far a workload's controller has come: what it has seen, and which pods it replaced.
+
+A user may ask why a Deployment is stuck although none of its pods is Pending. Perhaps its
+controller has not noticed the latest change, or old pods have not stopped yet. The first half of
+this module has the tests for such states. The second half words the state of an object as a clause
+for the answer, such as "it wants 3 pods, and 3 exist".
+"""
 
 from collections.abc import Iterable, Sequence
 from typing import Final
@@ -27,7 +33,7 @@ CONTROLLER_MANAGER: Final = "kube-controller-manager"
 
 
 def controller_of(item: Object) -> str:
-    """Return who acts on an object: kube-controller-manager, or the API group of a custom kind."""
+    """Return what controls an object: kube-controller-manager, or a custom kind's API group."""
     if isinstance(item, OtherObject):
         return item.identity[0]
     kind = BY_TYPE[type(item)]
@@ -35,27 +41,28 @@ def controller_of(item: Object) -> str:
 
 
 def has_unseen_change(item: Object) -> bool:
-    """Return whether the object's controller has seen it, but not its latest generation."""
+    """Return whether the object's status is about an older generation than its spec."""
     return 0 < seen_generation(item) < item.metadata.generation
 
 
 def is_behind(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> bool:
-    """Return whether the object's controller has not seen it, or not its latest generation."""
-    return has_unseen_change(item) or _is_unseen(item, pods, snapshot)
+    """Return whether the object's controller has not seen it at all, or not its latest change."""
+    return has_unseen_change(item) or _was_never_seen(item, pods, snapshot)
 
 
 def is_overdue(item: Object, cluster: ClusterView) -> bool:
-    """Return whether the controller of an object that `is_behind` should have seen it by now."""
+    """Return whether a controller that `is_behind` has had enough time to notice the change."""
     seconds = age_of(changed_at(item, cluster.snapshot), cluster.calendar)
-    if seconds is None:  # many operators do not keep observedGeneration current
+    if seconds is None:
+        # Blame only a built-in controller. Many operators do not keep observedGeneration current.
         return controller_of(item) == CONTROLLER_MANAGER
     return seconds > CONTROLLER_SECONDS
 
 
-def _is_unseen(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> bool:
+def _was_never_seen(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> bool:
     """Return whether an API server has stored a workload, and its controller has left no trace.
 
-    A manifest has no status either, but it has no generation.
+    A manifest that was never applied has no status either, but it has no uid or no generation.
     """
     if not isinstance(item, Workload) or not (item.metadata.uid and item.metadata.generation):
         return False
@@ -64,14 +71,13 @@ def _is_unseen(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> bool:
     if item.runs_to_completion:
         original = snapshot.original(item)
         # A saved Job has no startTime, so only its events show that it was seen and refused.
-        is_known = original is not None or snapshot.read(Event, item.namespace)
-        is_blank = not any(item.run_counts) and not value_at(original, "status.startTime")
-        return is_known and is_blank and bool(item.replicas)
-    if item.one_per_node:  # older snapshots lack its observedGeneration
+        can_tell = original is not None or snapshot.read(Event, item.namespace)
+        has_blank_status = not any(item.run_counts) and not value_at(original, "status.startTime")
+        return can_tell and has_blank_status and bool(item.replicas)
+    if item.one_per_node:  # older snapshots lack a DaemonSet's observedGeneration
         events = events_of(snapshot, item)
-        return not item.desired_pods and not any(
-            "controller" in event.component for event in events
-        )
+        has_controller_event = any("controller" in event.component for event in events)
+        return not item.desired_pods and not has_controller_event
     return item.observed_generation is not None and bool(item.replicas)
 
 
@@ -89,8 +95,8 @@ def active_pods(pods: Iterable[Pod]) -> list[Pod]:
 
 def unready(pods: Iterable[Pod]) -> list[Pod]:
     """Return the pods that have started and are not Ready, the oldest first."""
-    found = (pod for pod in active_pods(pods) if not pod.pending and not pod.ready)
-    return sorted(found, key=lambda pod: (pod.metadata.creation_timestamp or "", pod.name))
+    not_ready = (pod for pod in active_pods(pods) if not pod.pending and not pod.ready)
+    return sorted(not_ready, key=lambda pod: (pod.metadata.creation_timestamp or "", pod.name))
 
 
 def on_dead_nodes(pods: Iterable[Pod], snapshot: Snapshot) -> list[Pod]:
@@ -100,32 +106,33 @@ def on_dead_nodes(pods: Iterable[Pod], snapshot: Snapshot) -> list[Pod]:
 
 
 def outdated(item: Object, pods: Iterable[Pod], snapshot: Snapshot) -> set[str]:
-    """Return the keys of a workload's living pods that have one of its older revisions."""
+    """Return the keys of a workload's active pods that have one of its older revisions."""
     older = revisions_of(item, snapshot)[1:] if isinstance(item, Workload) else []
-    return {
-        pod.key
-        for pod in active_pods(pods)
-        if any(is_of_revision(pod, revision) for revision in older)
-    }
+    keys = set()
+    for pod in active_pods(pods):
+        if any(is_of_revision(pod, revision) for revision in older):
+            keys.add(pod.key)
+    return keys
 
 
 def idle_seconds(item: Object, pods: Iterable[Pod], cluster: ClusterView) -> int | None:
     """Return the seconds since a workload last changed, got a pod, or should have lost an old one.
 
-    The result is None without a recorded time, because an estimate may come from those very pods.
+    Return None if the snapshot does not record its own time. An estimate of that time may come from
+    the timestamps of these very pods.
     """
-    times = (
+    pod_times = (
         pod.metadata.deletion_timestamp or pod.metadata.creation_timestamp
         for pod in pods
         if not pod.terminal
     )
-    stamps = (item.metadata.creation_timestamp, changed_at(item, cluster.snapshot))
-    latest = max(filter(None, (*stamps, *times)), default="")
+    item_times = (item.metadata.creation_timestamp, changed_at(item, cluster.snapshot))
+    latest = max(filter(None, (*item_times, *pod_times)), default="")
     return age_of(latest, cluster.calendar) if cluster.calendar.known else None
 
 
 def why_not_replaced(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> str:
-    """Return a clause on why a workload lacks pods, although none is refused."""
+    """Return a clause on why a workload lacks pods, although the API server refuses none."""
     if names := [pod.name for pod in pods if pod.terminating and not pod.terminal]:
         return f"{join_few_names(names)} {inflect(len(names), 'has', 'have')} not stopped yet"
     is_job = isinstance(item, PodOwner) and item.runs_to_completion
@@ -141,40 +148,46 @@ def why_not_replaced(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> s
 
 
 def _is_manifest(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> bool:
+    """Return whether `item` is a workload from a file that was never applied to a cluster."""
     return isinstance(item, Workload) and not (item.metadata.uid or pods or snapshot.as_stored)
 
 
 def added_manifest(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> str:
-    """Return the file from which --with has added a new workload; empty for any other object."""
+    """Return the file from which the option `--with` added a new workload; else an empty string."""
     is_added = snapshot.has_what_if_changes and _is_manifest(item, pods, snapshot)
     source = snapshot.sources.get((type(item), key_of(item))) if is_added else None
     return source.file if source else ""
 
 
 def summary_of(item: Object, pods: Sequence[Pod], cluster: ClusterView) -> str:
-    """Return a clause on the state of any object whose pods all have started."""
+    """Return a clause on the state of any object whose pods have all started.
+
+    `pods` are the pods that the object owns, covers or hosts, or that use it.
+    """
     count = len(active_pods(pods))
     fault = fault_of(item, cluster)
-    some = format_count(count, "pod")
     if isinstance(item, Workload) and item.has_ended:
         return f"it has ended, and {fault.state}" if fault else "it has ended"
     if isinstance(item, Workload):
-        old = len(outdated(item, pods, cluster.snapshot))
-        rollout = f", of which its rollout has yet to replace {old}" if old else ""
-        exist = f"{count} {inflect(count, 'exists', 'exist')}{rollout}"
-        return f"it wants {format_count(item.desired_pods, 'pod')}, and {exist}"
+        old_pods = len(outdated(item, pods, cluster.snapshot))
+        wanted = format_count(item.desired_pods, "pod")
+        summary = f"it wants {wanted}, and {count} {inflect(count, 'exists', 'exist')}"
+        if old_pods:
+            summary += f", of which its rollout has yet to replace {old_pods}"
+        return summary
     if isinstance(item, PersistentVolumeClaim):
-        return _of_claim(item, count, cluster.snapshot)
+        return _summarize_claim(item, count, cluster.snapshot)
     if isinstance(item, PodDisruptionBudget):
-        allows = format_count(item.status.disruptions_allowed, "disruption")
-        return f"it covers {covered_pods(pods)}, and allows {allows}"
+        disruptions = format_count(item.status.disruptions_allowed, "disruption")
+        return f"it covers {covered_pods(pods)}, and allows {disruptions}"
     if isinstance(item, Node):
-        return f"it {obstacle_of(item, cluster) or f'has {some}'}"
+        state = obstacle_of(item, cluster) or f"has {format_count(count, 'pod')}"
+        return f"it {state}"
     return inflect(count, "its only pod runs", f"all its {count} pods run")
 
 
 def covered_pods(pods: Sequence[Pod]) -> str:
-    """Count the pods of a budget, in words such as "3 pods with 1 not Ready"."""
+    """Count the pods of a PodDisruptionBudget, in words such as "3 pods with 1 not Ready"."""
     count = format_count(len(active_pods(pods)), "pod")
     down = len(unready(pods))
     return f"{count} with {down} not Ready" if down else count
@@ -190,25 +203,28 @@ def obstacle_of(node: Node, cluster: ClusterView) -> str:
     return f"has the taint {join_few_names(taints)}" if taints else ""
 
 
-def _of_claim(claim: PersistentVolumeClaim, users: int, snapshot: Snapshot) -> str:
+def _summarize_claim(claim: PersistentVolumeClaim, users: int, snapshot: Snapshot) -> str:
+    """Return a clause on a claim's state. `users` is the number of active pods that use it."""
     if not users and waits_for_first_pod(claim, snapshot):
         return f"its StorageClass {storage_class_name(claim)} binds it only when a pod uses it"
-    none = "no pod in the input uses" if snapshot.lacks_pods else "no pod uses"
-    use = f"{format_count(users, 'pod')} {inflect(users, 'uses', 'use')}" if users else none
-    state = (
-        "is being deleted"
-        if claim.metadata.deletion_timestamp
-        else f"is {claim.status.phase or 'Pending'}"
-    )
-    if not claim.spec.volume_name and not users and (name := storage_class_name(claim)):
-        state += f" with StorageClass {name}"
-    return f"it {state}, and {use} it"
+    if claim.metadata.deletion_timestamp:
+        state = "is being deleted"
+    else:
+        state = f"is {claim.status.phase or 'Pending'}"
+    if users:
+        verb = inflect(users, "uses", "use")
+        return f"it {state}, and {format_count(users, 'pod')} {verb} it"
+    if not claim.spec.volume_name and (class_name := storage_class_name(claim)):
+        state += f" with StorageClass {class_name}"
+    if snapshot.lacks_pods:
+        return f"it {state}, and no pod in the input uses it"
+    return f"it {state}, and no pod uses it"
 
 
 def waits_for_first_pod(claim: PersistentVolumeClaim, snapshot: Snapshot) -> bool:
     """Return whether a claim has no volume only because its class waits for a pod that uses it."""
     storage_class = snapshot.get(StorageClass, storage_class_name(claim))
-    is_late = (
+    binds_late = (
         storage_class is not None and storage_class.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
     )
-    return is_late and not claim.spec.volume_name
+    return binds_late and not claim.spec.volume_name
