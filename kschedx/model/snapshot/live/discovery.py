@@ -1,10 +1,13 @@
 """API discovery: which kinds an API server serves, and in which versions.
 
+One request to /apis shows which custom resources are installed, so that no list request is sent
+for the others. It also resolves a name that the user types, such as "ledgers.example.com", to a
+kind.
+
 Upstream: api/apidiscovery/v2/types.go, and APIGroupList for servers before 1.27 (v0.35.4).
 """
 
 from collections.abc import Iterator
-from itertools import islice
 from typing import Final, Self
 
 import msgspec
@@ -19,7 +22,10 @@ ACCEPT: Final = (
     "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,"
     "application/json;g=apidiscovery.k8s.io;v=v2beta1;as=APIGroupDiscoveryList,application/json"
 )
-"""Asks for the groups with their resources. An older server answers with the groups alone."""
+"""The Accept header that asks for the API groups together with their resources.
+
+An older server answers with only the groups and their versions.
+"""
 
 
 class _ResponseKind(Struct, frozen=True):
@@ -39,61 +45,77 @@ class _Version(Struct, frozen=True):
     freshness: str = ""
 
     def may_serve(self, plural: str) -> bool:
-        """Return whether the version has this resource, or does not tell its resources."""
-        return self.freshness != "Current" or any(
-            resource.resource == plural for resource in self.resources
-        )
+        """Return whether this version lists the resource, or has no reliable list of resources."""
+        # An older server sends no freshness, and a "Stale" list may lack resources.
+        if self.freshness != "Current":
+            return True
+        return any(resource.resource == plural for resource in self.resources)
 
 
 class _Group(Struct, frozen=True):
+    """An API group. An older server gives its name in `name`, a newer one in `metadata`."""
+
     name: str = ""
     metadata: ObjectMeta = ObjectMeta()
     versions: tuple[_Version, ...] = ()
 
 
-class Discovery(Struct, frozen=True):
-    """The API groups of a server, in either form of the answer."""
-
-    groups: tuple[_Group, ...] = ()
-    items: tuple[_Group, ...] = ()
-
-    @classmethod
-    def parse(cls, body: bytes) -> Self | None:
-        """Return the groups in an answer; None if it has none, as every real server has some."""
-        found = msgspec.json.decode(body, type=cls)
-        return found if found.groups or found.items else None
-
-    def versions(self, kind: Kind) -> list[str]:
-        """Return the versions in which a kind may be served; none if it is not installed."""
-        return [
-            version.version
-            for group in (*self.groups, *self.items)
-            if kind.groups[0] in (group.name, group.metadata.name)
-            for version in group.versions
-            if version.may_serve(kind.plural)
-        ]
-
-    def custom_kinds(self, word: str) -> Iterator[Kind]:
-        """Yield the custom kinds that kubectl knows by this word, such as "ledgers.example.com"."""
-        name, _, wanted = word.lower().partition(".")
-        for group in self.items:
-            group_name = group.metadata.name
-            if not is_custom(f"{group_name}/") or not is_group_meant(wanted, group_name):
+def _find_kind_in_group(group: _Group, name: str) -> Kind | None:
+    """Return the group's kind with this plural, lowercase kind or short name; None if none."""
+    for version in group.versions:  # the server lists its preferred version first
+        for resource in version.resources:
+            if resource.response_kind is None:
                 continue
-            found = (
-                Kind(
+            manifest_kind = resource.response_kind.kind
+            if name in (resource.resource, manifest_kind.lower(), *resource.short_names):
+                return Kind(
                     OtherObject,
-                    (group_name,),
+                    (group.metadata.name,),
                     resource.resource,
                     resource.short_names,
                     namespaced=resource.scope != "Cluster",
                     version=version.version,
-                    manifest_kind=resource.response_kind.kind,
+                    manifest_kind=manifest_kind,
                 )
-                for version in group.versions  # the preferred one is first
-                for resource in version.resources
-                if resource.response_kind is not None
-                if name
-                in (resource.resource, resource.response_kind.kind.lower(), *resource.short_names)
-            )
-            yield from islice(found, 1)
+    return None
+
+
+class Discovery(Struct, frozen=True):
+    """The API groups of a server. A response fills only one of the two fields."""
+
+    groups: tuple[_Group, ...] = ()
+    """The groups in an older server's APIGroupList, which names no resources."""
+    items: tuple[_Group, ...] = ()
+    """The groups in an APIGroupDiscoveryList, with their resources."""
+
+    @classmethod
+    def parse(cls, body: bytes) -> Self | None:
+        """Decode the response to /apis. Return None if it has no groups, unlike any real server."""
+        discovery = msgspec.json.decode(body, type=cls)
+        return discovery if discovery.groups or discovery.items else None
+
+    def versions(self, kind: Kind) -> list[str]:
+        """Return the versions in which a kind may be served; empty if it is not installed."""
+        versions = []
+        for group in (*self.groups, *self.items):
+            if kind.groups[0] not in (group.name, group.metadata.name):
+                continue
+            for version in group.versions:
+                if version.may_serve(kind.plural):
+                    versions.append(version.version)
+        return versions
+
+    def custom_kinds(self, word: str) -> Iterator[Kind]:
+        """Yield the custom kinds that kubectl knows by this word, such as "ledgers.example.com".
+
+        A word without a group, such as "ledgers", may match one kind in each API group.
+        """
+        name, _, group_qualifier = word.lower().partition(".")
+        for group in self.items:
+            group_name = group.metadata.name
+            # `is_custom` expects an apiVersion, hence the slash.
+            if not is_custom(f"{group_name}/") or not is_group_meant(group_qualifier, group_name):
+                continue
+            kind = _find_kind_in_group(group, name)
+            if kind is not None:
+                yield kind

@@ -1,5 +1,8 @@
 """Kubeconfigs, merged and resolved as kubectl does. Errors never quote their credentials.
 
+This module decides which API server to talk to, and as which user. `find_kubeconfig` loads the
+files. `Kubeconfig.target` then picks a context and applies options such as --server and --token.
+
 Upstream: client-go tools/clientcmd/loader.go and client_config.go (v0.35.4).
 Differences: without a current context there is no cluster, not localhost:8080.
 """
@@ -20,16 +23,17 @@ from kschedx.model.snapshot.files.convert import WrongTypeError, convert
 from kschedx.model.snapshot.files.sources import in_utf_8
 from kschedx.model.snapshot.files.yaml_values import documents
 
-_DEFAULT: Final = "~/.kube/config"
-_NO_TRUST: Final[dict[str, Any]] = {
+_DEFAULT_PATH: Final = "~/.kube/config"
+_EMPTY_TLS_FIELDS: Final[dict[str, Any]] = {
     "certificate_authority": "",
     "certificate_authority_data": "",
     "insecure_skip_tls_verify": False,
 }
-_REPLACES: Final[dict[str, dict[str, Any]]] = {
+"""Empty values for all fields that say how to verify the server's certificate."""
+_FIELDS_CLEARED_BY: Final[dict[str, dict[str, Any]]] = {
     "server": {"tls_server_name": ""},
-    "certificate_authority": _NO_TRUST,
-    "insecure_skip_tls_verify": _NO_TRUST,
+    "certificate_authority": _EMPTY_TLS_FIELDS,
+    "insecure_skip_tls_verify": _EMPTY_TLS_FIELDS,
     "client_certificate": {"client_certificate_data": ""},
     "client_key": {"client_key_data": ""},
     "token": {"token_file": ""},
@@ -113,8 +117,9 @@ class ClusterEntry(Struct, frozen=True, rename="kebab"):
         address = self.server.rstrip("/")
         if "://" in address:
             return address
-        trust = self.certificate_authority or self.certificate_authority_data
-        return f"{'https' if trust or self.insecure_skip_tls_verify else 'http'}://{address}"
+        authority = self.certificate_authority or self.certificate_authority_data
+        scheme = "https" if authority or self.insecure_skip_tls_verify else "http"
+        return f"{scheme}://{address}"
 
     def __repr__(self) -> str:
         """Hide all fields, because the URLs may contain a password."""
@@ -127,7 +132,7 @@ class _Context(Struct, frozen=True):
     namespace: str = ""
 
 
-class _NamedServer(Struct, frozen=True):
+class _NamedCluster(Struct, frozen=True):
     name: str = ""
     cluster: ClusterEntry = ClusterEntry()
 
@@ -143,7 +148,7 @@ class _NamedContext(Struct, frozen=True):
 
 
 class _File(Struct, frozen=True, rename="kebab"):
-    clusters: tuple[_NamedServer, ...] = ()
+    clusters: tuple[_NamedCluster, ...] = ()
     users: tuple[_NamedUser, ...] = ()
     contexts: tuple[_NamedContext, ...] = ()
     current_context: str = ""
@@ -159,7 +164,11 @@ class ResolvedContext(Record):
     shown: str
     """Name of the cluster in messages, such as "context prod"."""
     entries: tuple[tuple[str, str], ...] = ()
-    """The names of the "cluster", "user" and "context" that stand for the server, by these keys."""
+    """The names of the kubeconfig entries that identify the server, such as ("cluster", "prod").
+
+    The keys are "cluster", "user" and "context". With --cluster the context is left out, because it
+    may be that of another cluster. With --server there are no entries.
+    """
     kuberc: str = ""
     """The file of --kuberc, which may forbid the user's credentials plugin."""
 
@@ -179,15 +188,16 @@ class Overrides(Record):
         Fields that conflict with an override are cleared. For example, `--token` clears the token
         file.
         """
-        server = _set_fields(self.server)
-        user = _set_fields(self.user)
-        for fields in (server, user):
-            for name in fields.keys() & _REPLACES:
-                fields.update(_REPLACES[name] | fields)
+        server_changes = _non_empty_fields(self.server)
+        user_changes = _non_empty_fields(self.user)
+        for changes in (server_changes, user_changes):
+            for name in changes.keys() & _FIELDS_CLEARED_BY:
+                # A field that an option sets is never cleared by another option.
+                changes.update(_FIELDS_CLEARED_BY[name] | changes)
         return replace(
             target,
-            server=replace(target.server, **server),
-            user=replace(target.user, **user),
+            server=replace(target.server, **server_changes),
+            user=replace(target.user, **user_changes),
             kuberc=self.kuberc,
         )
 
@@ -195,7 +205,7 @@ class Overrides(Record):
 _NO_OVERRIDES: Final = Overrides()
 
 
-def _set_fields(item: Struct) -> dict[str, Any]:
+def _non_empty_fields(item: Struct) -> dict[str, Any]:
     return {name: value for name, value in msgspec.structs.asdict(item).items() if value}
 
 
@@ -210,16 +220,19 @@ class Kubeconfig:
     """
 
     def __init__(self, paths: Sequence[Path]) -> None:
-        files = [_read(path) for path in paths]
-        self._shown = os.pathsep.join(map(str, paths)) or "no kubeconfig"
-        self._servers = _first(
+        files = [_read_file(path) for path in paths]
+        self._paths_in_messages = os.pathsep.join(map(str, paths)) or "no kubeconfig"
+        self._clusters = _first_by_name(
             (cluster.name, cluster.cluster) for file in files for cluster in file.clusters
         )
-        self._users = _first((user.name, user.user) for file in files for user in file.users)
-        self._contexts = _first(
+        self._users = _first_by_name(
+            (user.name, user.user) for file in files for user in file.users
+        )
+        self._contexts = _first_by_name(
             (context.name, context.context) for file in files for context in file.contexts
         )
-        self.current = next((f.current_context for f in files if f.current_context), "")
+        self.current = next((file.current_context for file in files if file.current_context), "")
+        """The name of the current context; empty if no file sets one."""
 
     @property
     def contexts(self) -> list[str]:
@@ -232,53 +245,72 @@ class Kubeconfig:
         overrides: Overrides = _NO_OVERRIDES,
         default_namespace: str = DEFAULT_NAMESPACE,
     ) -> ResolvedContext:
-        """Resolve this context, or the current one. Raises KschedxError if it cannot be used.
+        """Return the server, user and namespace of the named context, or else of the current one.
 
-        `default_namespace` is for a context that names no namespace.
+        `default_namespace` is for a context that names no namespace. Raises KschedxError if the
+        context cannot be used.
         """
         name = context or self.current
-        found = self._context(name, needed=not (overrides.cluster or overrides.server.server))
-        cluster = overrides.cluster or found.cluster
-        user = overrides.user_name or found.user
-        if overrides.cluster and cluster not in self._servers:
-            raise self._unusable(f"there is no cluster {cluster!r}", "clusters", self._servers)
+        options_name_cluster = overrides.cluster or overrides.server.server
+        context_entry = self._find_context(name, needed=not options_name_cluster)
+        cluster = overrides.cluster or context_entry.cluster
+        user = overrides.user_name or context_entry.user
+        if overrides.cluster and cluster not in self._clusters:
+            raise self._unusable_error(
+                f"there is no cluster {cluster!r}", "clusters", self._clusters
+            )
         # A context may name a user that is not defined, as behind `kubectl proxy`. --user may not.
         if overrides.user_name and user not in self._users:
-            raise self._unusable(f"there is no user {user!r}", "users", self._users)
-        shown = f"cluster {cluster}" if overrides.cluster else f"context {name}"
-        entries = (("cluster", cluster), ("user", user), ("context", name))
+            raise self._unusable_error(f"there is no user {user!r}", "users", self._users)
+
+        entries: tuple[tuple[str, str], ...]
+        if overrides.cluster:
+            shown = f"cluster {cluster}"
+            entries = (("cluster", cluster), ("user", user))
+        else:
+            shown = f"context {name}"
+            entries = (("cluster", cluster), ("user", user), ("context", name))
         target = overrides.apply_to(
             ResolvedContext(
-                name,
-                found.namespace or default_namespace,
-                self._servers.get(cluster, ClusterEntry()),
-                self._users.get(user, User()) if user else User(),
-                "the cluster of --server" if overrides.server.server else shown,
-                () if overrides.server.server else entries[: 2 if overrides.cluster else 3],
+                context=name,
+                namespace=context_entry.namespace or default_namespace,
+                server=self._clusters.get(cluster, ClusterEntry()),
+                user=self._users.get(user, User()) if user else User(),
+                shown="the cluster of --server" if overrides.server.server else shown,
+                entries=() if overrides.server.server else entries,
             )
         )
         if not target.server.server:
             problem = f"{shown} names no cluster with a server"
-            raise self._unusable(problem, "clusters", self._servers)
+            raise self._unusable_error(problem, "clusters", self._clusters)
         return target
 
-    def _context(self, name: str, *, needed: bool) -> _Context:
+    def _find_context(self, name: str, *, needed: bool) -> _Context:
+        """Return the context with this name. Raises KschedxError if there is none.
+
+        An empty name gives an empty context, unless a context is `needed`.
+        """
         available = f"contexts: {', '.join(self.contexts) or 'none'}"
         if not name and needed:
             raise KschedxError(
                 "no-context",
-                f"{self._shown}: no current context",
+                f"{self._paths_in_messages}: no current context",
                 hint=f"use --context NAME; {available}",
             )
         if name and name not in self._contexts:
             raise KschedxError(
-                "no-such-context", f"{self._shown}: there is no context {name!r}", hint=available
+                "no-such-context",
+                f"{self._paths_in_messages}: there is no context {name!r}",
+                hint=available,
             )
         return self._contexts[name] if name else _Context()
 
-    def _unusable(self, problem: str, noun: str, names: Iterable[str]) -> KschedxError:
+    def _unusable_error(self, problem: str, noun: str, names: Iterable[str]) -> KschedxError:
+        """Return an error whose hint lists the available `names`, such as "users: a, b"."""
         hint = f"{noun}: {', '.join(sorted(names)) or 'none'}"
-        return KschedxError("kubeconfig-unusable", f"{self._shown}: {problem}", hint=hint)
+        return KschedxError(
+            "kubeconfig-unusable", f"{self._paths_in_messages}: {problem}", hint=hint
+        )
 
 
 def find_kubeconfig(named: str | None) -> Kubeconfig | None:
@@ -291,39 +323,40 @@ def find_kubeconfig(named: str | None) -> Kubeconfig | None:
         if not Path(named).expanduser().exists():
             raise KschedxError("no-kubeconfig", f"{named}: no such kubeconfig")
         return Kubeconfig([Path(named).expanduser()])
-    listed = os.environ.get("KUBECONFIG") or _DEFAULT
-    paths = [Path(part).expanduser() for part in listed.split(os.pathsep) if part]
-    found = [path for path in paths if path.exists()]
-    return Kubeconfig(found) if found else None
+    search_path = os.environ.get("KUBECONFIG") or _DEFAULT_PATH
+    paths = [Path(part).expanduser() for part in search_path.split(os.pathsep) if part]
+    existing_paths = [path for path in paths if path.exists()]
+    return Kubeconfig(existing_paths) if existing_paths else None
 
 
-def _first(entries: Iterable[tuple[str, T]]) -> dict[str, T]:
+def _first_by_name(entries: Iterable[tuple[str, T]]) -> dict[str, T]:
+    """Index (name, entry) pairs by name. Of several entries with one name, the first wins."""
     by_name: dict[str, T] = {}
     for name, entry in entries:
         by_name.setdefault(name, entry)
     return by_name
 
 
-def _read(path: Path) -> _File:
+def _read_file(path: Path) -> _File:
     """Read one kubeconfig file. Raises KschedxError if it cannot be read.
 
     The error leaves out the parser's message, which may quote a password.
     """
     try:
         text = in_utf_8(path.read_bytes(), str(path)).decode()
-        parts = [part.value for part in documents(text, str(path))]
-        content = parts[0] if parts else None
+        contents = [document.value for document in documents(text, str(path))]
+        content = contents[0] if contents else None
         file = convert({} if content is None else content, _File)
     except OSError as error:
-        raise _invalid(path, (error.strerror or "cannot be read").lower()) from None
+        raise _invalid_file_error(path, (error.strerror or "cannot be read").lower()) from None
     except WrongTypeError as error:
-        raise _invalid(path, str(error)) from None
+        raise _invalid_file_error(path, str(error)) from None
     except (KschedxError, UnicodeDecodeError):
-        raise _invalid(path, "not YAML") from None
+        raise _invalid_file_error(path, "not YAML") from None
     return _resolve_paths(file, path.absolute().parent)
 
 
-def _invalid(path: Path, problem: str) -> KschedxError:
+def _invalid_file_error(path: Path, problem: str) -> KschedxError:
     return KschedxError(
         "kubeconfig-unusable",
         f"{path}: invalid kubeconfig: {problem}",
@@ -334,22 +367,23 @@ def _invalid(path: Path, problem: str) -> KschedxError:
 def _resolve_paths(file: _File, folder: Path) -> _File:
     """Return the kubeconfig with its relative paths resolved against `folder`."""
 
-    def paths(item: Any, *fields: str) -> Any:
-        named = {field: getattr(item, field) for field in fields}
-        absolute = {field: str(folder / path) for field, path in named.items() if path}
-        return replace(item, **absolute)
+    def resolve_fields(entry: Any, *fields: str) -> Any:
+        paths = {field: getattr(entry, field) for field in fields}
+        absolute_paths = {field: str(folder / path) for field, path in paths.items() if path}
+        return replace(entry, **absolute_paths)
 
-    def user(item: User) -> User:
-        plugin = item.exec
+    def resolve_user(user: User) -> User:
+        plugin = user.exec
+        # A command without a folder, such as "aws", is looked up in PATH instead.
         if plugin is not None and Path(plugin.command).name != plugin.command:
-            item = replace(item, exec=paths(plugin, "command"))
-        return paths(item, "client_certificate", "client_key", "token_file")  # type: ignore[no-any-return]
+            user = replace(user, exec=resolve_fields(plugin, "command"))
+        return resolve_fields(user, "client_certificate", "client_key", "token_file")  # type: ignore[no-any-return]
 
     return replace(
         file,
         clusters=tuple(
-            _NamedServer(item.name, paths(item.cluster, "certificate_authority"))
-            for item in file.clusters
+            _NamedCluster(named.name, resolve_fields(named.cluster, "certificate_authority"))
+            for named in file.clusters
         ),
-        users=tuple(_NamedUser(item.name, user(item.user)) for item in file.users),
+        users=tuple(_NamedUser(named.name, resolve_user(named.user)) for named in file.users),
     )

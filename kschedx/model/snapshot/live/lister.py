@@ -1,13 +1,14 @@
 """Listing of all objects of one kind from an API server, page by page.
 
-Lists are requested with `resourceVersion=0`, as the scheduler does. If the server:
+`Lister` sends the list requests from which the snapshot of a live cluster is built. Lists are
+requested with `resourceVersion=0`, as the scheduler does. If the server:
 
 * refuses a kind (403) or does not serve it (404), the kind is not read. The same holds if it serves
   the kind only in an unknown version. `read.py` says what follows from that.
 * does not serve a custom kind, such as those of Volcano, Karpenter or an operator, no request is
   sent for it. One discovery request shows that there are no such objects.
 * is busy (429) or fails (5xx), the request is repeated after the delay that the server names, or
-  after 0.25 s, 0.5 s and so on. A page gets up to 8 attempts, or 3 for a custom kind or Events.
+  after 0.25 s, 0.5 s and so on. A page gets up to 11 attempts, or 3 for a custom kind or Events.
   Then the kind is not read, which is an error for pods and nodes.
 * expires a list before its last page (410), the list starts again, the last time without pages.
 * closes the connection or sends half an answer, the same request is sent again. If the answer was
@@ -85,13 +86,16 @@ MAX_CUSTOM_TRIES: Final = 3
 It is a separate limit because a broken conversion webhook can make every attempt fail.
 """
 MAX_TIMEOUTS: Final = 3
+"""Number of timeouts after which a request is not repeated again."""
 MAX_NEAR_ITEMS: Final = 5000
 """Maximum number of objects that one request for Warnings or for owners returns."""
 MAX_DELAY_SECONDS: Final = 60.0
 
 _HANDSHAKE_SECONDS: Final = 0.002
+"""The assumed cost of one TLS handshake. See `Lister.connections`."""
 _MIN_CONNECTIONS: Final = 3
 _SHORT_BYTES: Final = 1024
+"""Size below which a response is first checked for being an empty list."""
 _MAX_STATUS_LENGTH: Final = 304
 """Maximum length of a quoted HTTP status with the server's message."""
 
@@ -106,12 +110,16 @@ _VERSIONS: Final[Mapping[str, tuple[str, ...]]] = {
 }
 """Versions to try for each API group, newest first. Other groups have only one version."""
 _SELECTORS: Final[Mapping[type[Object], str]] = {Lease: f"metadata.namespace!={NODE_LEASES}"}
+"""Field selectors that leave out objects that are not needed: every node has a Lease."""
 
+# The values of `ListResult.reason`. Users see them in notes such as "forbidden: events".
 FORBIDDEN: Final = "forbidden"
 _NOT_SERVED: Final = "not served"
 FAILED: Final = "not read, because the server failed to list them"
 CUT: Final = f"read only the first {MAX_NEAR_ITEMS:,}"
-_FAILURES: Final = ("api-failed", "api-busy", "api-timeout")
+
+_LIST_FAILURE_CODES: Final = ("api-failed", "api-busy", "api-timeout")
+"""Codes of the errors that only leave one kind unread, unless it is pods or nodes."""
 
 _METADATA_ONLY: Final = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io"
 
@@ -147,7 +155,7 @@ class ListResult(Record):
     objects: Mapping[str, Object] | None
     """The objects by key, or None if they could not be read."""
     reason: str = ""
-    """Reason why the objects could not be read, such as "forbidden" or "not served"."""
+    """Why objects are missing, such as "forbidden"; `CUT` if only some were read."""
     namespace: str = ""
     """Namespace that was listed; empty for all namespaces."""
 
@@ -162,7 +170,7 @@ class _Page(msgspec.Struct, Generic[T], frozen=True):
     items: tuple[T, ...] = ()
 
 
-class _Head(msgspec.Struct, frozen=True):
+class _PageWithoutItems(msgspec.Struct, frozen=True):
     metadata: _ListMeta = _ListMeta()
 
 
@@ -204,7 +212,7 @@ def read_names(
         answer = cluster.get(path, accept=_METADATA_ONLY, seconds=seconds)
         if answer.status != HTTPStatus.OK:
             return names
-        page = _decoder(Object)(_in_one_piece(answer, cluster.shown))
+        page = _page_decoder(Object)(_read_whole_body(answer, cluster.shown))
         names += [(item.namespace, item.name) for item in page.items]
         if not page.metadata.continue_:
             return names
@@ -226,23 +234,29 @@ class Lister:
         self._progress = progress
         self._listener = listener
         self._version: str | None = None
-        self._round_trip = math.inf
+        self._fastest_round_trip = math.inf
+        """The seconds that the fastest request took; infinite until the server has responded."""
         self.served: discovery.Discovery | None = None
-        self._kept = KeptOriginals()
-        self.originals = self._kept.by_place
+        """The kinds that the server serves; None until `discover` has succeeded."""
+        self._kept_originals = KeptOriginals()
+        self.originals = self._kept_originals.by_place
         """The listed objects with all their fields, for `Snapshot.originals`."""
 
     @property
     def connections(self) -> int:
         """The number of requests to send at once: as many TLS handshakes as fit in a round trip."""
-        return int(max(_MIN_CONNECTIONS, min(CONNECTIONS, self._round_trip / _HANDSHAKE_SECONDS)))
+        handshakes = self._fastest_round_trip / _HANDSHAKE_SECONDS
+        return int(max(_MIN_CONNECTIONS, min(CONNECTIONS, handshakes)))
 
     def version(self) -> tuple[str | None, str]:
-        """Return the server's Kubernetes version and its current time."""
+        """Return the server's Kubernetes version (None if unknown) and its current time.
+
+        The time is that of the response's Date header, or else that of the local clock.
+        """
 
         def decode(answer: HttpResponse) -> tuple[str | None, str]:
             info = msgspec.json.decode(answer.body, type=_VersionInfo)
-            date = next((v for k, v in answer.headers.items() if k.lower() == "date"), "")
+            date = _header(answer.headers, "date")
             try:
                 now = parsedate_to_datetime(date).utctimetuple()
             except ValueError:
@@ -262,7 +276,7 @@ class Lister:
         """
 
         def decode(answer: HttpResponse) -> discovery.Discovery | None:
-            return discovery.Discovery.parse(_in_one_piece(answer, self._transport.shown))
+            return discovery.Discovery.parse(_read_whole_body(answer, self._transport.shown))
 
         with suppress(_UnreadableError, _ExpiredError, KschedxError):
             self.served = self._get(discovery.PATH, decode, MAX_CUSTOM_TRIES, discovery.ACCEPT)
@@ -284,7 +298,8 @@ class Lister:
         versions = _VERSIONS.get(kind.groups[0], (kind.version,))
         if self.served is not None:
             served = self.served.versions(kind)
-            if not kind.custom:  # always asked for once; discovery leaves out the core group
+            # Discovery leaves out the core group, so a built-in kind is always tried once.
+            if not kind.custom:
                 served.append(versions[0])
             versions = tuple(version for version in versions if version in served)
             if served and not versions:
@@ -299,11 +314,12 @@ class Lister:
                 if reason == FORBIDDEN:
                     break
             except KschedxError as error:
-                if kind.source in ESSENTIAL or error.code not in _FAILURES:
+                if kind.source in ESSENTIAL or error.code not in _LIST_FAILURE_CODES:
                     raise
                 return ListResult(kind, None, FAILED)
         if (kind.custom or kind.source is DEVICE_TAINT_RULE) and reason != FORBIDDEN:
-            return ListResult(kind, {})  # without the definition or the feature there are none
+            # The CRD is not installed or the feature is off, so no such object can exist.
+            return ListResult(kind, {})
         return ListResult(kind, None, reason)
 
     def select(
@@ -311,17 +327,18 @@ class Lister:
     ) -> ListResult:
         """List the Events or the custom objects that a field selector matches. Never raises.
 
-        Without `all_pages` it takes one request, and the reason is CUT if there are more objects.
+        Without `all_pages`, only one request is sent. If more objects exist, the result's reason is
+        `CUT`.
         """
         path = kind.path("", namespace)
-        only = {"fieldSelector": selector} if selector else {}
+        selection = {"fieldSelector": selector} if selector else {}
         try:
             if all_pages:
-                objects = self._read_pages(path, {"limit": PAGE_ITEMS, **only}, kind)
+                objects = self._read_pages(path, {"limit": PAGE_ITEMS, **selection}, kind)
                 return ListResult(kind, objects, "", namespace)
-            page = f"{path}?{urlencode({'limit': MAX_NEAR_ITEMS, **only})}"
-            decode = partial(self._page, kind=kind, old=False)
-            meta, objects = self._get(page, decode, MAX_CUSTOM_TRIES)
+            page_path = f"{path}?{urlencode({'limit': MAX_NEAR_ITEMS, **selection})}"
+            decode = partial(self._decode_whole_response, kind=kind, old=False)
+            meta, objects = self._get(page_path, decode, MAX_CUSTOM_TRIES)
             return ListResult(kind, objects, CUT if meta.continue_ else "", namespace)
         except _UnreadableError as error:
             return ListResult(kind, None, str(error), namespace)
@@ -329,14 +346,16 @@ class Lister:
             return ListResult(kind, None, FAILED, namespace)
 
     def _read_list(self, path: str, kind: Kind, name: str) -> Mapping[str, Object]:
+        """Read a whole list, and start again if it expires. An empty `name` means all objects."""
         selector = f"metadata.name={name}" if name else _SELECTORS.get(kind.type_if_loaded)
-        only = {"fieldSelector": selector} if selector else {}
+        selection = {"fieldSelector": selector} if selector else {}
+        in_pages = {"limit": PAGE_ITEMS}
         # Like the scheduler itself, read what the server holds in memory; etcd would be much
-        # slower.
-        pages = {"limit": PAGE_ITEMS}
-        for query in ({**pages, "resourceVersion": 0}, pages, pages, {}):
+        # slower. The last attempt has no pages, so it has no continue token that could expire.
+        from_cache = {**in_pages, "resourceVersion": 0}
+        for query in (from_cache, in_pages, in_pages, {}):
             try:
-                return self._read_pages(path, {**query, **only}, kind)
+                return self._read_pages(path, {**query, **selection}, kind)
             except _ExpiredError:
                 continue
         raise KschedxError(
@@ -344,43 +363,48 @@ class Lister:
         )
 
     def _read_pages(self, path: str, query: Mapping[str, Any], kind: Kind) -> Mapping[str, Object]:
+        """Follow a list's continue tokens to its last page, and return all objects by key."""
         objects: dict[str, Object] = {}
         old = is_old(path.removeprefix("/apis/").rpartition("/")[0])
-        decode = self._decode_streaming if "resourceVersion" in query else self._page
+        # The server's cache may ignore the limit, and send the whole list in one response.
+        decode = (
+            self._decode_streaming if "resourceVersion" in query else self._decode_whole_response
+        )
         tries = MAX_CUSTOM_TRIES if kind.custom or kind.source is Event else MAX_TRIES
-        tokens: set[str] = set()
+        seen_tokens: set[str] = set()
         while True:
-            page = f"{path}?{urlencode(query)}" if query else path
-            meta, items = self._get(page, partial(decode, kind=kind, old=old), tries)
+            page_path = f"{path}?{urlencode(query)}" if query else path
+            meta, items = self._get(page_path, partial(decode, kind=kind, old=old), tries)
             objects.update(items)
-            left = meta.remaining_item_count or 0
-            self._progress(kind.plural, len(objects), len(objects) + left)
+            remaining = meta.remaining_item_count or 0
+            self._progress(kind.plural, len(objects), len(objects) + remaining)
             token = meta.continue_
             if not token:
                 return objects
-            if token in tokens or len(tokens) > MAX_PAGES or len(objects) > MAX_OBJECTS:
-                raise self._endless(kind)
-            tokens.add(token)
-            decode = self._page
+            if token in seen_tokens or len(seen_tokens) > MAX_PAGES or len(objects) > MAX_OBJECTS:
+                raise self._endless_list_error(kind)
+            seen_tokens.add(token)
+            decode = self._decode_whole_response
             query = {**query, "continue": token}
-            query.pop("resourceVersion", None)  # the token has its own
+            query.pop("resourceVersion", None)  # the token already contains one
 
-    def _endless(self, kind: Kind) -> KschedxError:
+    def _endless_list_error(self, kind: Kind) -> KschedxError:
         return KschedxError(
             "list-endless", f"{self._transport.shown}: the list of {kind.plural} never ends"
         )
 
-    def _page(
+    def _decode_whole_response(
         self, answer: HttpResponse, kind: Kind, *, old: bool
     ) -> tuple[_ListMeta, Mapping[str, Object]]:
-        return self._decode_page(_in_one_piece(answer, self._transport.shown), kind, old=old)
+        """Read a response to its end, and decode it as one page."""
+        return self._decode_page(_read_whole_body(answer, self._transport.shown), kind, old=old)
 
     def _decode_streaming(
         self, answer: HttpResponse, kind: Kind, *, old: bool
     ) -> tuple[_ListMeta, Mapping[str, Object]]:
         """Decode a list response of any length, streaming it while it arrives."""
         if len(answer.body) < PART_BYTES:
-            return self._page(answer, kind, old=old)
+            return self._decode_whole_response(answer, kind, old=old)
         objects: dict[str, Object] = {}
 
         def decode(part: memoryview) -> Mapping[str, Object]:
@@ -392,16 +416,17 @@ class Lister:
             for items in parts:
                 objects.update(items)
                 if len(objects) > MAX_OBJECTS:
-                    raise self._endless(kind)
+                    raise self._endless_list_error(kind)
                 self._progress(kind.plural, len(objects), 0)
                 if listener is not None:
                     listener.add(cast("Mapping[str, Pod]", items), self._version)
         except (NotInPartsError, NoAnswerError) as error:
             if listener is not None:
                 listener.discard()
-            # On a slow connection the server gives up after a minute: pages arrive in less.
+            # On a slow connection, the server ends a long response after a minute. Start again
+            # with pages, each of which takes less time.
             raise _ExpiredError from error
-        return msgspec.json.decode(parts.outer, type=_Head).metadata, objects
+        return msgspec.json.decode(parts.outer, type=_PageWithoutItems).metadata, objects
 
     def _decode_page(
         self, body: bytes, kind: Kind, *, old: bool
@@ -411,34 +436,37 @@ class Lister:
         `old` means that the objects may need conversion from an old API version. Raises DecodeError
         if the page is not JSON.
         """
-        if kind.source is OtherObject:
-            plain = _decoder(dict)(body)
+        if kind.source is OtherObject:  # a custom kind for which kschedx has no type
+            plain = _page_decoder(dict)(body)
             names = (kind.plural, *kind.short)
             others = (reduced(kind.api_version, kind.kind, listed, names) for listed in plain.items)
             return plain.metadata, {key_of(other): other for other in others if other}
         try:
-            if len(body) < _SHORT_BYTES and not (empty := _raw_page(body)).items:
-                return empty.metadata, {}  # most lists are, and a decoder takes long to build
-            page = None if old and _raw_page(body).items else _decoder(kind.type)(body)
+            # Most lists are empty, and the decoder for a kind takes long to build.
+            if len(body) < _SHORT_BYTES and not (short_page := _decode_raw_page(body)).items:
+                return short_page.metadata, {}
+            needs_conversion = old and _decode_raw_page(body).items
+            page = None if needs_conversion else _page_decoder(kind.type)(body)
         except msgspec.ValidationError:  # such as null in a list
             page = None
         if page is None:
-            head = msgspec.json.decode(body, type=_Head)
+            # The reader of files is slower, but it converts old versions and tolerates more.
+            head = msgspec.json.decode(body, type=_PageWithoutItems)
             from kschedx.model.snapshot.files.builder import SnapshotBuilder
             from kschedx.model.snapshot.files.decode import read_document
 
             builder = SnapshotBuilder()
             read_document(Document(f"{self._transport.shown}: {kind.plural}", body), builder)
-            read = builder.snapshot()
-            self.originals.update(read.originals)
-            return head.metadata, read.all(kind.type)
+            snapshot = builder.snapshot()
+            self.originals.update(snapshot.originals)
+            return head.metadata, snapshot.all(kind.type)
         keys = [kind.key(item.metadata.name, item.metadata.namespace) for item in page.items]
         items = page.items
-        if kind.type in SUMMARIES:
-            items = tuple(map(SUMMARIES[kind.type], items, _raw_page(body).items))
+        if kind.type in SUMMARIES:  # keep the facts that only the raw managedFields have
+            items = tuple(map(SUMMARIES[kind.type], items, _decode_raw_page(body).items))
         if kind.is_kept_whole:
-            for key, item, raw in zip(keys, items, _raw_page(body).items, strict=True):
-                self._kept.add((kind.type, key), item, raw)
+            for key, item, raw in zip(keys, items, _decode_raw_page(body).items, strict=True):
+                self._kept_originals.add((kind.type, key), item, raw)
         return page.metadata, dict(zip(keys, items, strict=True))
 
     def _get(
@@ -458,12 +486,12 @@ class Lister:
             try:
                 sent = time.monotonic()
                 answer = self._transport.get(path, **({"accept": accept} if accept else {}))
-                self._round_trip = min(self._round_trip, time.monotonic() - sent)
+                self._fastest_round_trip = min(self._fastest_round_trip, time.monotonic() - sent)
                 if answer.status == HTTPStatus.OK:
                     return decode(answer)
             except NoAnswerError as error:
                 timeouts += error.timed_out
-                is_unreachable = self._round_trip == math.inf and attempt >= MAX_FIRST_TRIES
+                is_unreachable = self._fastest_round_trip == math.inf and attempt >= MAX_FIRST_TRIES
                 if attempt == tries or is_unreachable or timeouts >= MAX_TIMEOUTS:
                     raise error.problem from error
                 self._sleep(_delay({}, attempt))
@@ -487,7 +515,7 @@ class Lister:
         raise AssertionError("the last try returns or raises")
 
 
-def _in_one_piece(answer: HttpResponse, shown: str) -> bytes:
+def _read_whole_body(answer: HttpResponse, shown: str) -> bytes:
     """Read the whole response body. Raises NoAnswerError, or KschedxError if it is too large."""
     blocks = [answer.body]
     size = len(answer.body)
@@ -500,11 +528,11 @@ def _in_one_piece(answer: HttpResponse, shown: str) -> bytes:
 
 
 @cache
-def _decoder(kind: Any) -> Callable[[bytes], _Page[Object]]:
+def _page_decoder(kind: Any) -> Callable[[bytes], _Page[Object]]:
     return msgspec.json.Decoder(_Page[kind]).decode
 
 
-_raw_page: Final = msgspec.json.Decoder(_Page[msgspec.Raw]).decode
+_decode_raw_page: Final = msgspec.json.Decoder(_Page[msgspec.Raw]).decode
 
 
 def _is_temporary(status: int) -> bool:
@@ -525,9 +553,14 @@ def _status_error(shown: str, path: str, answer: HttpResponse) -> KschedxError:
     )
 
 
+def _header(headers: Mapping[str, str], lowercase_name: str) -> str:
+    """Return the value of an HTTP header, whatever its case; empty if it is missing."""
+    return next((value for name, value in headers.items() if name.lower() == lowercase_name), "")
+
+
 def _delay(headers: Mapping[str, str], attempt: int) -> float:
     """Return the seconds to wait before a retry, from Retry-After or by exponential backoff."""
-    stated = next((v for k, v in headers.items() if k.lower() == "retry-after"), "").strip()
-    if stated.isdecimal():
-        return min(float(stated), MAX_DELAY_SECONDS)
+    retry_after = _header(headers, "retry-after").strip()
+    if retry_after.isdecimal():
+        return min(float(retry_after), MAX_DELAY_SECONDS)
     return min(0.25 * 2.0 ** (attempt - 1), 8.0)

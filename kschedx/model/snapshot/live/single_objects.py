@@ -1,4 +1,10 @@
-"""Requests about single objects of any kind, for --dry-run=server and --read-keys."""
+"""Requests about single objects of any kind, for --dry-run=server and --read-keys.
+
+With --dry-run=server, kschedx sends a manifest to the API server as a dry run, to learn whether it
+would be admitted. With --read-keys, it looks up which keys a Secret or a ConfigMap has. A refusal
+or a timeout is not raised, but returned as a `Reply`; status 0 means that there was no usable
+response.
+"""
 
 import re
 from collections.abc import Callable, Mapping
@@ -18,65 +24,81 @@ from kschedx.model.snapshot.live.client import ClusterConnection, HttpResponse, 
 
 AT_A_TIME: Final = 10
 """The number of these requests that are sent in parallel."""
-_NAME: Final = lazy_compile(r"[A-Za-z0-9][A-Za-z0-9_.:@-]{0,252}")
+_PATH_SEGMENT: Final = lazy_compile(r"[A-Za-z0-9][A-Za-z0-9_.:@-]{0,252}")
+"""Pattern for a name that is safe as one segment of a URL path."""
 _WARNING: Final = lazy_compile(r'\d{3} \S+ "((?:[^"\\]|\\.)*)"')
+"""Pattern for a Warning header such as `299 - "text"`. The group is the text."""
 
 
 class ServedKind(Record):
-    """Where the objects of a kind are."""
+    """The URL path under which an API server serves the objects of a kind."""
 
     prefix: str
+    """The path of the API version, such as "/apis/apps/v1"."""
     plural: str
     is_namespaced: bool
 
     def path(self, namespace: str, name: str | None = None) -> str | None:
         """Return the path of an object, or of its collection; None if a name is not valid."""
         scope = ("namespaces", namespace) if self.is_namespaced else ()
-        parts = *scope, self.plural, *(() if name is None else (name,))
-        if not all(_NAME.fullmatch(part) for part in parts):
+        parts = [*scope, self.plural]
+        if name is not None:
+            parts.append(name)
+        if not all(_PATH_SEGMENT.fullmatch(part) for part in parts):
             return None
         return "/".join((self.prefix, *(quote(part, safe=":@") for part in parts)))
 
 
 def core_kind(kind: str) -> ServedKind:
-    """Return the place of pods, claims, Secrets or ConfigMaps."""
+    """Return the ServedKind for "Pod", "PersistentVolumeClaim", "Secret" or "ConfigMap"."""
     return ServedKind("/api/v1", f"{kind.lower()}s", is_namespaced=True)
 
 
 def kinds_in(cluster: ClusterConnection, api_version: str) -> dict[str, ServedKind] | None:
-    """Return the kinds of an API version; None if that is unknown, or another server has them.
+    """Return the kinds that the server serves in an API version, by name, without subresources.
 
-    An aggregated API server may ignore dryRun. Subresources are left out.
+    The result is empty if the version is not served. It is None if the kinds are unknown, or if an
+    aggregated API server has them: such a server may ignore dryRun, and really write the object.
     """
     group, _, version = api_version.rpartition("/")
-    if not all(_NAME.fullmatch(part) for part in (version, *filter(None, [group]))):
+    segments = [group, version] if group else [version]
+    if not all(_PATH_SEGMENT.fullmatch(segment) for segment in segments):
         return None
     prefix = f"/apis/{api_version}" if group else f"/api/{version}"
     reply = get(cluster, prefix)
     if not reply.succeeds:
         return {} if reply.status == HTTPStatus.NOT_FOUND else None
-    listed = value_at(reply.value, "resources")
-    resources = [e for e in listed or () if isinstance(e, dict) and "/" not in str(e.get("name"))]
+    # A name with a slash, such as "pods/log", is that of a subresource.
+    resources = [
+        resource
+        for resource in value_at(reply.value, "resources") or ()
+        if isinstance(resource, dict) and "/" not in str(resource.get("name"))
+    ]
     is_built_in = any(served == api_version for served, _ in served_kinds())
-    if not (is_built_in or _is_local(cluster, f"{version}.{group}", resources)):
+    if not (is_built_in or _is_served_locally(cluster, f"{version}.{group}", resources)):
         return None
     return {
-        str(each.get("kind")): ServedKind(prefix, str(each["name"]), bool(each.get("namespaced")))
-        for each in resources
+        str(resource.get("kind")): ServedKind(
+            prefix, str(resource["name"]), bool(resource.get("namespaced"))
+        )
+        for resource in resources
     }
 
 
-def _is_local(cluster: ClusterConnection, name: str, resources: list[dict[str, Any]]) -> bool:
-    """Without the right to read APIServices, only a definition's storage hash shows it."""
-    service = get(cluster, f"/apis/apiregistration.k8s.io/v1/apiservices/{name}")
-    if service.succeeds:
-        return not value_at(service.value, "spec.service")
-    return all(each.get("storageVersionHash") for each in resources)
+def _is_served_locally(
+    cluster: ClusterConnection, name: str, resources: list[dict[str, Any]]
+) -> bool:
+    """Return whether the API server itself, and no aggregated one, serves the APIService `name`."""
+    api_service = get(cluster, f"/apis/apiregistration.k8s.io/v1/apiservices/{name}")
+    if api_service.succeeds:
+        return not value_at(api_service.value, "spec.service")
+    # Without the right to read APIServices, the only sign is the storage hash that a CRD gets.
+    return all(resource.get("storageVersionHash") for resource in resources)
 
 
 def get(cluster: ClusterConnection, path: str) -> Reply:
     """Read one object. Raises KschedxError if the server is not trusted, or refuses the login."""
-    return _reply(lambda: cluster.get(path))
+    return _send_request(lambda: cluster.get(path))
 
 
 def send(
@@ -86,15 +108,23 @@ def send(
     body: tuple[str, Any],
     query: Mapping[str, str],
 ) -> Reply:
-    """Send a dry run. `body` is its type and its value. Raises like `get`."""
-    content = body[0], msgspec.json.encode(body[1])
-    return _reply(lambda: cluster.dry_run(method, path, content, query))
+    """Send a write request as a dry run. Raises KschedxError as `get` does.
+
+    `body` is the content type, and the value to encode as JSON.
+    """
+    content_type, value = body
+    content = content_type, msgspec.json.encode(value)
+    return _send_request(lambda: cluster.dry_run(method, path, content, query))
 
 
 def read_keys(
     cluster: ClusterConnection, kind: str, namespace: str, name: str
 ) -> frozenset[str] | bool:
-    """Return the keys of a Secret or a ConfigMap; False if it is absent, True if it may exist."""
+    """Return the keys of a Secret or a ConfigMap.
+
+    If the keys cannot be read, return whether the object may exist: False only if the server says
+    that it does not.
+    """
     path = core_kind(kind).path(namespace, name)
     reply = get(cluster, path) if path else Reply(0)
     if reply.succeeds:
@@ -102,7 +132,8 @@ def read_keys(
     return reply.status != HTTPStatus.NOT_FOUND
 
 
-def _reply(request: Callable[[], HttpResponse]) -> Reply:
+def _send_request(request: Callable[[], HttpResponse]) -> Reply:
+    """Send a request, and turn its response or its timeout into a Reply."""
     try:
         response = request()
         body = b"".join((response.body, *response.more))
@@ -112,12 +143,22 @@ def _reply(request: Callable[[], HttpResponse]) -> Reply:
         value = msgspec.json.decode(body)
     except (msgspec.DecodeError, RecursionError):
         value = None
-    stated = (text for key, text in response.headers.items() if key.lower() == "warning")
-    warnings = (re.sub(r"\\(.)", r"\1", each) for text in stated for each in _WARNING.findall(text))
-    reply = Reply(response.status, value=value, warnings=tuple(warnings))
+    reply = Reply(response.status, value=value, warnings=_read_warnings(response))
     if reply.succeeds:
         return reply if isinstance(value, dict) else Reply(0, "its answer cannot be read")
-    if value_at(value, "kind") != "Status":  # the page of a proxy is no refusal
+    # The API server refuses with a Status object. Another body, such as a proxy's error page, is
+    # no refusal. The exception is the server's plain "404 page not found" for an unknown path.
+    if value_at(value, "kind") != "Status":
         is_absent = response.status == HTTPStatus.NOT_FOUND and body.startswith(b"404 page not")
         return Reply(response.status if is_absent else 0, f"the HTTP status is {response.status}")
     return replace(reply, message=str(value.get("message")), value=None)
+
+
+def _read_warnings(response: HttpResponse) -> tuple[str, ...]:
+    """Return the texts of the response's Warning headers, with backslash escapes removed."""
+    warnings = []
+    for name, header in response.headers.items():
+        if name.lower() == "warning":
+            for escaped in _WARNING.findall(header):
+                warnings.append(re.sub(r"\\(.)", r"\1", escaped))
+    return tuple(warnings)

@@ -1,6 +1,7 @@
-"""Sends several requests at once.
+"""Runs several requests to the API server at once, in daemon threads.
 
-Python's pools do not suit: one makes Ctrl-C wait for a slow server, the other is slow to start.
+Python's own pools do not suit: ThreadPoolExecutor makes Ctrl-C wait for a slow server, and the
+ThreadPool of multiprocessing is slow to start.
 """
 
 from collections import deque
@@ -15,26 +16,29 @@ R = TypeVar("R")
 
 
 def in_parallel(read: Callable[[T], R], items: Sequence[T], threads: int) -> list[R]:
-    """Return the result for each item. Raises the error of the first item that has one."""
-    results: list[Future[R]] = [Future() for _ in items]
-    waiting = deque(zip(items, results, strict=True))
+    """Call `read` for each item in up to `threads` threads, and return the results in order.
+
+    If calls fail, the error for the earliest of those items is raised.
+    """
+    futures: list[Future[R]] = [Future() for _ in items]
+    queue = deque(zip(items, futures, strict=True))
 
     def work() -> None:
-        with suppress(IndexError):  # nothing waits any more
+        with suppress(IndexError):  # `popleft` raises it when the queue is empty
             while True:
-                item, result = waiting.popleft()
+                item, future = queue.popleft()
                 try:
-                    result.set_result(read(item))
+                    future.set_result(read(item))
                 except BaseException as error:
-                    result.set_exception(error)
+                    future.set_exception(error)
 
     workers = [Thread(target=work, daemon=True) for _ in items[:threads]]
     try:
         for worker in workers:
             worker.start()
-        found = [result.result() for result in results]
+        results = [future.result() for future in futures]
     finally:
-        waiting.clear()
+        queue.clear()  # after an error or Ctrl-C, start no further request
     for worker in workers:
         worker.join()
-    return found
+    return results

@@ -1,4 +1,12 @@
-"""Turns the lines that describe one object into its fields, and tells which ones they lack."""
+"""Reads the output of `kubectl describe` for one object into a Draft.
+
+A draft has the fields that the text shows, and the paths of those that it leaves unknown. The
+difference matters: "Tolerations: <none>" proves that a pod has none, but a paste that ends before
+that line proves nothing. So this module also finds the cuts, where lines may have been left out.
+
+A section is a line "Label: value" with the lines below it. A layout lists the sections that kubectl
+prints for a kind, as `rows` in their order.
+"""
 
 from collections.abc import Sequence
 from itertools import pairwise, takewhile
@@ -24,9 +32,12 @@ from kschedx.model.snapshot.pasted.lines import CUT
 from kschedx.model.snapshot.pasted.sections import Raw, Section, SectionField, outline, set_field
 
 LOOSE: Final = " " * 99
-"""The indentation of a line that had none and has no label, such as the rest of a broken line."""
+"""Indentation that the scanner gives to an unindented line without a label.
+
+Such a line, often the rest of a broken one, thereby belongs to the section above it.
+"""
 SEAM: Final = " " * 201 + "|"
-"""The line that stands where lines may be missing, although no mark says so."""
+"""A line that the scanner inserts where lines may be missing, although no "..." says so."""
 PARENTS: Final = (
     "Containers",
     "Init Containers",
@@ -36,11 +47,17 @@ PARENTS: Final = (
     "Metadata",
 )
 """Labels that always have lines below them."""
-_SEVERAL_LINES: Final = frozenset(("Labels", "Annotations", "Taints", "Message", "IPs"))
-_LISTS: Final = ("Node-Selectors", "Tolerations", "Volumes", "Conditions", "Node Affinity")
-_NEVER_OPEN: Final = ("Annotations", "Non-terminated Pods")
-"""The lists that are never whole, or that state their own length."""
-_MARK: Final = " " * 200 + "..."
+_MULTILINE_LABELS: Final = frozenset(("Labels", "Annotations", "Taints", "Message", "IPs"))
+"""Labels whose value starts on the label's own line, and may go on below it."""
+_LIST_LABELS: Final = ("Node-Selectors", "Tolerations", "Volumes", "Conditions", "Node Affinity")
+"""Labels of further sections that are lists, which may have more items after a cut."""
+_LISTS_UNAFFECTED_BY_CUTS: Final = ("Annotations", "Non-terminated Pods")
+"""Lists that a cut does not make unknown: they are never whole, or state their own length."""
+_CUT_MARK: Final = " " * 200 + "..."
+"""The line that replaces a user's mark such as "..." or "<snip>".
+
+Like `SEAM`, it is indented so far that it always belongs to the section above it.
+"""
 _POD_PHASES: Final = ("Pending", "Running", "Succeeded")
 
 
@@ -53,18 +70,21 @@ class Key(NamedTuple):
 
     @property
     def uid(self) -> str:
+        """A made-up UID, which marks an object of a cluster whose real UID is unknown."""
         return f"{unknown.UID}{'/'.join(self)}"
 
 
 class Draft(Record):
-    """An object as far as a text shows it. Whoever collects the drafts completes their values."""
+    """An object as far as a pasted text shows it. Later steps fill in more of its `value`."""
 
     kind: str
+    """The kind, such as "Pod". It is empty for a custom resource, whose kind is in `value`."""
     value: Raw
     """The fields, as in JSON. A number in place of a timestamp is an age in seconds."""
     unknown: set[str] = field(default_factory=set)
+    """The paths of the fields that the text does not show for certain, such as "spec.affinity"."""
     damage: dict[str, list[str]] = field(default_factory=dict)
-    """The labels of the sections that were not read, by what happened to them."""
+    """The labels of the sections that could not be read, by problem, such as `CUT_OFF`."""
 
     @property
     def metadata(self) -> Raw:
@@ -81,10 +101,10 @@ class Draft(Record):
 
     @property
     def owners(self) -> list[Key]:
-        listed = self.metadata.get("ownerReferences", ())
+        references = self.metadata.get("ownerReferences", ())
         return [
             Key(owner.get("kind", ""), self.key.namespace, owner["name"])
-            for owner in listed
+            for owner in references
             if "name" in owner
         ]
 
@@ -105,22 +125,27 @@ class Draft(Record):
         return value_at(self.value, path)
 
     def complete_with(self, other: "Draft", *, is_certain: bool) -> None:
-        """Take the fields that this draft lacks. They stay unknown if `other` is only a guess."""
-        times = ["creationTimestamp"]
-        if unknown.PHASE in self.unknown:
-            times.append("deletionTimestamp")
-        for path in (*sorted(self.unknown - {""}), *(f"metadata.{time}" for time in times)):
-            is_better = is_certain and path in self.unknown - other.unknown
-            if is_better or self.get(path) is None:
+        """Copy the fields that this draft lacks from another draft of the same object.
+
+        If it is not certain that both are the same object, the copied fields stay unknown.
+        """
+        paths = [*sorted(self.unknown - {""}), "metadata.creationTimestamp"]
+        if unknown.PHASE in self.unknown:  # kubectl shows "Terminating" in place of the phase
+            paths.append("metadata.deletionTimestamp")
+        for path in paths:
+            other_knows_better = is_certain and path in self.unknown - other.unknown
+            if other_knows_better or self.get(path) is None:
                 set_field(self.value, path, other.get(path))
         if is_certain:
             self.unknown.intersection_update(other.unknown)
 
 
 RECENT: Final = "recent"
-"""The key in a draft's value which says that its labels prove kubectl 1.25 or later."""
+"""A key in `Draft.value`, set if the sections prove that kubectl is 1.25 or later."""
 NO_EVENTS: Final = "no events"
-"""The key in a draft's value which says that kubectl has found no event of the object."""
+"""A key in `Draft.value`, true if the description ends with "Events: <none>"."""
+
+# The keys of `Draft.damage`. In a warning to the user, each follows the name of the object.
 CUT_OFF: Final = "is cut"
 FLAT: Final = "has lost its indentation and is ambiguous"
 GARBLED: Final = "has an unknown form"
@@ -129,30 +154,42 @@ GARBLED: Final = "has an unknown form"
 def read_described(lines: Sequence[str], *, hint: str, has_end: bool) -> Draft | None:
     """Read the lines of one object, without its events. Return None if its kind is not known.
 
-    `hint` is the kind that the command or the events suggest. `has_end` means that events follow.
+    `hint` is the kind that the command or the events suggest. `has_end` means that the line
+    "Events:" follows, so that nothing is missing at the end.
     """
-    found, cut_after = _outline(lines)
-    layout = _layout(found, hint)
+    sections, cut_after = _find_sections_and_cuts(lines)
+    layout = _choose_layout(sections, hint)
     if layout is None:
         return None
-    draft = Draft(layout.kind, {"metadata": {"name": found[0].value}})
-    if any(_is_flat(section) for section in found[:-1] if section.label not in cut_after):
+    draft = Draft(layout.kind, {"metadata": {"name": sections[0].value}})
+    # The last section, or one with a cut, may lack the lines below it for another reason.
+    if any(
+        _has_lost_indentation(section)
+        for section in sections[:-1]
+        if section.label not in cut_after
+    ):
         # Only the values that fit one line and come before anything nested are unambiguous.
-        head = takewhile(lambda section: section.label not in PARENTS, found)
-        found = [
-            section for section in head if section.value and section.label not in _SEVERAL_LINES
+        head = takewhile(lambda section: section.label not in PARENTS, sections)
+        sections = [
+            section for section in head if section.value and section.label not in _MULTILINE_LABELS
         ]
         draft.damage[FLAT] = []
-    if any(section.label in GROUP_LABELS for section in found):
+    if any(section.label in GROUP_LABELS for section in sections):
         draft.unknown.add(unknown.GROUP)
     if layout is POD and not has_end:
         draft.unknown.add(unknown.EVENTS)
-    _fill(draft, layout, found, _seams(layout, found, has_end=has_end) | cut_after, "")
+    unmarked_cuts = _find_unmarked_cuts(layout, sections, has_end=has_end)
+    _fill_draft(draft, layout, sections, unmarked_cuts | cut_after, "")
     return draft
 
 
-def _layout(found: Sequence[Section], hint: str) -> Layout | None:
-    values = {section.label: section.value for section in reversed(found)}
+def _choose_layout(sections: Sequence[Section], hint: str) -> Layout | None:
+    """Return the layout of the kind that the sections describe; None if kschedx reads no such kind.
+
+    kubectl prints no kind for most objects, so the labels must tell. If they are too few, the kind
+    `hint` decides.
+    """
+    values = {section.label: section.value for section in reversed(sections)}  # the first wins
     layout = next(
         (layout for layout in LAYOUTS if not values.keys().isdisjoint(layout.signs)), None
     )
@@ -160,119 +197,153 @@ def _layout(found: Sequence[Section], hint: str) -> Layout | None:
         return None
     if layout is not None and layout.kind not in ("Namespace", "CSINode"):
         return GENERIC.get(values.get("Kind", ""), layout)
-    # The labels so far are those of many kinds.
-    if found[0].value != unknown.UNNAMED and [section.label for section in found[1:2]] == [
-        "Labels"
-    ]:
+
+    # From here on, a `layout` was chosen only by "Status" or "Spec", which many kinds have.
+    # If "Labels" comes right after the name, there is no namespace: the kind is cluster-scoped.
+    labels_follow_name = len(sections) > 1 and sections[1].label == "Labels"
+    if sections[0].value != unknown.UNNAMED and labels_follow_name:
         hint = hint if hint in OUTSIDE_NAMESPACES else ""
-    if "StorageClass" in values:
+    if "StorageClass" in values:  # a claim or a PersistentVolume
         hint = CLAIM if "Namespace" in values else hint
     elif layout is not None and "Selector" in values and not values.get("Status"):
-        return BUDGET
+        return BUDGET  # the status of a PodDisruptionBudget is on the lines below "Status:"
     elif values.get("Status") in _POD_PHASES and hint != CLAIM:
         return POD
     elif layout is not None and not (hint and "Namespace" in values):
         return POD if "Namespace" in values else layout
-    return next((layout for layout in LAYOUTS if layout.kind == hint != ""), None)
+    if not hint:
+        return None
+    return next((layout for layout in LAYOUTS if layout.kind == hint), None)
 
 
-def _is_flat(section: Section) -> bool:
+def _has_lost_indentation(section: Section) -> bool:
+    """Return whether a section such as "Containers" lacks the indented lines that it always has."""
     is_indented = section.below and not section.below[0].startswith(LOOSE)
     return section.label in PARENTS and not (section.value or is_indented)
 
 
-def _outline(lines: Sequence[str]) -> tuple[list[Section], dict[str, bool]]:
-    """Return the sections, and the labels of those in or after which lines may be left out.
+def _find_sections_and_cuts(lines: Sequence[str]) -> tuple[list[Section], dict[str, bool]]:
+    """Split lines into sections, and find the sections in or after which lines may be left out.
 
-    Each of these labels has whether a mark such as "..." says so.
+    The dictionary maps the label of each such section to whether a mark such as "..." shows the
+    cut. False means that the cut is only suspected.
     """
-    marked = {at for at, line in enumerate(lines) if line[-1] in ".…])>-" and CUT.match(line)}
-    found = outline([_MARK if at in marked else line for at, line in enumerate(lines)])
-    cut = (section for section in found if _MARK in section.below or SEAM in section.below)
-    return found, {section.label: _MARK in section.below for section in cut}
+    # The test of the last character spares most lines the regular expression.
+    lines = [_CUT_MARK if line[-1] in ".…])>-" and CUT.match(line) else line for line in lines]
+    sections = outline(lines)
+    cut = (section for section in sections if _CUT_MARK in section.below or SEAM in section.below)
+    return sections, {section.label: _CUT_MARK in section.below for section in cut}
 
 
-def _seams(layout: Layout, found: Sequence[Section], *, has_end: bool) -> dict[str, bool]:
-    """Return the labels after which the text does not go on as kubectl's does."""
-    places = {row.label: at for at, row in enumerate(layout.rows)}
-    labels = [section.label for section in found]
-    seams = {} if has_end else {labels[-1]: False}
-    start = 0
-    for before, label in pairwise((*labels, None)):
-        end = len(layout.rows) if label is None else places.get(label)
-        if end is not None:
-            skipped = (row for row in layout.rows[start:end] if row.label != label)
-            if end < start or any(row.always for row in skipped):
-                seams[before or ""] = False
-            start = end + 1
-    return seams
+def _find_unmarked_cuts(
+    layout: Layout, sections: Sequence[Section], *, has_end: bool
+) -> dict[str, bool]:
+    """Return the labels after which the text does not go on as kubectl's output would.
+
+    That is so if the next section is out of order, or if one that kubectl always prints is
+    skipped. Each label maps to False, which means that no mark such as "..." shows the cut.
+    """
+    position_of = {row.label: position for position, row in enumerate(layout.rows)}
+    labels = [section.label for section in sections]
+    cut_after = {} if has_end else {labels[-1]: False}
+    expected = 0
+    for label, next_label in pairwise((*labels, None)):  # None stands for the end of the text
+        position = len(layout.rows) if next_label is None else position_of.get(next_label)
+        if position is not None:
+            skipped = (row for row in layout.rows[expected:position] if row.label != next_label)
+            if position < expected or any(row.always for row in skipped):
+                cut_after[label or ""] = False
+            expected = position + 1
+    return cut_after
 
 
-def _fill(
-    draft: Draft, layout: Layout, found: list[Section], cut_after: dict[str, bool], at: str
+def _fill_draft(
+    draft: Draft, layout: Layout, sections: list[Section], cut_after: dict[str, bool], prefix: str
 ) -> None:
-    """Read the sections into the fields below the path `at`."""
-    by_label = {part.label: part for part in reversed(found)}
-    draft.unknown.update(at + path for path in layout.hidden)
-    if ("Node-Selectors" if at else "Service Account") in by_label:  # of a template, or a pod
+    """Read the sections into the draft's fields, and record which fields stay unknown.
+
+    `cut_after` has the labels that a cut follows, each with whether a mark shows the cut. `prefix`
+    is empty, or the path of a pod template such as "spec.template.".
+    """
+    by_label = {section.label: section for section in reversed(sections)}  # the first wins
+    draft.unknown.update(prefix + path for path in layout.hidden)
+    # Older versions of kubectl do not print this section of a template, or of a pod.
+    label_of_recent_kubectl = "Node-Selectors" if prefix else "Service Account"
+    if label_of_recent_kubectl in by_label:
         draft.value[RECENT] = True
-    lost = _lost_rows(layout, found, cut_after)
+    lost_rows = _rows_lost_in_cuts(layout, sections, cut_after)
     for row in layout.rows:
         section = by_label.get(row.label)
-        path = at + row.path.lstrip("+")
+        path = prefix + row.path.lstrip("+")
         if section is None:
-            if row.always or row in lost:
+            if row.always or row in lost_rows:
                 draft.unknown.add(path)
-            if row.always and lost.get(row):
+            if row.always and lost_rows.get(row):  # only a marked cut gets a warning
                 draft.damage.setdefault(CUT_OFF, []).append(row.label)
         elif row.label == "Pod Template":
-            parts, cuts = _outline(section.below)
+            template_sections, template_cuts = _find_sections_and_cuts(section.below)
             if row.label in cut_after:
                 draft.unknown.add(path)
-                cuts = {last.label: False for last in parts[-1:]} | cuts
-            _fill(draft, TEMPLATE, parts, cuts, f"{path}.")
+                if template_sections:
+                    template_cuts.setdefault(template_sections[-1].label, False)
+            _fill_draft(draft, TEMPLATE, template_sections, template_cuts, f"{path}.")
         else:
-            _read_row(draft, row, section, at, is_marked=cut_after.get(row.label))
+            _read_row(draft, row, section, prefix, is_marked=cut_after.get(row.label))
 
 
-def _lost_rows(
-    layout: Layout, found: list[Section], cut_after: dict[str, bool]
+def _rows_lost_in_cuts(
+    layout: Layout, sections: list[Section], cut_after: dict[str, bool]
 ) -> dict[SectionField, bool]:
-    """Return the rows that kubectl prints between a cut and the next section that is there."""
+    """Return the layout's rows that kubectl would print between a cut and the next section.
+
+    Each row maps to whether a mark such as "..." shows that cut.
+    """
+    if not cut_after:
+        return {}
     lost: dict[SectionField, bool] = {}
-    places = {row.label: at for at, row in enumerate(layout.rows)}
-    start = 0
-    marks = list[bool]()
-    for label in (*(section.label for section in found), None) if cut_after else ():
-        end = len(layout.rows) if label is None else places.get(label)
-        if end is not None:
-            lost |= dict.fromkeys(layout.rows[start:end] if marks else (), any(marks))
-            start = end + 1
-            marks = []
-        marks += [cut_after[label]] if label in cut_after else []
+    position_of = {row.label: position for position, row in enumerate(layout.rows)}
+    labels = [section.label for section in sections]
+    expected = 0
+    cuts_are_marked: list[bool] = []  # one entry per cut since the last section of the layout
+    for label in (*labels, None):  # None stands for the end of the text
+        position = len(layout.rows) if label is None else position_of.get(label)
+        if position is not None:
+            if cuts_are_marked:
+                lost |= dict.fromkeys(layout.rows[expected:position], any(cuts_are_marked))
+            expected = position + 1
+            cuts_are_marked = []
+        if label is not None and label in cut_after:
+            cuts_are_marked.append(cut_after[label])
     return lost
 
 
 def _read_row(
-    draft: Draft, row: SectionField, section: Section, at: str, *, is_marked: bool | None
+    draft: Draft, row: SectionField, section: Section, prefix: str, *, is_marked: bool | None
 ) -> None:
-    """Set the row's field. One that may be cut stays unknown, and has what stands before the cut.
+    """Set the draft's field for one section. A list with a cut gets the items before the cut.
 
-    `is_marked` is None if the section is whole.
+    Such a list stays unknown, as does a field that cannot be read. `is_marked` is None if the
+    section has no cut, and otherwise whether a mark such as "..." shows the cut.
     """
     problem = ""
-    is_open = False
+    stays_unknown = False
     if is_marked is not None:
-        below = list(takewhile(lambda text: text not in (_MARK, SEAM), section.below))
-        is_list = row.label in (*_SEVERAL_LINES, *PARENTS, *_LISTS) or bool(below)
-        is_open = is_list and section.value != "<none>" and row.label not in _NEVER_OPEN
-        problem = CUT_OFF if is_open and is_marked else ""
+        below = list(takewhile(lambda text: text not in (_CUT_MARK, SEAM), section.below))
+        is_list = row.label in (*_MULTILINE_LABELS, *PARENTS, *_LIST_LABELS) or bool(below)
+        stays_unknown = (
+            is_list and section.value != "<none>" and row.label not in _LISTS_UNAFFECTED_BY_CUTS
+        )
+        problem = CUT_OFF if stays_unknown and is_marked else ""
         section = section._replace(below=below)
     try:
-        row.fill(draft.value, section, at)
+        row.fill(draft.value, section, prefix)
     except (ValueError, LookupError):
-        problem, is_open = GARBLED if is_marked is None else (CUT_OFF if is_marked else ""), True
-    if is_open:
-        draft.unknown.add(at + row.path.lstrip("+"))
+        stays_unknown = True
+        if is_marked is None:
+            problem = GARBLED
+        elif is_marked:
+            problem = CUT_OFF
+    if stays_unknown:
+        draft.unknown.add(prefix + row.path.lstrip("+"))
     if problem:
         draft.damage.setdefault(problem, []).append(row.label)

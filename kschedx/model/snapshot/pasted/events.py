@@ -1,4 +1,9 @@
-"""Events in the layouts of `kubectl describe`, `kubectl get events` and `kubectl events`."""
+"""Reads pasted events, in the layouts of `kubectl describe`, `get events` and `events`.
+
+A typical row is "Warning  FailedScheduling  5s  default-scheduler  0/3 nodes are available: ...".
+The columns differ between commands and versions of kubectl, and users delete some of them. A
+well-known message is also recognized without any row, as when prose or a log quotes it.
+"""
 
 import re
 from collections import defaultdict
@@ -7,48 +12,56 @@ from typing import Final, NamedTuple
 from kschedx.model.snapshot.pasted.sections import AGE, seconds
 
 FAILED_SCHEDULING: Final = "FailedScheduling"
-_SEEN: Final = (
+
+# The patterns of single columns, from which those of whole rows are built.
+_LAST_SEEN: Final = (
     rf"(?P<age>{AGE})(?: ago)?(?: +\(x(?P<count>\d{{1,9}})(?: over (?P<first>{AGE}))?\))?"
 )
-_WHAT: Final = r"(?P<type>Normal|Warning) +(?P<reason>\w+)"
+"""Pattern of the column Age or Last Seen, such as "5s (x9 over 40m)"."""
+_TYPE_AND_REASON: Final = r"(?P<type>Normal|Warning) +(?P<reason>\w+)"
 _FROM: Final = r"(?P<source>[\w./-]+(?:, [\w.-]+)?)"
 _PROGRAM: Final = (
     r"(?:kubelet|karpenter|volcano|[\w.-]*(?:scheduler|controller|autoscaler))(?:, [\w.-]+)?"
 )
-_ANY_FROM: Final = rf"(?P<source>[a-z][\w./-]*(?:, [\w.-]+)?(?=  )|{_PROGRAM}(?!\S))"
+"""Pattern of the well-known reporters of events, such as "kubelet, node-1"."""
+_OPTIONAL_FROM: Final = rf"(?P<source>[a-z][\w./-]*(?:, [\w.-]+)?(?=  )|{_PROGRAM}(?!\S))"
 """Pattern of the column From, which may be empty, or have lost the spaces after it."""
 _DOTS: Final = r"(?:\.{3,}|…|\[\.\.\.\])"
-_SPACE: Final = r"(?:(?P<namespace>[a-z0-9-]+) +)?"
+_NAMESPACE: Final = r"(?:(?P<namespace>[a-z0-9-]+) +)?"
 _OBJECT: Final = r"(?P<kind>[\w.]+)/(?P<name>\S+)"
-_PART: Final = r"(?:spec\.\S+ +)?"
-_SPAN: Final = rf"(?P<first>{AGE}) +(?P<age>{AGE}) +(?P<count>\d{{1,9}})"
-_ROWS: Final = tuple(
+_SUBOBJECT: Final = r"(?:spec\.\S+ +)?"
+"""Pattern of the column Subobject, such as "spec.containers{web}"."""
+_AGES_AND_COUNT: Final = rf"(?P<first>{AGE}) +(?P<age>{AGE}) +(?P<count>\d{{1,9}})"
+_ROW_PATTERNS: Final = tuple(
     re.compile(rf" *+{pattern}(?: +(?P<message>(?s:.*)))?")
     for pattern in (
-        rf"{_SPACE}{_SEEN} +{_WHAT} +{_OBJECT}",  # get events, and events
-        rf"{_SPAN} +\{{?{_FROM}[^{{}}]{{0,80}}?\}}? +{_PART}{_WHAT}",  # describe before 1.8
+        rf"{_NAMESPACE}{_LAST_SEEN} +{_TYPE_AND_REASON} +{_OBJECT}",  # get events, and events
+        # describe before 1.8
+        rf"{_AGES_AND_COUNT} +\{{?{_FROM}[^{{}}]{{0,80}}?\}}? +{_SUBOBJECT}{_TYPE_AND_REASON}",
         # get events before 1.13
-        rf"{_SPACE}(?P<age>{AGE}) +(?P<first>{AGE}) +(?P<count>\d{{1,9}}) +(?P<name>\S+?)"
-        rf"(?:\.[0-9a-f]{{16}})? +(?P<kind>[A-Z]\w+) +{_PART}{_WHAT} +{_FROM}",
+        rf"{_NAMESPACE}(?P<age>{AGE}) +(?P<first>{AGE}) +(?P<count>\d{{1,9}}) +(?P<name>\S+?)"
+        rf"(?:\.[0-9a-f]{{16}})? +(?P<kind>[A-Z]\w+) +{_SUBOBJECT}{_TYPE_AND_REASON} +{_FROM}",
         # describe, and rows that have lost columns. Prose starts with "Warning" too.
         rf"(?:(?P<seen>{AGE}) +)?"
         rf"(?:(?P<type>Normal|Warning):? +|(?<=    )(?=\w+ +{AGE} ))"
         rf"(?P<reason>[A-Z][a-z]+(?:[A-Z]\w*|(?=  | +{AGE} ))|[A-Z]\w+(?=  )):?(?: +{_DOTS})*"
-        rf"(?: +(?P<kind>[A-Za-z]+)/(?P<name>[a-z0-9][\w.-]*))?(?: +{_SEEN})?(?: +{_DOTS})*"
-        rf"(?: +{_ANY_FROM})?",
+        rf"(?: +(?P<kind>[A-Za-z]+)/(?P<name>[a-z0-9][\w.-]*))?(?: +{_LAST_SEEN})?(?: +{_DOTS})*"
+        rf"(?: +{_OPTIONAL_FROM})?",
     )
 )
-_WIDE: Final = re.compile(rf"{_PART}{_FROM}  ++(?P<message>.*\S)  +{AGE} +\d+ +\S+")
+"""The patterns of a whole row, in the order in which they are tried."""
+_WIDE_COLUMNS: Final = re.compile(rf"{_SUBOBJECT}{_FROM}  ++(?P<message>.*\S)  +{AGE} +\d+ +\S+")
 """Pattern of the columns that `kubectl get events -o wide` has after the object."""
 HEADING: Final = re.compile(
     r"(?i) *+(?:namespace +)?(?:type +reason|(?:last|first) ?seen) .*|[- ]+"
 )
+"""Pattern of the heading of a table of events, or of the dashes below it."""
 MESSAGE: Final = re.compile(
     r"0/\d{1,9} nodes are available:|no nodes available to schedule pods"
     r"|pod has unbound (?:immediate )?PersistentVolumeClaims"
 )
 """Pattern of the start of a scheduler's message."""
-_LONE_MESSAGES: Final = {
+_OTHER_MESSAGES: Final = {
     "FailedCreate": r"(?:Error creating: pods \"|create Pod \S+ in StatefulSet \S+ failed)",
     "FailedCreatePodSandBox": r"Failed (?:to )?create pod sandbox: ",
     "FailedMount": r"MountVolume\.\w+ failed for volume|Unable to (?:attach or )?mount volumes",
@@ -56,82 +69,100 @@ _LONE_MESSAGES: Final = {
     "Failed": r"Failed to pull image \"",
     "ProvisioningFailed": r"[Ff]ailed to provision volume with StorageClass",
 }
-"""The patterns of the starts of other messages, by the reasons of their events."""
+"""Patterns of the starts of other well-known messages, by the reason of their events."""
 _ANY_MESSAGE: Final = re.compile(
     "|".join(
         f"(?P<{reason}>{start})"
-        for reason, start in {FAILED_SCHEDULING: MESSAGE.pattern, **_LONE_MESSAGES}.items()
+        for reason, start in {FAILED_SCHEDULING: MESSAGE.pattern, **_OTHER_MESSAGES}.items()
     )
 )
+"""Pattern of the start of any well-known message. The matching group is named after the reason."""
 _SENTENCE: Final = r"(?:[^.\"`\\]|\\?\"[\w./-]{1,300}\\?\"|\.(?=[\w/]))*+\.{0,2}"
+"""Pattern of one sentence. Quoted names, and dots inside a word, do not end it."""
 _WHOLE_MESSAGE: Final = re.compile(
     rf"{_SENTENCE}(?:,? (?=preemption: |no new claims to deallocate"
     rf"|still not schedulable){_SENTENCE})?"
 )
+"""Pattern of a scheduler's message: one sentence, and perhaps another, as on preemption."""
 
 
 class EventRow(NamedTuple):
-    """One event. The fields that a layout lacks are empty."""
+    """One pasted event. The fields for which the row has no column are empty."""
 
     type: str
     reason: str
     message: str
     age: int | None = None
+    """Seconds since the event was last seen."""
     first_age: int | None = None
+    """Seconds since the event was first seen."""
     times: int = 1
+    """How often the event has occurred."""
     source: str = ""
     kind: str = ""
+    """The kind of the object that the event is about. `namespace` and `name` are that object's."""
     namespace: str = ""
     name: str = ""
     node: str = ""
-    """The node of the kubelet that has reported it."""
+    """The node whose kubelet has reported the event."""
 
 
 def read_event(line: str) -> EventRow | None:
-    """Read a row in any layout; None if the line is none."""
-    match = next(filter(None, (pattern.fullmatch(line) for pattern in _ROWS)), None)
+    """Read the row of an event in any layout; None if the line is no such row."""
+    match = next(filter(None, (pattern.fullmatch(line) for pattern in _ROW_PATTERNS)), None)
     if match is None:
         return None
-    found = defaultdict(str, match.groupdict(""))
-    if found["kind"] and line[-17:-16] == "." and (wide := _WIDE.fullmatch(found["message"])):
-        found |= wide.groupdict()
-    (source, _, node), message = found["source"].partition(", "), found["message"]
-    message = re.sub(r"^spec\.\w+\{[^{}]*\}: ", "", message)  # kubectl 1.35 names the container
-    if found["reason"] == FAILED_SCHEDULING:
+    cells = defaultdict(str, match.groupdict(""))
+    # With -o wide, a row ends in the Event's own name, which ends in a dot and 16 hex digits.
+    may_be_wide = cells["kind"] and line[-17:-16] == "."
+    if may_be_wide and (wide := _WIDE_COLUMNS.fullmatch(cells["message"])):
+        cells |= wide.groupdict()
+    source, _, node = cells["source"].partition(", ")
+    # kubectl 1.35 puts the container before the message.
+    message = re.sub(r"^spec\.\w+\{[^{}]*\}: ", "", cells["message"])
+    if cells["reason"] == FAILED_SCHEDULING:
+        # Remove the dots with which the user has shortened the row, and a leftover column.
         message = re.sub(rf"(?:^|(?<= )){_DOTS}[ ,]*", "", message).strip()
-        if start := re.match(r"(?:\S+ +)?(?=0/\d+ nodes are available)", message):
-            message = scheduler_message(message[start.end() :])
-    age = found["age"] or found["seen"]
+        if leftover := re.match(r"(?:\S+ +)?(?=0/\d+ nodes are available)", message):
+            message = scheduler_message(message[leftover.end() :])
+    age = cells["age"] or cells["seen"]
     return EventRow(
-        found["type"],
-        found["reason"],
-        message,
-        seconds(age),
-        seconds(found["first"] or age),
-        int(found["count"] or 1),
-        source,
-        found["kind"],
-        found["namespace"],
-        found["name"],
-        node if source == "kubelet" else "",
+        type=cells["type"],
+        reason=cells["reason"],
+        message=message,
+        age=seconds(age),
+        first_age=seconds(cells["first"] or age),
+        times=int(cells["count"] or 1),
+        source=source,
+        kind=cells["kind"],
+        namespace=cells["namespace"],
+        name=cells["name"],
+        node=node if source == "kubelet" else "",
     )
 
 
 def find_message(line: str) -> tuple[str, int] | None:
-    """Return the reason and the place of a known message that a line has without its row."""
+    """Find a well-known message anywhere in a line; None if there is none.
+
+    Return the reason of the event that has such a message, and the index at which the message
+    starts.
+    """
     match = _ANY_MESSAGE.search(line)
     return (match.lastgroup or "", match.start()) if match else None
 
 
 def logged_pod(line: str) -> tuple[str, str] | None:
-    """Return the namespace and the name of the pod that a line of the scheduler's log is about."""
+    """Return (namespace, name) of the pod in a line of the scheduler's log; None if none."""
     match = re.search(r'(?:\bpod="|Unable to schedule )([a-z0-9-]{1,63})/([a-z0-9.-]{1,253})', line)
     return (match[1], match[2]) if match else None
 
 
 def scheduler_message(text: str) -> str:
-    """Return the message that starts the text, without the quotation mark or prose after it."""
-    if not text.startswith("0/"):
-        return "".join(MESSAGE.findall(text)[:1])
-    match = _WHOLE_MESSAGE.match(" ".join(re.sub(rf" {_DOTS},?", " ", text).split()))
+    """Return the scheduler's message that starts the text, without quotes or prose after it."""
+    if not text.startswith("0/"):  # the other messages are fixed phrases
+        phrase = MESSAGE.search(text)
+        return phrase[0] if phrase else ""
+    without_dots = re.sub(rf" {_DOTS},?", " ", text)
+    match = _WHOLE_MESSAGE.match(" ".join(without_dots.split()))
+    # In a log or in JSON, the quotation marks inside the message are escaped.
     return match[0].replace('\\"', '"').strip(" ,") if match else ""

@@ -1,4 +1,10 @@
-"""What follows from a text that no line states, such as a pod's scheduler from its events."""
+"""Infers the fields of pasted objects that no line of the text states.
+
+For example, `kubectl describe pod` does not print the pod's scheduler, but the source of its
+FailedScheduling event shows it. Most functions here change drafts in place. A draft is an object as
+far as the text shows it: `value` has its fields as in JSON, and `unknown` has the paths of the
+fields that are missing or only guessed.
+"""
 
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
@@ -31,79 +37,100 @@ from kschedx.model.snapshot.snapshot import key_of
 
 Drafts = Mapping[Key, Draft]
 Events = Mapping[Key, Sequence[EventRow]]
-_SOURCES: Final = (
+"""The pasted events, by the object that they are about."""
+_SOURCE_BY_MESSAGE: Final = (
     (r"Failed to schedule pod,|Pod should schedule on", "karpenter"),
     (r"(?i)pod (?:didn't trigger|triggered) scale-up", "cluster-autoscaler"),
 )
-"""The programs that messages give away. Tables of events do not name them."""
+"""Patterns of messages, each with the only program that writes it.
+
+The table of `kubectl get events` does not name the reporting program.
+"""
 _PHASES: Final = ("Pending", "Running", "Succeeded", "Failed", "Unknown")
-_ENDS_JOB: Final = ("BackoffLimitExceeded", "DeadlineExceeded", "PodFailurePolicy")
-_WRITTEN: Final = {
+_JOB_FAILURE_REASONS: Final = ("BackoffLimitExceeded", "DeadlineExceeded", "PodFailurePolicy")
+"""The reasons of the events with which a Job fails for good."""
+_FIELDS_FROM_MANIFEST: Final = {
     unknown.AFFINITY: "affinity",
     unknown.CONTAINERS: "containers",
     unknown.NODE_SELECTOR: "node_selector",
     unknown.TOLERATIONS: "tolerations",
     unknown.VOLUMES: "volumes",
 }
-"""The fields that a pod takes from a manifest, with the names of their attributes."""
-_ABOVE: Final = {"ReplicaSet": "Deployment", "Job": "CronJob"}
-_REQUIRED_NODES: Final = (
+"""The fields that a pod may take from a manifest, each with its attribute in PodSpec."""
+_PARENT_KIND: Final = {"ReplicaSet": "Deployment", "Job": "CronJob"}
+"""The kind that usually owns each kind of a pod's owner."""
+_REQUIRED_TERMS_PATH: Final = (
     "nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms"
 )
 _MAX_PINNED: Final = 100
+"""Maximum number of DaemonSets for whose waiting pod the node is searched."""
 
 
 def source_of(row: EventRow) -> str:
     """Return the program that reported the event; empty if it is unknown."""
-    return row.source or next((name for text, name in _SOURCES if re.match(text, row.message)), "")
+    if row.source:
+        return row.source
+    return next(
+        (program for pattern, program in _SOURCE_BY_MESSAGE if re.match(pattern, row.message)), ""
+    )
 
 
 def times_of(draft: Draft, events: Sequence[EventRow]) -> Iterator[str | None]:
-    """Yield times that had passed when the object was described."""
+    """Yield timestamps that were already past when the object was described.
+
+    None stands for a timestamp that the text lacks.
+    """
     status = draft.value.get("status", {})
-    yield from (draft.metadata.get("creationTimestamp"), draft.value.get("renewed"))
+    created = draft.metadata.get("creationTimestamp")
+    yield created
+    yield draft.value.get("renewed")  # the RenewTime of a node's Lease
     yield from (condition.get("lastHeartbeatTime") for condition in status.get("conditions", ()))
-    on_node = [row for row in events if row.source == "kubelet" or row.reason == "Scheduled"]
-    starts = (draft.metadata.get("creationTimestamp"), events), (status.get("startTime"), on_node)
-    for start, rows in starts:
-        age = max((row.first_age or 0 for row in rows), default=0)
+    # Events come after the creation, and those on a node at about the pod's start or later. So at
+    # least the age of the oldest event has passed since each of these two times.
+    node_events = [row for row in events if row.source == "kubelet" or row.reason == "Scheduled"]
+    for start, later_events in ((created, events), (status.get("startTime"), node_events)):
+        age = max((row.first_age or 0 for row in later_events), default=0)
         with suppress(ValueError, OverflowError):  # a custom resource's time is not validated
             if isinstance(start, str):
-                yield before(datetime.fromisoformat(start[:19]), -age)
+                yield before(datetime.fromisoformat(start[:19]), -age)  # `age` seconds later
 
 
 def complete(drafts: Drafts, events: Events) -> None:
     """Add the fields that follow from the objects' other fields, and from their events."""
     for key, draft in drafts.items():
-        _complete(draft, oldest_first(events.get(key, ())), drafts)
+        _complete_draft(draft, oldest_first(events.get(key, ())), drafts)
     pods = [draft for draft in drafts.values() if draft.kind == "Pod"]
     if not any(RECENT in draft.value for draft in drafts.values()):
         _allow_for_old_kubectl(pods)
-    _settle_doubts(pods)
+    _drop_guessed_pending_phases(pods)
     _complete_templates(pods, drafts)
     _link_claims(pods, [draft for draft in drafts.values() if draft.kind == CLAIM], events)
     _pin_daemon_pods(pods, [draft for draft in drafts.values() if draft.kind == "Node"])
 
 
-def _settle_doubts(pods: Sequence[Draft]) -> None:
-    """Let a pod that only may be Pending count as such only if the text has no other."""
-    waiting = [draft for draft in pods if draft.phase == "Pending"]
-    for pod in waiting if waiting[1:] else ():
+def _drop_guessed_pending_phases(pods: Sequence[Draft]) -> None:
+    """If several pods seem Pending, give the phase Unknown to those whose phase is a guess."""
+    pending_pods = [pod for pod in pods if pod.phase == "Pending"]
+    if len(pending_pods) <= 1:
+        return
+    for pod in pending_pods:
         if unknown.PHASE in pod.unknown:
             pod.value["status"]["phase"] = "Unknown"
             pod.spec["nodeName"] = pod.spec.get("nodeName") or unknown.SOME_NODE
 
 
-def _complete(draft: Draft, events: Sequence[EventRow], drafts: Drafts) -> None:
+def _complete_draft(draft: Draft, events: Sequence[EventRow], drafts: Drafts) -> None:
+    """Add the fields that follow from one draft's other fields, and from its sorted events."""
     spec = draft.spec
     status = draft.value.setdefault("status", {})
-    if isinstance(age := draft.metadata.get("creationTimestamp"), int):  # a row may be older output
+    # A number is the age from a table, which may have been printed earlier than the events.
+    if isinstance(age := draft.metadata.get("creationTimestamp"), int):
         draft.metadata["creationTimestamp"] = max([age, *(row.first_age or 0 for row in events)])
     if draft.kind == "Pod":
         _complete_pod(draft, events)
     elif draft.kind == "DaemonSet" and unknown.REPLICAS in draft.unknown:
-        status["desiredNumberScheduled"] = 1  # it has tried to create one
-    elif draft.kind == "Job" and any(row.reason in _ENDS_JOB for row in events):
+        status["desiredNumberScheduled"] = 1  # its events show that it has tried to create a pod
+    elif draft.kind == "Job" and any(row.reason in _JOB_FAILURE_REASONS for row in events):
         status["conditions"] = [{"type": "Failed", "status": "True"}]
     elif draft.kind == "Job":
         reasons = [row.reason for row in events if row.reason in ("Suspended", "Resumed")]
@@ -112,36 +139,54 @@ def _complete(draft: Draft, events: Sequence[EventRow], drafts: Drafts) -> None:
         reasons = [condition.get("reason") for condition in status.get("conditions", ())]
         spec["paused"] = "DeploymentPaused" in reasons
     elif draft.kind == "Namespace" and status.get("phase") == "Terminating":
-        draft.metadata["deletionTimestamp"] = 0
+        draft.metadata["deletionTimestamp"] = 0  # an age: just now
     elif draft.kind == CLAIM:
         _complete_claim(draft, drafts)
 
 
 def _complete_pod(draft: Draft, events: Sequence[EventRow]) -> None:
+    """Infer a pod's node, container state, phase, age and scheduler."""
     spec = draft.spec
     status = draft.value["status"]
     metadata = draft.metadata
     if unknown.NODE_NAME in draft.unknown and (node := node_of(events)):
+        # The placeholder SOME_NODE must not replace a name that the draft already has.
         spec["nodeName"] = node if node != unknown.SOME_NODE else spec.get("nodeName", node)
     has_states = status.get("containerStatuses") or status.get("initContainerStatuses")
     if unknown.STATUSES in draft.unknown and not has_states and (reason := waiting_reason(events)):
         state = {"waiting": {"reason": reason}}
         status["containerStatuses"] = [{"name": unknown.NO_NAME, "state": state}]
     _complete_phase(draft, events)
-    is_placed = status["phase"] != "Pending" or status.get("containerStatuses")
-    if is_placed and unknown.NODE_NAME in draft.unknown and not spec.get("nodeName"):
+    must_have_node = status["phase"] != "Pending" or status.get("containerStatuses")
+    if must_have_node and unknown.NODE_NAME in draft.unknown and not spec.get("nodeName"):
         spec["nodeName"] = unknown.SOME_NODE
-    has_all = draft.unknown.isdisjoint((unknown.CONDITIONS, unknown.VOLUMES, unknown.NODE_NAME))
-    if events or "conditions" in status or not (has_all and draft.value.get(NO_EVENTS)):
+    # kubectl prints conditions without their reasons and messages. So they are known only if an
+    # uncut description shows that the pod has neither conditions nor events.
+    is_uncut = draft.unknown.isdisjoint((unknown.CONDITIONS, unknown.VOLUMES, unknown.NODE_NAME))
+    if events or "conditions" in status or not (is_uncut and draft.value.get(NO_EVENTS)):
         draft.unknown.add(unknown.CONDITIONS)
-    for container in spec.get("containers", ()) if unknown.CONTAINERS in draft.unknown else ():
-        # A limit would stand in for a request that is only cut off.
-        requests, limits = (container["resources"].get(side, {}) for side in ("requests", "limits"))
-        container["resources"]["limits"] = {name: limits[name] for name in requests.keys() & limits}
-    if metadata.get("creationTimestamp") is None:  # the pod is at least as old
+    if unknown.CONTAINERS in draft.unknown:
+        _drop_limits_without_requests(spec.get("containers", ()))
+    if metadata.get("creationTimestamp") is None:
+        # The pod is at least as old as its start, and as its first event.
         ages = [row.first_age for row in events if row.first_age is not None]
         metadata["creationTimestamp"] = status.get("startTime") or max(ages, default=None)
+    _infer_scheduler_settings(spec, events)
+
+
+def _drop_limits_without_requests(containers: Iterable[Raw]) -> None:
+    """Remove each limit that would otherwise be the default for a request that is only cut off."""
+    for container in containers:
+        resources = container["resources"]
+        requests = resources.get("requests", {})
+        limits = resources.get("limits", {})
+        resources["limits"] = {name: limits[name] for name in requests.keys() & limits}
+
+
+def _infer_scheduler_settings(spec: Raw, events: Sequence[EventRow]) -> None:
+    """Set a pod's schedulerName and preemptionPolicy, which only its events show."""
     for row in events:
+        # Karpenter reports FailedScheduling too, but is no scheduler.
         is_scheduler = source_of(row) not in ("", "karpenter")
         if is_scheduler and row.reason in (FAILED_SCHEDULING, "Scheduled"):
             spec["schedulerName"] = row.source
@@ -150,31 +195,35 @@ def _complete_pod(draft: Draft, events: Sequence[EventRow]) -> None:
 
 
 def _complete_phase(draft: Draft, events: Sequence[EventRow]) -> None:
-    """Give a pod its likeliest phase. That stays unknown unless the text shows that it waits."""
+    """Give a pod without a known phase the likeliest one.
+
+    The phase stays marked as unknown, unless the text proves that the pod is Pending.
+    """
     status = draft.value["status"]
     has_node = bool(draft.spec.get("nodeName"))
-    if status.get("phase", "Pending") not in _PHASES:  # the line is of another object
+    # A line such as "Status: Bound" is that of another object.
+    if status.get("phase", "Pending") not in _PHASES:
         del status["phase"]
         draft.unknown.add(unknown.PHASE)
     if "phase" in status and unknown.PHASE not in draft.unknown:
         return
-    states = [container["state"] for container in status.get("containerStatuses", ())]
-    is_ready = {"type": "Ready", "status": "True"} in status.get("conditions", ())
-    is_ready = is_ready or any(
-        container.get("ready") for container in status.get("containerStatuses", ())
+    containers = status.get("containerStatuses", ())
+    states = [container["state"] for container in containers]
+    has_started = (
+        any("waiting" not in state for state in states)
+        or any(row.reason == "Started" for row in events)
+        or {"type": "Ready", "status": "True"} in status.get("conditions", ())
+        or any(container.get("ready") for container in containers)
+        or (not states and "deletionTimestamp" in draft.metadata)
     )
-    is_started = any("waiting" not in state for state in states) or any(
-        row.reason == "Started" for row in events
-    )
-    is_started = is_started or is_ready or (not states and "deletionTimestamp" in draft.metadata)
-    status.setdefault("phase", "Running" if is_started else "Pending")
-    has_none = not has_node and unknown.NODE_NAME not in draft.unknown
-    if status["phase"] == "Pending" and (has_none or shows_pending(events)):
+    status.setdefault("phase", "Running" if has_started else "Pending")
+    surely_has_no_node = not has_node and unknown.NODE_NAME not in draft.unknown
+    if status["phase"] == "Pending" and (surely_has_no_node or shows_pending(events)):
         draft.unknown.discard(unknown.PHASE)
 
 
 def _complete_claim(draft: Draft, drafts: Drafts) -> None:
-    """Give a claim the size of its volume, and the pod whose ephemeral volume it is."""
+    """Infer a claim's phase, size and access modes, and its owner if it is an ephemeral volume."""
     spec = draft.spec
     status = draft.value["status"]
     status.setdefault("phase", "Bound" if spec.get("volumeName") else "Pending")
@@ -184,133 +233,171 @@ def _complete_claim(draft: Draft, drafts: Drafts) -> None:
     volume = drafts.get(Key("PersistentVolume", "", spec.get("volumeName", "")))
     if volume and not spec.get("accessModes"):  # describe prints those of the claim's status
         spec["accessModes"] = volume.spec.get("accessModes", [])
+    # The claim of an ephemeral volume is called POD-VOLUME. Both parts may contain dashes, so try
+    # each dash. A valid name has at most 253 characters.
     _, namespace, name = draft.key
     for dash in re.finditer("-", name[:253]):
         pod = Key("Pod", namespace, name[: dash.start()])
-        volumes = drafts[pod].spec.get("volumes", ()) if pod in drafts else ()
-        if any(
-            "ephemeral" in candidate and candidate["name"] == name[dash.end() :]
-            for candidate in volumes
-        ):
+        volume_name = name[dash.end() :]
+        pod_volumes = drafts[pod].spec.get("volumes", ()) if pod in drafts else ()
+        if any("ephemeral" in entry and entry["name"] == volume_name for entry in pod_volumes):
             owner = {"kind": "Pod", "name": pod.name, "uid": pod.uid, "controller": True}
             set_field(draft.value, unknown.OWNERS, [owner])
 
 
 def _allow_for_old_kubectl(pods: Iterable[Draft]) -> None:
-    """Allow for kubectl before 1.25, which prints no spread rules, and before 1.19 no operators."""
+    """Allow for what an old kubectl does not print.
+
+    Before 1.25, it omits topology spread constraints. Before 1.19, it also omits the operators of
+    tolerations, which then all seem to be "Equal".
+    """
     for pod in pods:
         pod.unknown.add(unknown.SPREAD)
-        bare = [
+        without_value = [
             toleration
             for toleration in pod.spec.get("tolerations", ())
             if "key" in toleration and "value" not in toleration
         ]
-        for entry in bare if all(other["operator"] == "Equal" for other in bare) else ():
-            entry["operator"] = "Exists"  # the usual one for a key without a value
+        if all(toleration["operator"] == "Equal" for toleration in without_value):
+            for toleration in without_value:
+                toleration["operator"] = "Exists"  # the usual one for a key without a value
 
 
 def _complete_templates(pods: Iterable[Draft], drafts: Drafts) -> None:
-    """Give each template the rules of its pod that were not printed for it, a Pending pod's first.
+    """Fill the unknown fields of each workload's pod template from one of its pods.
 
-    They stay unknown. Without them, the pod would seem to have got its rules from a webhook.
+    The fields stay marked as unknown. If they were empty, the pod would seem to have got its
+    scheduling rules from a webhook.
     """
-    specs: dict[Key, Raw] = {}
+    pod_spec_by_workload: dict[Key, Raw] = {}
+    # A pod without a node is preferred.
     for pod in sorted(pods, key=lambda draft: bool(draft.spec.get("nodeName"))):
-        listed = pod.spec.get("tolerations", ())
-        written = [
+        # Kubernetes itself adds the tolerations for node.kubernetes.io/ to pods.
+        template_tolerations = [
             toleration
-            for toleration in listed
+            for toleration in pod.spec.get("tolerations", ())
             if not toleration.get("key", "").startswith(TAINT_PREFIX)
         ]
         for owner in pod.owners:
-            above = Key(_ABOVE.get(owner.kind, ""), owner.namespace, owner.name.rpartition("-")[0])
-            for key in drafts.keys() & {owner, above}:
-                specs.setdefault(key, pod.spec | {"tolerations": written})
-    for key, spec in specs.items():
-        start = ("spec.jobTemplate." if key.kind == "CronJob" else "") + "spec.template.spec."
+            # The ReplicaSet "web-5d8f" belongs to the Deployment "web", and likewise for a Job.
+            parent = Key(
+                _PARENT_KIND.get(owner.kind, ""), owner.namespace, owner.name.rpartition("-")[0]
+            )
+            for key in drafts.keys() & {owner, parent}:
+                pod_spec_by_workload.setdefault(
+                    key, pod.spec | {"tolerations": template_tolerations}
+                )
+    for key, spec in pod_spec_by_workload.items():
+        prefix = ("spec.jobTemplate." if key.kind == "CronJob" else "") + "spec.template.spec."
         for name, value in spec.items():
-            if start + name in drafts[key].unknown and name != "containers":
-                set_field(drafts[key].value, start + name, value)
+            if prefix + name in drafts[key].unknown and name != "containers":
+                set_field(drafts[key].value, prefix + name, value)
 
 
-def with_manifest(item: Object, lacks: Set[str], builder: SnapshotBuilder) -> Object:
-    """Give a Pending pod the fields that it `lacks`, if a file has its manifest or its workload's.
+def with_manifest(item: Object, unknown_paths: Set[str], builder: SnapshotBuilder) -> Object:
+    """Fill a Pending pod's unknown fields from its manifest or its workload's, if there is one.
 
-    They stay unknown, since the manifest may be another version.
+    The fields stay marked as unknown, because the manifest may be of another version. Any other
+    object is returned unchanged.
     """
     if not isinstance(item, Pod) or not item.pending:
         return item
-    spec = next(_written_specs(item, builder), None)
-    names = (name for path, name in _WRITTEN.items() if path in lacks)
-    written = {name: getattr(spec, name) for name in names if spec and not getattr(item.spec, name)}
-    return item.with_spec(**written)
+    manifest_spec = next(_manifest_specs(item, builder), None)
+    changes = {}
+    for path, attribute in _FIELDS_FROM_MANIFEST.items():
+        if manifest_spec and path in unknown_paths and not getattr(item.spec, attribute):
+            changes[attribute] = getattr(manifest_spec, attribute)
+    return item.with_spec(**changes)
 
 
-def with_written_request(item: Object, lacks: set[str], builder: SnapshotBuilder) -> Object:
-    """Give an unbound claim the size and access modes of its manifest. They cannot have changed."""
-    if not isinstance(item, PersistentVolumeClaim) or unknown.CLAIM_REQUEST not in lacks:
+def with_written_request(item: Object, unknown_paths: set[str], builder: SnapshotBuilder) -> Object:
+    """Give an unbound claim the size and access modes of its manifest, if there is one.
+
+    These fields cannot change while a claim is unbound, so they are removed from `unknown_paths`.
+    Any other object is returned unchanged.
+    """
+    if not isinstance(item, PersistentVolumeClaim) or unknown.CLAIM_REQUEST not in unknown_paths:
         return item
-    written = builder.objects(PersistentVolumeClaim).get(key_of(item))
-    if written is None or item.status.phase != "Pending":
+    manifest = builder.objects(PersistentVolumeClaim).get(key_of(item))
+    if manifest is None or item.status.phase != "Pending":
         return item
-    lacks -= {unknown.CLAIM_REQUEST, unknown.CLAIM_MODES}
-    modes = written.spec.access_modes
-    resources = written.spec.resources
+    unknown_paths -= {unknown.CLAIM_REQUEST, unknown.CLAIM_MODES}
+    modes = manifest.spec.access_modes
+    resources = manifest.spec.resources
     return replace(item, spec=replace(item.spec, access_modes=modes, resources=resources))
 
 
-def _written_specs(pod: Pod, builder: SnapshotBuilder) -> Iterator[PodSpec]:
-    """Yield the specs of the pod's manifests. The only manifest is that of a pod without a name."""
-    if stored := builder.objects(Pod).get(pod.key):
-        yield stored.spec
-    stem = pod.key.rpartition("-")[0]
-    found = list[Workload | None]()
+def _manifest_specs(pod: Pod, builder: SnapshotBuilder) -> Iterator[PodSpec]:
+    """Yield the spec in the pod's own manifest, and then those of workloads that fit its name.
+
+    A pod without a name gets the template of the only workload, if there is exactly one.
+    """
+    if manifest := builder.objects(Pod).get(pod.key):
+        yield manifest.spec
+    # A workload's pod is called NAME-SUFFIX, or NAME-HASH-SUFFIX if a ReplicaSet is in between.
+    owner_key = pod.key.rpartition("-")[0]
+    workloads = list[Workload | None]()
     for kind in kinds.WORKLOADS:
         if pod.name == unknown.UNNAMED:
-            found += builder.objects(kind).values()
+            workloads += builder.objects(kind).values()
         else:
-            key = stem.rpartition("-")[0] if kind.uses_replica_sets else stem
-            found.append(builder.objects(kind).get(key))
-    if pod.name != unknown.UNNAMED or len(found) == 1:
-        yield from (workload.template.spec for workload in found if workload)
+            key = owner_key.rpartition("-")[0] if kind.uses_replica_sets else owner_key
+            workloads.append(builder.objects(kind).get(key))
+    if pod.name != unknown.UNNAMED or len(workloads) == 1:
+        yield from (workload.template.spec for workload in workloads if workload)
 
 
 def _link_claims(pods: Sequence[Draft], claims: Sequence[Draft], events: Events) -> None:
-    """Give an unbound claim to the pods that it names, or else to the only one that waits."""
-    unbound = [draft for draft in claims if draft.phase == "Pending"]
-    lacking = [draft for draft in pods if unknown.VOLUMES in draft.unknown and not draft.claims]
-    messages = {
-        draft.key: " ".join(row.message for row in events.get(draft.key, ())) for draft in lacking
-    }
-    waiting = [draft.key for draft in lacking if re.search(WAITS_FOR_CLAIM, messages[draft.key])]
-    by_key = {draft.key: draft for draft in lacking}
-    for claim in unbound:
+    """Add each unbound claim to the pods that mount it, if their own volumes are unknown.
+
+    These are the pods in the claim's section "Used By". Failing that, the only unbound claim is
+    given to the only pod whose events say that it waits for a claim.
+    """
+    unbound_claims = [claim for claim in claims if claim.phase == "Pending"]
+    pods_without_claims = [pod for pod in pods if unknown.VOLUMES in pod.unknown and not pod.claims]
+    waiting_keys = []
+    for pod in pods_without_claims:
+        messages = " ".join(row.message for row in events.get(pod.key, ()))
+        if re.search(WAITS_FOR_CLAIM, messages):
+            waiting_keys.append(pod.key)
+    pod_by_key = {pod.key: pod for pod in pods_without_claims}
+    is_single_pair = len(unbound_claims) == len(waiting_keys) == 1
+    for claim in unbound_claims:
         _, namespace, name = claim.key
         users = [Key("Pod", namespace, user) for user in claim.value.get(USERS, ())]
-        is_only = len(unbound) == len(waiting) == 1 and waiting[0].namespace == namespace
-        if is_only and (not users or waiting[0].name == unknown.UNNAMED):
-            users = waiting
-        for key in by_key.keys() & users:
+        belong_together = is_single_pair and waiting_keys[0].namespace == namespace
+        if belong_together and (not users or waiting_keys[0].name == unknown.UNNAMED):
+            users = waiting_keys
+        for key in pod_by_key.keys() & users:
             volume = {"name": name, "persistentVolumeClaim": {"claimName": name}}
-            by_key[key].spec.setdefault("volumes", []).append(volume)
+            pod_by_key[key].spec.setdefault("volumes", []).append(volume)
 
 
 def _pin_daemon_pods(pods: Iterable[Draft], nodes: Sequence[Draft]) -> None:
-    """Tie a DaemonSet's waiting pod to the only selected node that lacks such a pod."""
-    unplaced = (pod for pod in pods if not pod.spec.get("nodeName"))
-    per_node = {kind.kind_name for kind in kinds.WORKLOADS if kind.one_per_node}
-    waiting = {key: pod for pod in unplaced for key in pod.owners if key.kind in per_node}
-    served = {
-        (row[0], row[1].rpartition("-")[0], node.metadata["name"])
-        for node in (nodes if waiting else ())
-        for row in node.value.get(unknown.NODE_PODS, {}).get("rows", ())
+    """Tie a DaemonSet's waiting pod to its node, if only one selected node lacks such a pod.
+
+    The controller ties each pod to its node by node affinity, which kubectl does not describe.
+    """
+    unscheduled = (pod for pod in pods if not pod.spec.get("nodeName"))
+    daemon_kinds = {kind.kind_name for kind in kinds.WORKLOADS if kind.one_per_node}
+    waiting_pod_by_owner = {
+        owner: pod for pod in unscheduled for owner in pod.owners if owner.kind in daemon_kinds
     }
-    for owner, pod in islice(waiting.items(), _MAX_PINNED):
-        wanted = pod.spec.get("nodeSelector", {}).items()
+    if not waiting_pod_by_owner:
+        return
+    owners_on_nodes = set()
+    for node in nodes:
+        for namespace, pod_name, *_ in node.value.get(unknown.NODE_PODS, {}).get("rows", ()):
+            owner_name = pod_name.rpartition("-")[0]
+            owners_on_nodes.add((namespace, owner_name, node.metadata["name"]))
+    for owner, pod in islice(waiting_pod_by_owner.items(), _MAX_PINNED):
+        selector = pod.spec.get("nodeSelector", {}).items()
         selected = (
-            draft.key.name for draft in nodes if wanted <= draft.metadata.get("labels", {}).items()
+            node.key.name for node in nodes if selector <= node.metadata.get("labels", {}).items()
         )
-        free = [name for name in selected if (owner.namespace, owner.name, name) not in served]
-        if len(free) == 1:
-            term = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": free}]}
-            set_field(pod.value, f"{unknown.AFFINITY}.{_REQUIRED_NODES}", [term])
+        vacant = [
+            name for name in selected if (owner.namespace, owner.name, name) not in owners_on_nodes
+        ]
+        if len(vacant) == 1:
+            term = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": vacant}]}
+            set_field(pod.value, f"{unknown.AFFINITY}.{_REQUIRED_TERMS_PATH}", [term])

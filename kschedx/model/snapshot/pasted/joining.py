@@ -1,4 +1,11 @@
-"""Finds out which scraps are about the same object, and joins them."""
+"""Finds out which parts of the pasted texts are about the same object, and joins them.
+
+A user may paste a row of `kubectl get pods`, half of `kubectl describe pod` and a few events, all
+about one pod, and not all with its name or namespace. Each such part is a `Scrap`. The result is
+one `Draft` per object, with the fields that any scrap shows, and the events of each object.
+
+An object that the text does not name gets a placeholder: UNNAMED for a pod, and otherwise NO_NAME.
+"""
 
 import re
 from collections.abc import Hashable, Iterator, Sequence
@@ -20,167 +27,226 @@ from kschedx.model.snapshot.snapshot import Source
 from kschedx.model.snapshot.unknown_fields import NO_NAME, UNNAMED
 
 CONTROLLER: Final = "ReplicationController"
-_DELETED: Final = re.compile(r"(?:Deleted pod: |skip schedule deleting pod: \S+/)(\S+)")
-_SYSTEM: Final = "kube-system"
-"""The namespace that people list beside their own."""
+_POD_DELETED: Final = re.compile(r"(?:Deleted pod: |skip schedule deleting pod: \S+/)(\S+)")
+"""Pattern of the messages of events which say that a pod is deleted. The group is its name."""
+_SYSTEM_NAMESPACE: Final = "kube-system"
+"""The namespace that users often list in addition to the one with their problem."""
 
 
 class Joiner:
-    """Has one draft of each object in the scraps, and the events of each object."""
+    """Joins scraps into one draft per object, and assigns each event to its object.
+
+    The constructor does all the work. The results are in `drafts`, `sources` and `events`.
+    """
 
     def __init__(
-        self, found: Sequence[tuple[Scrap, Source]], builder: SnapshotBuilder, namespace: str
+        self, all_scraps: Sequence[tuple[Scrap, Source]], builder: SnapshotBuilder, namespace: str
     ) -> None:
-        """`namespace` is that of the objects whose namespace nothing in the texts shows."""
+        """Join the scraps. `builder` has the objects from files in YAML or JSON.
+
+        `namespace` is for the objects whose namespace nothing in the texts suggests.
+        """
         self.drafts: dict[Key, Draft] = {}
         self.sources: dict[Key, Source] = {}
         self.events: dict[Key, list[EventRow]] = {}
         self.unplaced = 0
-        """The number of pieces that were left out, because nothing shows their object."""
+        """The number of nameless drafts that were dropped, because nothing shows their object."""
         self._builder = builder
         self._described: set[Key] = set()
-        self._found = found
-        self._answers: dict[Hashable, Key] = {}
-        self._places = dict(self._stated_places())
-        commands = {scrap.command.namespace for scrap, _ in found} - {_SYSTEM}
-        stated = (draft.key.namespace for scrap, _ in found for draft in scrap.drafts)
-        places = {*stated, *commands, *self._places.values()} - {""}
-        # A list of the system's pods says nothing about the namespace of the others.
-        places = places - {_SYSTEM} or places - {scrap.command.namespace for scrap, _ in found}
-        self._namespace = places.pop() if len(places) == 1 else namespace
-        builder.place_manifests(lambda name: self._places.get(name, self._namespace))
+        """The objects that come from `kubectl describe`, and not only from a table or events."""
+        self._scraps = all_scraps
+        self._subject_cache: dict[Hashable, Key] = {}
+        self._namespace_by_name = dict(self._stated_namespaces())
+        self._default_namespace = self._guess_namespace() or namespace
+        builder.place_manifests(self._namespace_of)
         self._add_drafts()
-        for scrap, source in found:
+        for scrap, source in all_scraps:
             self._add_events(scrap, source)
-        self._add_subjects()
+        self._add_drafts_from_events()
+
+    def _guess_namespace(self) -> str:
+        """Return the only namespace that the texts are about; empty for several or none."""
+        in_commands = {scrap.command.namespace for scrap, _ in self._scraps}
+        in_drafts = {draft.key.namespace for scrap, _ in self._scraps for draft in scrap.drafts}
+        namespaces = {*in_drafts, *in_commands, *self._namespace_by_name.values()} - {""}
+        # A list of the pods in kube-system says nothing about the namespace of other objects. So
+        # kube-system counts only if it is the only namespace, and no command has asked for it.
+        namespaces = (namespaces - {_SYSTEM_NAMESPACE}) or (namespaces - in_commands)
+        return namespaces.pop() if len(namespaces) == 1 else ""
+
+    def _namespace_of(self, name: str) -> str:
+        return self._namespace_by_name.get(name, self._default_namespace)
 
     def is_stored(self, key: Key) -> bool:
-        """Return whether a file has the object as an API server has stored it."""
+        """Return whether a file has the object as an API server stores it, with a UID."""
         kind = kinds.find_kind(key.kind)
         item = kind and self._builder.objects(kind.type).get(kind.key(key.name, key.namespace))
         return bool(item and item.metadata.uid)
 
-    def _stated_places(self) -> Iterator[tuple[str, str]]:
-        """Yield names with their namespaces, the most reliable last."""
-        for scrap, _ in self._found:
-            named = subjects.named_in(subjects.kind_of_events(scrap.events), scrap.events)
-            names = (scrap.command.name, *(draft.key.name for draft in scrap.drafts))
-            pairs = [(name, scrap.command.namespace) for name in names]
-            for row in (event for event in scrap.events if event.name):
-                pairs.append(
-                    (row.name, row.namespace or scrap.command.namespace or _namespace_in(row))
-                )
-            pairs += [(named.name, named.namespace)] if named else []
-            yield from (pair for pair in pairs if all(pair) and pair[0] != UNNAMED)
-        for draft in (draft for scrap, _ in self._found for draft in scrap.drafts):
-            keys = (*draft.owners, draft.key)
-            yield from ((k.name, k.namespace) for k in keys if k.namespace and k.name != UNNAMED)
+    def _stated_namespaces(self) -> Iterator[tuple[str, str]]:
+        """Yield (name, namespace) wherever the input shows both, the most reliable pairs last."""
+        for scrap, _ in self._scraps:
+            for name, namespace in _names_in_scrap(scrap):
+                if name and namespace and name != UNNAMED:
+                    yield name, namespace
+        for draft in (draft for scrap, _ in self._scraps for draft in scrap.drafts):
+            for key in (*draft.owners, draft.key):
+                if key.namespace and key.name != UNNAMED:
+                    yield key.name, key.namespace
         for pod in self._builder.objects(Pod).values():
-            yield from [(pod.name, pod.namespace)] if self._builder.was_placed(pod) else ()
+            if self._builder.was_placed(pod):  # its file states the namespace
+                yield pod.name, pod.namespace
 
-    def _key(self, kind: str, namespace: str, name: str) -> Key:
-        known = kinds.find_kind(kind.partition(".")[0])
-        name = NO_NAME if name == UNNAMED and kind != "Pod" else name
-        if known is not None and not known.namespaced:
-            return Key(known.name, "", name)
-        place = namespace or self._places.get(name, self._namespace)
-        return Key(known.name if known else kind, place, name)
+    def _make_key(self, kind: str, namespace: str, name: str) -> Key:
+        """Return an object's key, with the kind's proper name, and a namespace if it needs one."""
+        known_kind = kinds.find_kind(kind.partition(".")[0])
+        if name == UNNAMED and kind != "Pod":
+            name = NO_NAME
+        if known_kind is not None and not known_kind.namespaced:
+            return Key(known_kind.name, "", name)
+        kind_name = known_kind.name if known_kind else kind
+        return Key(kind_name, namespace or self._namespace_of(name), name)
 
     def _add_drafts(self) -> None:
-        """Keep one draft of each object: a description before a row, and else the last one."""
-        drafts = [(draft, *pair) for pair in self._found for draft in pair[0].drafts]
-        flat = {source.file for draft, _, source in drafts if FLAT in draft.damage}
-        owners = {(key.kind, key.name) for draft, _, _ in drafts for key in draft.owners}
-        drafts.sort(
-            key=lambda entry: (entry[0].key.name == UNNAMED, entry[1].form == scraps.DESCRIBED)
-        )
-        for draft, scrap, source in drafts:
-            if source.file in flat and draft.kind != "Pod":
+        """Make one draft of each object.
+
+        A description takes precedence over a table's row, and otherwise the last draft does.
+        """
+        entries = [
+            (draft, scrap, source) for scrap, source in self._scraps for draft in scrap.drafts
+        ]
+        # In a text that has lost its indentation, only the pods are read.
+        flat_files = {source.file for draft, _, source in entries if FLAT in draft.damage}
+        owners = {(key.kind, key.name) for draft, _, _ in entries for key in draft.owners}
+
+        def order(entry: tuple[Draft, Scrap, Source]) -> tuple[bool, bool]:
+            # Nameless drafts come last, when the objects that they may belong to are known.
+            draft, scrap, _ = entry
+            return draft.key.name == UNNAMED, scrap.form == scraps.DESCRIBED
+
+        for draft, scrap, source in sorted(entries, key=order):
+            if source.file in flat_files and draft.kind != "Pod":
                 continue
             kind = draft.kind
-            (_, place, name) = draft.key
-            if kind == "ReplicaSet" and (CONTROLLER, name) in owners:  # both look alike
+            _, namespace, name = draft.key
+            # kubectl describes a ReplicationController like a ReplicaSet. Only its pods tell which.
+            if kind == "ReplicaSet" and (CONTROLLER, name) in owners:
                 draft.spec["selector"] = draft.spec.get("selector", {}).get("matchLabels")
                 kind = CONTROLLER
-            place = place or scrap.command.namespace
-            key = self._key(kind, place, name)
+            namespace = namespace or scrap.command.namespace
+            key = self._make_key(kind, namespace, name)
+            # `kubectl describe namespace` prints LimitRanges without their names.
             if name == UNNAMED and kind != "LimitRange":
-                key = self._subject(kind, scrap, scrap.events, place)
+                key = self._find_subject(kind, scrap, scrap.events, namespace)
             draft.metadata.update(namespace=key.namespace, name=key.name)
-            if name == UNNAMED and not self._can_stand(key, draft, scrap):
+            if name == UNNAMED and not self._is_worth_keeping(key, draft, scrap):
                 self.unplaced += 1
                 continue
-            self._add(replace(draft, kind=kind), source, is_guess=name == UNNAMED)
+            self._merge_draft(replace(draft, kind=kind), source, is_guess=name == UNNAMED)
             if scrap.form == scraps.DESCRIBED:
                 self._described.add(key)
 
-    def _can_stand(self, key: Key, draft: Draft, scrap: Scrap) -> bool:
-        """Return whether a piece without a name has an object, or shows enough to be one."""
+    def _is_worth_keeping(self, key: Key, draft: Draft, scrap: Scrap) -> bool:
+        """Return whether a nameless draft belongs to a known object, or shows enough to be one.
+
+        `key` is the object that the draft was matched with, or else has a placeholder as its name.
+        """
         if key.name not in (UNNAMED, NO_NAME) or key in self.drafts:
             return True
         if key.kind == "Pod":
             return bool(scrap.events) or draft.phase == "Pending"
-        others = [other for other in self.drafts if other[:2] == key[:2]]
-        is_part = key.kind in ("Node", CLAIM, "LimitRange") or any(
-            row.type == "Warning" for row in scrap.events
+        has_warning = any(row.type == "Warning" for row in scrap.events)
+        may_explain_a_pod = key.kind in ("Node", CLAIM, "LimitRange") or has_warning
+        # The draft could be a part of any other object of its kind, which would then count twice.
+        has_others = any(
+            other.kind == key.kind and other.namespace == key.namespace for other in self.drafts
         )
-        return is_part and not others and not self._has_objects
+        return may_explain_a_pod and not has_others and not self._files_have_cluster
 
-    def _add(self, draft: Draft, source: Source, *, is_guess: bool = False) -> None:
+    def _merge_draft(self, draft: Draft, source: Source, *, is_guess: bool = False) -> None:
+        """Store a draft, merged with any earlier draft of the same object.
+
+        The new draft takes precedence, unless it is only a guess that both are one object.
+        """
         key = draft.key
         if earlier := self.drafts.get(key):
-            first, second = (earlier, draft) if is_guess else (draft, earlier)
-            first.complete_with(second, is_certain=not is_guess)
-            draft = first
-        self.drafts[key], self.sources[key] = draft, source
+            preferred, fallback = (earlier, draft) if is_guess else (draft, earlier)
+            preferred.complete_with(fallback, is_certain=not is_guess)
+            draft = preferred
+        self.drafts[key] = draft
+        self.sources[key] = source
 
     @property
-    def _has_objects(self) -> bool:
-        """Whether the files have objects of a cluster, beside which text adds only events."""
+    def _files_have_cluster(self) -> bool:
+        """Whether YAML or JSON files have a cluster's nodes or pods, and not only manifests.
+
+        The pasted text then serves mainly to add events to those objects.
+        """
         pods = self._builder.objects(Pod).values()
         return bool(self._builder.objects(Node)) or any(pod.metadata.uid for pod in pods)
 
-    def _subject(self, kind: str, scrap: Scrap, rows: Sequence[EventRow], place: str = "") -> Key:
-        """Return the object of a kind that a piece without a name is about."""
+    def _find_subject(
+        self, kind: str, scrap: Scrap, rows: Sequence[EventRow], namespace: str = ""
+    ) -> Key:
+        """Return the object of this kind that a nameless scrap with the events `rows` is about.
+
+        That is the object that the messages name, or else the only one that fits. Failing that, the
+        key has the name from the scrap's command, or a placeholder.
+        """
         command = scrap.command
         named = subjects.named_in(kind, rows)
-        place = place or command.namespace
+        namespace = namespace or command.namespace
         if named is not None:
-            return self._key(kind, named.namespace or place, named.name)
-        is_placed = bool(subjects.node_of(rows)) if rows else None
+            return self._make_key(kind, named.namespace or namespace, named.name)
+        is_on_node = bool(subjects.node_of(rows)) if rows else None
         name = command.name if command.kind == kind else ""
-        ends_other = scrap.is_followed and not name  # it ends the object before a described one
-        question = kind, place, name, is_placed, ends_other
-        if question not in self._answers:
-            found = [
-                key
-                for key in self._candidates(kind, is_placed=is_placed)
-                if (place in ("", key.namespace) or not key.namespace)
-                and key.name.startswith(name)  # describe takes the start of a name
-                and not (ends_other and key in self._described)
-            ]
-            only = found[0] if len(found) == 1 else None
-            self._answers[question] = only or self._key(kind, place, name or UNNAMED)
-        return self._answers[question]
+        # A scrap right before a named description is the end of another object in the same output.
+        is_end_of_another = scrap.is_followed and not name
+        cache_key = kind, namespace, name, is_on_node, is_end_of_another
+        if cache_key not in self._subject_cache:
+            matches = []
+            for key in self._candidates(kind, is_on_node=is_on_node):
+                fits_namespace = namespace in ("", key.namespace) or not key.namespace
+                fits_name = key.name.startswith(name)  # kubectl describe accepts a prefix of a name
+                if (
+                    fits_namespace
+                    and fits_name
+                    and not (is_end_of_another and key in self._described)
+                ):
+                    matches.append(key)
+            only_match = matches[0] if len(matches) == 1 else None
+            self._subject_cache[cache_key] = only_match or self._make_key(
+                kind, namespace, name or UNNAMED
+            )
+        return self._subject_cache[cache_key]
 
-    def _candidates(self, kind: str, *, is_placed: bool | None) -> list[Key]:
-        """Return the objects that a piece may be about. Those that are stuck hide the others.
+    def _candidates(self, kind: str, *, is_on_node: bool | None) -> list[Key]:
+        """Return the objects that a nameless scrap may be about. Pending ones hide the others.
 
-        `is_placed` is whether its events show a pod on a node; None if it has no events.
+        `is_on_node` is whether the scrap's events show a pod on a node; None if it has no events.
         """
         drafts = [draft for draft in self.drafts.values() if draft.kind == kind]
         if kind not in ("Pod", CLAIM):
             return [draft.key for draft in drafts]
-        waiting = [draft for draft in drafts if draft.phase in ("", "Pending")]
-        if kind == "Pod" and is_placed is not None:
-            fitting = [draft for draft in waiting if _may_be(draft, is_placed=is_placed)]
-            waiting = fitting if fitting or is_placed else waiting
-        keys = dict.fromkeys((*(draft.key for draft in waiting), *self._waiting_in_files(kind)))
-        cut = [draft.key for draft in drafts if unknown.EVENTS in draft.unknown]
-        return [key for key in keys if key in self._described] or list(keys) or cut
+        pending = [draft for draft in drafts if draft.phase in ("", "Pending")]
+        if kind == "Pod" and is_on_node is not None:
+            fitting = [draft for draft in pending if _fits_placement(draft, is_on_node=is_on_node)]
+            # A pod that has a node by now may still have events from the time before.
+            if fitting or is_on_node:
+                pending = fitting
+        keys = dict.fromkeys(
+            (*(draft.key for draft in pending), *self._pending_without_draft(kind))
+        )
+        described = [key for key in keys if key in self._described]
+        cut_before_events = [draft.key for draft in drafts if unknown.EVENTS in draft.unknown]
+        return described or list(keys) or cut_before_events
 
-    def _waiting_in_files(self, kind: str) -> Iterator[Key]:
-        """Yield the Pending pods of the files, or the claims that described Pending pods mount."""
+    def _pending_without_draft(self, kind: str) -> Iterator[Key]:
+        """Yield the pods or the claims that may be Pending, apart from those that drafts show.
+
+        For "Pod", these are the Pending pods in YAML or JSON files. Otherwise they are the claims
+        that have no draft, and are mounted by a pasted pod that is not Running.
+        """
         if kind == "Pod":
             pods = self._builder.objects(Pod).values()
             yield from (Key(kind, pod.namespace, pod.name) for pod in pods if pod.pending)
@@ -190,77 +256,108 @@ class Joiner:
             yield from (key for key in keys if key not in self.drafts and pod.phase != "Running")
 
     def _add_events(self, scrap: Scrap, source: Source) -> None:
-        """Find the object of each event. A reason shows if a row is from other output."""
-        first = scrap.drafts[0] if scrap.drafts else None
-        kind = first.kind if first else subjects.kind_of_events(scrap.events) or scrap.command.kind
-        nameless: dict[str, list[EventRow]] = {}
+        """Assign each event of a scrap to its object.
+
+        A row that names no object is usually about the scrap's own. But its reason may show that it
+        comes from other output, such as a claim's event that is pasted below those of a pod.
+        """
+        draft = scrap.drafts[0] if scrap.drafts else None
+        kind = draft.kind if draft else subjects.kind_of_events(scrap.events) or scrap.command.kind
+        nameless_by_kind: dict[str, list[EventRow]] = {}
         for row in scrap.events:
             if row.name:
-                place = row.namespace or scrap.command.namespace
-                self._keep(self._key(row.kind, place, row.name), [row], source)
+                namespace = row.namespace or scrap.command.namespace
+                self._store_events(self._make_key(row.kind, namespace, row.name), [row], source)
                 continue
-            if first is None or first.kind:  # a custom resource may have any reason
+            # The events of a custom resource, whose draft has no kind, may have any reason.
+            if draft is None or draft.kind:
                 kind = subjects.kind_of_event(row) or kind
-            nameless.setdefault(kind, []).append(row)
-        for kind, rows in nameless.items():
-            if first is not None and first.kind == kind:
-                key = first.key._replace(kind=CONTROLLER)
-                self._keep(key if key in self.drafts else first.key, rows, source)
+            nameless_by_kind.setdefault(kind, []).append(row)
+        for kind, rows in nameless_by_kind.items():
+            if draft is not None and draft.kind == kind:
+                # What seemed to be a ReplicaSet may have been stored as a ReplicationController.
+                controller_key = draft.key._replace(kind=CONTROLLER)
+                key = controller_key if controller_key in self.drafts else draft.key
             else:
-                self._keep(self._subject(kind, scrap, rows), rows, source)
+                key = self._find_subject(kind, scrap, rows)
+            self._store_events(key, rows, source)
 
-    def _keep(self, key: Key, rows: Sequence[EventRow], source: Source) -> None:
-        """Keep events with their object. A Deployment stands in for its absent ReplicaSet."""
-        above = Key("Deployment", key.namespace, key.name.rpartition("-")[0])
+    def _store_events(self, key: Key, rows: Sequence[EventRow], source: Source) -> None:
+        """Store events under their object.
+
+        The FailedCreate of a ReplicaSet goes to its Deployment, if the text has only the latter.
+        """
+        deployment = Key("Deployment", key.namespace, key.name.rpartition("-")[0])
+        has_only_deployment = key not in self.drafts and deployment in self.drafts
         for row in rows:
-            is_refusal = (key.kind, row.reason) == ("ReplicaSet", FAILED_CREATE)
-            target = (
-                above if is_refusal and key not in self.drafts and above in self.drafts else key
-            )
+            is_refusal = key.kind == "ReplicaSet" and row.reason == FAILED_CREATE
+            target = deployment if is_refusal and has_only_deployment else key
             self.events.setdefault(target, []).append(row)
             self.sources.setdefault(target, source)
 
-    def _add_subjects(self) -> None:
-        """Make drafts of the objects that only events show."""
-        rows = [row for its_rows in self.events.values() for row in its_rows]
-        deleted = {match[1] for row in rows if (match := _DELETED.match(row.message))}
-        listed = {key.kind for key in self.drafts if key not in self._described}
-        has_pods = self._has_objects or any(key.kind == "Pod" for key in self.drafts)
-        mounted = set(self._waiting_in_files(CLAIM))
-        for key, its_rows in sorted(self.events.items(), key=lambda pair: pair[0].name == UNNAMED):
-            if key in self.drafts or self.is_stored(key) or key.name in deleted:
+    def _add_drafts_from_events(self) -> None:
+        """Make drafts of the objects that only events show.
+
+        Events outlive their objects. So an object that is missing from a pasted table of its kind,
+        or from the files of a cluster, is usually taken to be gone.
+        """
+        all_rows = [row for rows in self.events.values() for row in rows]
+        deleted_names = {match[1] for row in all_rows if (match := _POD_DELETED.match(row.message))}
+        kinds_in_tables = {key.kind for key in self.drafts if key not in self._described}
+        has_pods = self._files_have_cluster or any(key.kind == "Pod" for key in self.drafts)
+        mounted_claims = set(self._pending_without_draft(CLAIM))
+        for key, rows in sorted(self.events.items(), key=lambda pair: pair[0].name == UNNAMED):
+            if key in self.drafts or self.is_stored(key) or key.name in deleted_names:
                 continue
             if key.kind != "Pod":
-                is_new = not self._has_objects and (key.kind not in listed or key in mounted)
+                may_exist = key.kind not in kinds_in_tables or key in mounted_claims
+                needs_draft = may_exist and not self._files_have_cluster
             elif key.name == UNNAMED:
-                is_new = True
+                needs_draft = True
+            elif f"{key.namespace}/{key.name}" in self._builder.objects(Pod):  # it has a manifest
+                needs_draft = not self._files_have_cluster
             else:
-                is_written = f"{key.namespace}/{key.name}" in self._builder.objects(Pod)
-                is_new = not (self._has_objects if is_written else has_pods)
-            if is_new and (draft := subjects.draft_of_events(key, its_rows)):
+                needs_draft = not has_pods
+            if needs_draft and (draft := subjects.draft_of_events(key, rows)):
                 self.drafts[key] = draft
-        self._drop_namesakes()
+        self._drop_nameless_pods()
 
-    def _drop_namesakes(self) -> None:
-        """Leave out a pod without a name, which may be any other, unless only it is stuck."""
+    def _drop_nameless_pods(self) -> None:
+        """Drop a nameless pod if there are other pods, because it may be any one of them.
+
+        It is kept if it is the only pod whose events show that it cannot start.
+        """
         pods = [key for key in {*self.drafts, *self.events} if key.kind == "Pod"]
-        waiting = {key for key, draft in self.drafts.items() if draft.phase in ("", "Pending")}
-        pods = [key for key in pods if key in waiting or self.is_stored(key)]
+        pending = {key for key, draft in self.drafts.items() if draft.phase in ("", "Pending")}
+        pods = [key for key in pods if key in pending or self.is_stored(key)]
         stuck = {key for key in pods if subjects.shows_pending(self.events.get(key, ()))}
         for key in sorted(pod_key for pod_key in pods if pod_key.name == UNNAMED):
-            if pods[1:] and stuck != {key}:
+            if len(pods) > 1 and stuck != {key}:
                 del self.drafts[key]
                 stuck.discard(key)
                 pods.remove(key)
 
 
-def _namespace_in(row: EventRow) -> str:
-    """Return the namespace of an event's object if its message has it; else an empty text."""
+def _names_in_scrap(scrap: Scrap) -> Iterator[tuple[str, str]]:
+    """Yield (name, namespace) for each object that a scrap mentions. Either may be empty."""
+    command = scrap.command
+    yield command.name, command.namespace
+    for draft in scrap.drafts:
+        yield draft.key.name, command.namespace
+    for row in scrap.events:
+        if row.name:
+            yield row.name, row.namespace or command.namespace or _namespace_in_message(row)
+    if named := subjects.named_in(subjects.kind_of_events(scrap.events), scrap.events):
+        yield named.name, named.namespace
+
+
+def _namespace_in_message(row: EventRow) -> str:
+    """Return the namespace of an event's object if the message states it; otherwise ""."""
     named = subjects.named_in(subjects.kind_of_event(row), [row])
     return named.namespace if named else ""
 
 
-def _may_be(pod: Draft, *, is_placed: bool) -> bool:
-    """Return whether the draft allows that the pod has a node, or that it has none."""
+def _fits_placement(pod: Draft, *, is_on_node: bool) -> bool:
+    """Return whether a pod's draft is consistent with events that show it on a node, or on none."""
     node = pod.spec.get("nodeName")
-    return bool(node) == is_placed or (not node and unknown.NODE_NAME in pod.unknown)
+    return bool(node) == is_on_node or (not node and unknown.NODE_NAME in pod.unknown)

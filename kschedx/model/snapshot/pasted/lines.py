@@ -1,4 +1,9 @@
-"""Undoes what terminals, chats and editors do to the lines that kubectl printed."""
+"""Undoes what terminals, chats and editors do to the lines that kubectl printed.
+
+Pasted output may have colour codes, the "> " of a quotation, the fences of a Markdown code block,
+or line breaks at the terminal's last column. `clean_lines` removes these, so that the other readers
+of pasted text see what kubectl wrote.
+"""
 
 import re
 from collections.abc import Iterable
@@ -8,7 +13,7 @@ from typing import Final
 from kschedx.model.ecosystem.event_phrases import PHRASES
 
 FENCE: Final = "```"
-"""The line that stands for any border of a block of code."""
+"""The line that replaces any start or end of a code block, such as "~~~" or "</pre>"."""
 CUT: Final = re.compile(
     r"(?i)\s*+(?:#\s*+)?(?:[\[(<]? ?(?:\.{2,}|…+) ?[\])>]?"
     r"|(?:[-\[(<.… ]{1,9}|(?<= ))[a-z ]{0,20}(?:snip|cut|omitted|truncated|redacted"
@@ -16,11 +21,12 @@ CUT: Final = re.compile(
 )
 """Pattern of a line that stands for lines that were left out, such as "..." or "<snip>"."""
 _COLOURS: Final = re.compile(r"(?:\x1b|\^\[|␛)\[[0-9;?]{0,40}[A-Za-z]")
-_QUOTED: Final = re.compile(r"(?m)^ {0,3}(?:> ?)+")
+_QUOTATION_PREFIX: Final = re.compile(r"(?m)^ {0,3}(?:> ?)+")
 _COMMENTS: Final = re.compile(r"(?m)(?:^ {0,12}#.*\n?)+")
-_OUTPUT: Final = re.compile(
+_KUBECTL_OUTPUT: Final = re.compile(
     r"(?m)^(?:Name:  |Events:|NAME .* AGE|.{0,80}\b(?:Normal|Warning) +[A-Z][a-z]+[A-Z ])"
 )
+"""Pattern of a line that is evidently kubectl's output."""
 _MARKDOWN_ROW: Final = re.compile(r"(?m)^ {0,3}\| ?(.*)\| ?$")
 _FENCES: Final = re.compile(
     r"(?m)^[ \t]{0,12}(?:(?:`{3,9}|~~~)[\w-]{0,20} ?$|```|`(?=[A-Z]))|```"
@@ -29,12 +35,13 @@ _FENCES: Final = re.compile(
 _PROSE_BEFORE: Final = re.compile(
     r"^[^`]*```(?=(?:Name|Events): |Events:$|NAME(?:SPACE)? |LAST SEEN)"
 )
+"""Pattern of prose and an opening fence, on the same line as kubectl's output. Chats allow that."""
 _PROSE_AFTER: Final = re.compile(r"(?<=\S)``` [^`]*$")
-"""Patterns of prose on the line of a fence, as chats allow it."""
-_REPLACED: Final = {
+"""Pattern of a closing fence and prose, on the same line as kubectl's output."""
+_REPLACEMENTS: Final = {
     "\r\n": "\n",
     "\r": "\n",
-    "\\r\n": "\n",  # kubectl shows the returns in a message in this way
+    "\\r\n": "\n",  # kubectl escapes a carriage return inside a message
     "\xa0": " ",
     "\u200b": "",
     "\u2018": "'",
@@ -46,12 +53,15 @@ _REPLACED: Final = {
     "&quot;": '"',
     "&#39;": "'",
 }
-_OWN_LINE: Final = re.compile(
+_NEW_LINE_START: Final = re.compile(
     r" *(?:Normal|Warning) +[A-Z]| *[A-Z][\w -]{0,50}:(?:  |$)"
     r"|\S+ +(?:\S+ +)?(?:Normal|Warning) |[$#] |```"
     r"|Mounting \w+: |Output: |\[?[\w.-]+@[\w.-]+[: ]\S{0,80}[$#]"
 )
-"""Pattern of the start of a line that is not the rest of the line before."""
+"""Pattern of the start of a line that cannot be the rest of a wrapped line.
+
+That is an event, a label, a prompt, a fence, or a further line of the kubelet's message on a mount.
+"""
 _SCHEDULER_WORDS: Final = """
     affinity affinity/selector all anti-affinity are available bind claim claims constraints count
     cpu created deallocate deleted devices didn't disk ephemeral existing filtered found free had
@@ -61,33 +71,43 @@ _SCHEDULER_WORDS: Final = """
     resourceclaim rules satisfy schedule scheduling spread taint taint(s) taints the topology
     unavailable unbound unschedulable untolerated victims were
 """
-_WORDS: Final = frozenset(" ".join((_SCHEDULER_WORDS, *chain(*PHRASES.values()))).lower().split())
-"""The words of the messages that kschedx understands."""
-_MIN_SPACED: Final = 12
-"""The number of lines from which a gap after every line is the work of an editor."""
-_NARROWEST: Final = 60
-_WIDEST: Final = 320
+_KNOWN_WORDS: Final = frozenset(
+    " ".join((_SCHEDULER_WORDS, *chain(*PHRASES.values()))).lower().split()
+)
+"""The words of the messages that kschedx understands.
+
+They show whether a line was wrapped between two words, or in the middle of one.
+"""
+_DOUBLE_SPACING_THRESHOLD: Final = 12
+"""In a text with more lines than this, an empty line after every line is taken for an artifact."""
+_MIN_TERMINAL_WIDTH: Final = 60
+_MAX_TERMINAL_WIDTH: Final = 320
 
 
 def clean_lines(text: str) -> dict[int, str]:
-    """Return the lines by number, without colours, quotation marks, tabs and soft breaks."""
-    for old, new in _REPLACED.items():
+    """Return the lines by line number, without colours, quotation prefixes, tabs and wrapping."""
+    # The tests with `in` spare a long text the searches that cannot match.
+    for old, new in _REPLACEMENTS.items():
         if old[0] in text:
             text = text.replace(old, new)
     if "[" in text:
         text = _COLOURS.sub("", text)
     if "\n>" in text or "\n >" in text or text.startswith(">"):
-        text = _QUOTED.sub("", text)
+        text = _QUOTATION_PREFIX.sub("", text)
     if any(mark in text for mark in ("`", "~~~", "<pre>", "<code>", "{code}", "{noformat}")):
         text = "\n".join(map(_without_fence, text.split("\n")))
     if "#" in text:
-        text = _COMMENTS.sub(_uncommented, text)
+        text = _COMMENTS.sub(_uncomment_output, text)
     if "|" in text:
         text = _MARKDOWN_ROW.sub(lambda row: row[1].replace("|", "  "), text)
-    clean = _without_tabs if "\t" in text else str.rstrip
-    lines = {number: clean(line) for number, line in _unwrapped(text.split("\n"))}
-    is_spaced = len(lines) > _MIN_SPACED and not any(map(all, pairwise(lines.values())))
-    return {number: line for number, line in lines.items() if line} if is_spaced else lines
+    clean = _expand_tabs if "\t" in text else str.rstrip
+    lines = {number: clean(line) for number, line in _join_wrapped_lines(text.split("\n"))}
+    has_adjacent_lines = any(line and next_line for line, next_line in pairwise(lines.values()))
+    if (
+        len(lines) > _DOUBLE_SPACING_THRESHOLD and not has_adjacent_lines
+    ):  # an editor has doubled the breaks
+        return {number: line for number, line in lines.items() if line}
+    return lines
 
 
 def indentation(line: str) -> int:
@@ -95,59 +115,84 @@ def indentation(line: str) -> int:
     return len(line) - len(line.lstrip())
 
 
-def _uncommented(comments: re.Match[str]) -> str:
-    """Remove the marks before lines of comments, if kubectl has printed any of them."""
-    bare = re.sub(r"(?m)^ {0,12}# ?", "", comments[0])
-    return bare if _OUTPUT.search(bare) else comments[0]
+def _uncomment_output(comments: re.Match[str]) -> str:
+    """Remove the "#" before each line of a block of comments, if the block has kubectl's output."""
+    without_marks = re.sub(r"(?m)^ {0,12}# ?", "", comments[0])
+    return without_marks if _KUBECTL_OUTPUT.search(without_marks) else comments[0]
 
 
 def _without_fence(line: str) -> str:
+    """Remove the fences of code blocks from a line. A line with nothing else becomes FENCE."""
     line = _PROSE_AFTER.sub("", _PROSE_BEFORE.sub("", line))
-    rest, count = _FENCES.subn("", line)
-    return rest if rest.strip() or not count else FENCE
+    rest, fence_count = _FENCES.subn("", line)
+    return rest if rest.strip() or not fence_count else FENCE
 
 
-def _without_tabs(line: str) -> str:
+def _expand_tabs(line: str) -> str:
     """Expand the tabs of the indentation. Any other tab separates two columns."""
     depth = indentation(line)
     return (line[:depth].expandtabs() + line[depth:].replace("\t", "  ")).rstrip()
 
 
-def _unwrapped(lines: list[str]) -> Iterable[tuple[int, str]]:
-    """Join the lines that a terminal has broken at its last column, and number the lines."""
+def _join_wrapped_lines(lines: list[str]) -> Iterable[tuple[int, str]]:
+    """Join the lines that a terminal has wrapped at its last column, and number the lines."""
     width = _terminal_width(lines)
     if not width:
         return enumerate(lines, 1)
     joined: list[tuple[int, list[str]]] = []
-    for number, (before, line) in enumerate(pairwise(("", *lines)), 1):
-        # Copying drops the spaces at the end of a row.
-        if width - 1 <= len(before) <= width and line and not _OWN_LINE.match(line):
-            has_space = len(before) < width or _are_two_words(before, line)
-            joined[-1][1].append((" " if has_space else "") + line)
+    parts: list[str] = []
+    for number, (previous, line) in enumerate(pairwise(("", *lines)), 1):
+        # Copying from a terminal drops a space in the last column, so a full line may be shorter.
+        is_previous_full = width - 1 <= len(previous) <= width
+        if is_previous_full and line and not _NEW_LINE_START.match(line):
+            needs_space = len(previous) < width or _are_two_words(previous, line)
+            parts.append((" " if needs_space else "") + line)
         else:
-            joined.append((number, [line]))
-    return ((number, "".join(parts)) for number, parts in joined)
+            parts = [line]
+            joined.append((number, parts))
+    return ((number, "".join(line_parts)) for number, line_parts in joined)
 
 
 def _terminal_width(lines: list[str]) -> int:
-    """Return the length that many lines have and that only prose exceeds; 0 if there is none."""
-    longest = max((len(line) for line in lines if "  " in line or "0/" in line), default=0)
-    if not _NARROWEST <= longest <= _WIDEST:
+    """Return the width of the terminal that has wrapped these lines; 0 if none has.
+
+    The only candidate is the length of the longest line of output. A terminal wraps at its last
+    column, but an editor wraps before the word that does not fit. Most breaks must look like a
+    terminal's.
+    """
+    # Output has columns, or is a scheduler's "0/3 nodes are available". Prose may be longer.
+    width = max((len(line) for line in lines if "  " in line or "0/" in line), default=0)
+    if not _MIN_TERMINAL_WIDTH <= width <= _MAX_TERMINAL_WIDTH:
         return 0
-    # A terminal breaks at its last column, and an editor before the word that does not fit.
-    is_cut = [
-        len(line) == longest and not (line.endswith((".", ",", ":")) or _are_two_words(line, after))
-        for line, after in pairwise(lines)
-        if after[:1].strip() and len(line) + len(after.split()[0]) >= longest >= len(line)
-        if not _OWN_LINE.match(after) and not ("   " in after and " " in after.strip())
-        if len(line) != longest - 1  # both explain such a line
-    ]
-    return longest if 2 * sum(is_cut) > len(is_cut) else 0
+    breaks = 0
+    terminal_breaks = 0
+    for line, next_line in pairwise(lines):
+        # One column short of the width, a terminal and an editor explain a break equally well.
+        if not _may_be_wrapped(line, next_line, width) or len(line) == width - 1:
+            continue
+        breaks += 1
+        is_between_words = line.endswith((".", ",", ":")) or _are_two_words(line, next_line)
+        if len(line) == width and not is_between_words:
+            terminal_breaks += 1
+    return width if 2 * terminal_breaks > breaks else 0
 
 
-def _are_two_words(line: str, after: str) -> bool:
-    """Return whether the end of a line and the start of the next are no parts of one word."""
+def _may_be_wrapped(line: str, next_line: str, width: int) -> bool:
+    """Return whether `next_line` may be the rest of `line`, which did not fit into `width`."""
+    if not next_line[:1].strip():  # it is empty or indented
+        return False
+    first_word = next_line.split()[0]
+    if not len(line) <= width <= len(line) + len(first_word):
+        return False
+    has_columns = "   " in next_line and " " in next_line.strip()
+    return not has_columns and not _NEW_LINE_START.match(next_line)
+
+
+def _are_two_words(line: str, next_line: str) -> bool:
+    """Return whether a line ends in one known word and the next line starts with another."""
     end = line.rpartition(" ")[2].lower()
-    start = after.partition(" ")[0].lower().rstrip(".,:")
-    is_known = start in _WORDS or (end == "insufficient" and start[:1].isalpha())  # any resource
-    return (end in _WORDS or end.isdecimal()) and is_known and end + start not in _WORDS
+    start = next_line.partition(" ")[0].lower().rstrip(".,:")
+    is_end_known = end in _KNOWN_WORDS or end.isdecimal()
+    # The name of any resource may follow "Insufficient".
+    is_start_known = start in _KNOWN_WORDS or (end == "insufficient" and start[:1].isalpha())
+    return is_end_known and is_start_known and end + start not in _KNOWN_WORDS

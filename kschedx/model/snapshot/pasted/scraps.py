@@ -1,6 +1,9 @@
-"""Finds the scraps in a pasted text: described objects, events, tables, messages and YAML.
+"""Splits a pasted text into scraps: described objects, events, tables, messages and YAML.
 
-Everything else, such as prose, is passed over and counted.
+A question from a chat or an issue mixes prose, shell prompts and pieces of kubectl's output, often
+cut or reindented. `Scanner` recognizes each piece of output as one `Scrap`, and remembers the
+command above it. Everything else, such as prose, is skipped and counted. In this module, a label is
+the text before the colon in a line of `kubectl describe`, such as "Tolerations".
 """
 
 import re
@@ -18,187 +21,201 @@ from kschedx.model.snapshot.pasted.commands import (
 from kschedx.model.snapshot.pasted.described import (
     LOOSE,
     NO_EVENTS,
-    PARENTS,
     SEAM,
     Draft,
     read_described,
 )
 from kschedx.model.snapshot.pasted.events import EventRow
-from kschedx.model.snapshot.pasted.layouts import FAMILIES, LAYOUTS, OUTSIDE_NAMESPACES
+from kschedx.model.snapshot.pasted.layouts import FAMILIES
 from kschedx.model.snapshot.pasted.lines import CUT, FENCE, clean_lines, indentation
+from kschedx.model.snapshot.pasted.object_labels import KNOWN_LABELS, ObjectLabels
 from kschedx.model.snapshot.pasted.subjects import kind_of_events
 from kschedx.model.snapshot.unknown_fields import UNNAMED
 
-_NAME: Final = re.compile(r" *[\"']?Name: +([\w.:-]+)")
+_NAME_LINE: Final = re.compile(r" *[\"']?Name: +([\w.:-]+)")
+"""Pattern of the first line of a description."""
 _LABEL: Final = re.compile(r" *([A-Z][\w -]{0,60}):(?: |$)")
-_SECTION: Final = re.compile(r" *[A-Z][\w -]{0,60}:(?:  |$)|Name: ")
+_ALIGNED_LABEL: Final = re.compile(r" *[A-Z][\w -]{0,60}:(?:  |$)|Name: ")
 """Pattern of a label as kubectl aligns it. Messages have colons too, but with one space."""
-_KNOWN: Final = frozenset(
-    {
-        "Events",
-        *(
-            label
-            for layout in LAYOUTS
-            for label in (*layout.signs, *(r.label for r in layout.rows))
-        ),
-    }
-)
-_PLAIN_TABLE: Final = re.compile(r" *(Resource +Used +Hard|Type +Resource +Min +Max .*)")
+_UNINDENTED_TABLE: Final = re.compile(r" *(Resource +Used +Hard|Type +Resource +Min +Max .*)")
 """Pattern of the headings in quotas and limit ranges, whose rows are not indented."""
-_WEAK: Final = ("Events", "Type", "Resource", "Spec", "Kind", "API Version", "Reason", "Message")
-"""The labels with which no piece starts, because other texts and inner lines have them too."""
-_DETAIL: Final = re.compile(r"(?:Mounting \w+|Output|[Ss]td(?:err|out)|, stderr|Reason|Hint): ?")
+_AMBIGUOUS_LABELS: Final = (
+    "Events",
+    "Type",
+    "Resource",
+    "Spec",
+    "Kind",
+    "API Version",
+    "Reason",
+    "Message",
+)
+"""Labels that do not start a description: other texts and nested lines have them too."""
+_MESSAGE_DETAIL: Final = re.compile(
+    r"(?:Mounting \w+|Output|[Ss]td(?:err|out)|, stderr|Reason|Hint): ?"
+)
 """Pattern of the further lines of the kubelet's messages."""
-_EVENTS: Final = re.compile(r"(?i) *(?:type +reason|(?:namespace +)?last seen) ")
-_FRAME: Final = re.compile(
+_EVENTS_HEADING: Final = re.compile(r"(?i) *(?:type +reason|(?:namespace +)?last seen) ")
+"""Pattern of the heading of a table of events."""
+_FRAMING_LINE: Final = re.compile(
     r" *(?:Events: *(?:<none>)?|Resource (?:Quotas|Limits)|No \w+ (?:quota|resource)\.)"
 )
-"""Pattern of the lines of kubectl that only introduce others."""
+"""Pattern of kubectl's lines that have no content of their own, such as "Events:"."""
 _DATA_START: Final = re.compile(r' *(?:(?:apiVersion|kind): *\S+|\{|\{ ?"(?:apiVersion|kind)".*)')
 _DATA_LINE: Final = re.compile(r"[a-z]\w*:(?: |$)|- |#|---|[}\]]|\{?\"\w+\": ?\S")
 _MAX_MESSAGE_LINES: Final = 40
-_ROW_DEPTH: Final = 2
+_EVENT_ROW_DEPTH: Final = 2
+"""The indentation of the rows below "Events:"."""
 _VALUE_DEPTH: Final = 6
 """The indentation of a container's arguments and messages, which may have empty lines."""
-_WRAPPED: Final = 50
-"""The length from which a line may have been broken between two words."""
+_MIN_WRAPPED_LENGTH: Final = 50
+"""The length from which a line may have been wrapped between two words."""
 
 
 class Scrap(Record):
-    """One thing that was recognized in a text."""
+    """One thing that was recognized in a text, such as a described object or a table."""
 
     form: str
-    """What it is, such as "described" or "table"."""
+    """What the scrap is: one of the constants below, such as DESCRIBED or TABLE."""
     line: int
+    """The number of the scrap's first line in the text."""
     command: PastedCommand = PastedCommand()
-    """What the command before it asks for."""
+    """What the last kubectl command above the scrap asks for."""
     drafts: list[Draft] = field(default_factory=list)
+    """The objects, each as far as the scrap shows it."""
     events: list[EventRow] = field(default_factory=list)
     use: list[top.UseRow] = field(default_factory=list)
+    """The rows of `kubectl top pods`."""
     data: str = ""
     """The text of YAML or JSON."""
     is_followed: bool = False
-    """Whether the description of a named object comes next, as in the output for several."""
+    """Whether the description of a named object comes next, as when several are described."""
 
 
 DESCRIBED: Final = "described"
+"""The output of `kubectl describe` for one object, or a part of it."""
 TABLE: Final = "table"
+"""A table of `kubectl get`, or one of its rows."""
 EVENTS: Final = "events"
+"""Rows of events, without a description of their object."""
 MESSAGE: Final = "message"
+"""A well-known message outside any row, such as "0/3 nodes are available: ..."."""
 DATA: Final = "data"
+"""YAML or JSON."""
 USE: Final = "use"
+"""A table of `kubectl top pods`."""
 EMPTY: Final = "empty"
-"""The answer of kubectl that the cluster has no object of a kind."""
+"""kubectl's answer "No resources found"."""
 OTHER: Final = "other"
-
-
-class _Labels:
-    """The labels of one object so far, which show where the lines of another one begin."""
-
-    def __init__(self, first: str) -> None:
-        """`first` is the line after the name. There, kubectl prints any namespace."""
-        self._seen: set[str] = set()
-        self._families = {*OUTSIDE_NAMESPACES} if first.lstrip().startswith("Labels:") else None
-        self._is_flat = False
-
-    def take(self, label: str, before: str) -> bool:
-        """Add a label at the margin. Return False if the same object cannot have it."""
-        self._is_flat = self._is_flat or before.removesuffix(":") in PARENTS
-        families = FAMILIES.get(label, self._families)
-        if families is not None and self._families is not None:
-            families = families & self._families
-        if not self._is_flat and (label in self._seen or families == set()):
-            return False
-        self._seen |= {label} & _KNOWN
-        self._families = families
-        return True
+"""The description of an object of a kind that kschedx does not read from text."""
 
 
 class Scanner:
-    """Goes through the lines of a text once."""
+    """Splits a text into scraps, in one pass over its lines.
+
+    Each `_read_...` method tries one form of scrap at the current line. If it succeeds, it moves on
+    to the line after the scrap. Otherwise it returns None, and stays at the current line.
+    """
 
     def __init__(self, text: str) -> None:
-        numbered = clean_lines(text)
-        self._lines = [*numbered.values(), FENCE]
-        self._numbers = [*numbered, 0]
+        line_by_number = clean_lines(text)
+        self._lines = [*line_by_number.values(), FENCE]  # every reader stops at the last FENCE
+        self._line_numbers = [*line_by_number, 0]
         self._at = 0
+        """The index of the current line."""
         self._command = PastedCommand()
         self._namespace = ""
         """The namespace that was described last, whose quotas and limits follow it."""
-        self._no_piece_before = 0
+        self._no_fragment_before = 0
+        """The index up to which `_read_fragment` has already failed."""
         self.passed_lines = 0
-        """The number of lines so far that are no part of a scrap, and no command."""
+        """The number of lines so far that were not understood: neither a scrap nor a command."""
 
     def scraps(self) -> Iterator[Scrap]:
         """Yield the scraps in the order of the text."""
         readers = (
-            *(self._described, self._events, self._use, self._table, self._data),
-            *(self._limits, self._piece, self._nothing, self._message),
+            self._read_description,
+            self._read_events,
+            self._read_top_table,
+            self._read_table,
+            self._read_yaml_or_json,
+            self._read_namespace_limits,
+            self._read_fragment,
+            self._read_no_resources,
+            self._read_message,
         )
         while (start := self._at) < len(self._lines):
             line = self._lines[start]
             scrap = next(filter(None, (read(line) for read in readers)), None) if line else None
             if scrap is not None:
-                is_output = scrap.form in (DESCRIBED, EVENTS)
-                yield replace(
-                    scrap, is_followed=is_output and self._starts_object(self._next(self._at))
-                )
+                may_end_object = scrap.form in (DESCRIBED, EVENTS)
+                is_followed = may_end_object and self._starts_object(self._next_non_empty(self._at))
+                yield replace(scrap, is_followed=is_followed)
             elif is_typed(line):
                 self._command = read_command(line) or PastedCommand()
             elif line.lstrip().startswith("Environment:"):
                 self._skip_environment()
-            elif line not in ("", FENCE) and not _FRAME.fullmatch(line):
-                self.passed_lines += not (CUT.match(line) or events.HEADING.fullmatch(line))
+            elif not _has_no_content(line):
+                self.passed_lines += 1
             self._at = max(self._at, start + 1)
 
-    def _scrap(self, form: str) -> Scrap:
-        return Scrap(form, self._numbers[self._at], self._command)
+    def _new_scrap(self, form: str) -> Scrap:
+        return Scrap(form, self._line_numbers[self._at], self._command)
 
-    def _next(self, at: int) -> int:
-        """Return the place of the first line from `at` that is not empty."""
-        while not self._lines[at]:
-            at += 1
-        return at
+    def _next_non_empty(self, index: int) -> int:
+        """Return the index of the first line from `index` on that is not empty."""
+        while not self._lines[index]:
+            index += 1
+        return index
 
     def _skip_environment(self) -> None:
-        """Go to the line after the variables, so that no value is taken for something else."""
+        """Move past a container's environment variables, whose values may be secrets.
+
+        A value may have several lines that look like output, and must not be read as such.
+        """
         depth = indentation(self._lines[self._at])
         self._at += 1
-        ends = ("Mounts:", "Conditions:", "Volumes:", "Events:", FENCE)
-        while not (line := self._lines[self._at]).lstrip().startswith(ends):
-            is_outside = indentation(line) < depth or not self._lines[self._at - 1]
-            if line and is_outside and self._starts_output(self._at):
+        next_sections = ("Mounts:", "Conditions:", "Volumes:", "Events:", FENCE)
+        while not (line := self._lines[self._at]).lstrip().startswith(next_sections):
+            may_be_outside = indentation(line) < depth or not self._lines[self._at - 1]
+            if line and may_be_outside and self._starts_output(self._at):
                 return
             self._at += 1
 
-    def _starts_output(self, at: int) -> bool:
+    def _starts_output(self, index: int) -> bool:
         """Return whether a line is a command, or begins an object, a table or a list of events."""
-        line = self._lines[at]
+        line = self._lines[index]
         is_row = events.read_event(line) or tables.table_of(line) or tables.read_lone_row(line)
-        is_heading = _EVENTS.match(line) or top.HEADING.fullmatch(line)
-        return bool(is_row or is_typed(line) or self._starts_object(at) or is_heading)
+        is_heading = _EVENTS_HEADING.match(line) or top.HEADING.fullmatch(line)
+        return bool(is_row or is_typed(line) or self._starts_object(index) or is_heading)
 
-    def _starts_object(self, at: int) -> bool:
-        if not _NAME.fullmatch(self._lines[at]):
+    def _starts_object(self, index: int) -> bool:
+        """Return whether a line is the "Name:" that begins the description of an object."""
+        if not _NAME_LINE.fullmatch(self._lines[index]):
             return False
-        after = self._lines[self._next(at + 1)]
-        label = _LABEL.match(after)
-        return bool(label[1] in _KNOWN - {"Type", "StorageClass"} if label else CUT.match(after))
+        second_line = self._lines[self._next_non_empty(index + 1)]
+        label = _LABEL.match(second_line)
+        if label is None:
+            return bool(CUT.match(second_line))
+        # These two follow a nested "Name:", as in the "Volume Claims" of a StatefulSet.
+        return label[1] in KNOWN_LABELS - {"Type", "StorageClass"}
 
-    def _described(self, line: str) -> Scrap | None:
+    def _read_description(self, line: str) -> Scrap | None:
+        """Read the output of `kubectl describe` for one object, from its "Name:" on."""
         if not self._starts_object(self._at):
             return None
-        scrap = self._scrap(DESCRIBED)
-        is_inner = line.startswith(" ")
-        self._at = self._next(self._at + 1)
+        scrap = self._new_scrap(DESCRIBED)
+        is_nested = line.startswith(" ")
+        self._at = self._next_non_empty(self._at + 1)
         # An editor often strips or adds the indentation of the first line alone.
-        second = self._lines[self._at]
-        margin = " " * indentation(second) if _LABEL.match(second) else ""
-        draft = self._object([line.lstrip(" \"'")], self._body(margin), scrap)
+        second_line = self._lines[self._at]
+        margin = " " * indentation(second_line) if _LABEL.match(second_line) else ""
+        draft = self._add_object([line.lstrip(" \"'")], self._take_body(margin), scrap)
         if draft is None:
-            is_known = kind_of_events(scrap.events)
-            return replace(scrap, form=EVENTS) if is_known else Scrap(OTHER, scrap.line)
-        if draft.kind == "ResourceQuota" and is_inner and self._namespace:
+            if kind_of_events(scrap.events):  # the events are of use without the description
+                return replace(scrap, form=EVENTS)
+            return Scrap(OTHER, scrap.line)
+        # `kubectl describe namespace` prints its quotas indented, and without their namespace.
+        if draft.kind == "ResourceQuota" and is_nested and self._namespace:
             draft.metadata.setdefault("namespace", self._namespace)
         else:
             self._namespace = draft.key.name if draft.kind == "Namespace" else ""
@@ -206,289 +223,329 @@ class Scanner:
             self._command = PastedCommand(self._command.namespace)
         return scrap
 
-    def _piece(self, line: str) -> Scrap | None:
-        """Read sections of an object whose first lines are left out."""
+    def _read_fragment(self, line: str) -> Scrap | None:
+        """Read sections of a description whose first lines, with the name, are left out."""
         label = _LABEL.match(line)
         start = self._at
-        if (
-            not label
-            or label[1] in _WEAK
-            or label[1] not in _KNOWN
-            or start < self._no_piece_before
-        ):
+        if not label or label[1] in _AMBIGUOUS_LABELS or label[1] not in KNOWN_LABELS:
             return None
-        scrap = self._scrap(DESCRIBED)
+        if start < self._no_fragment_before:
+            return None
+        scrap = self._new_scrap(DESCRIBED)
         margin = " " * indentation(line)
-        body = list(self._body(margin, is_piece=True))
+        body = list(self._take_body(margin, is_fragment=True))
         end = self._at
-        after = self._lines[self._at]
-        is_inner = bool(_LABEL.match(after)) and indentation(after) < len(margin)
-        if not is_inner and (_SECTION.match(line) or (label[1] in FAMILIES and body[1:])):
-            draft = self._object([f"Name: {UNNAMED}", SEAM], body, scrap)
+        # If a less indented label follows, these lines were only nested in another section.
+        next_line = self._lines[end]
+        is_nested = bool(_LABEL.match(next_line)) and indentation(next_line) < len(margin)
+        looks_like_output = _ALIGNED_LABEL.match(line) or (label[1] in FAMILIES and len(body) > 1)
+        if looks_like_output and not is_nested:
+            draft = self._add_object([f"Name: {UNNAMED}", SEAM], body, scrap)
+            # These kinds are recognized by labels that too many other texts have.
             if draft is not None and draft.kind not in ("", "Namespace", "CSINode", "LimitRange"):
                 return scrap
         self._at = start
-        self._no_piece_before = end
+        self._no_fragment_before = end
         return None
 
-    def _object(self, lines: list[str], body: Iterable[str], scrap: Scrap) -> Draft | None:
-        """Add an object and its events to a scrap."""
+    def _add_object(self, lines: list[str], body: Iterable[str], scrap: Scrap) -> Draft | None:
+        """Add an object, and the events after it, to a scrap. Return None for an unknown kind.
+
+        `lines` has the object's first lines, and gets the `body` appended.
+        """
         for body_line in body:
-            if body_line.startswith(LOOSE) and body_line != SEAM and len(lines[-1]) >= _WRAPPED:
+            is_unlabelled = body_line.startswith(LOOSE) and body_line != SEAM
+            if is_unlabelled and len(lines[-1]) >= _MIN_WRAPPED_LENGTH:
                 lines[-1] += f" {body_line.lstrip()}"
             else:
                 lines.append(body_line)
-        end = self._lines[self._at].strip()
-        has_end = end.startswith("Events:")
-        self._at += has_end
-        scrap.events.extend(
-            self._event_rows() if has_end or events.read_event(self._lines[self._at]) else ()
-        )
+        next_line = self._lines[self._at].strip()
+        has_events_section = next_line.startswith("Events:")
+        if has_events_section:
+            self._at += 1
+        if has_events_section or events.read_event(self._lines[self._at]):
+            scrap.events.extend(self._take_event_rows())
         hint = kind_of_events(scrap.events) or scrap.command.kind
-        draft = read_described(lines, hint=hint, has_end=has_end)
+        draft = read_described(lines, hint=hint, has_end=has_events_section)
         if draft is not None:
-            draft.value[NO_EVENTS] = has_end and end.endswith("<none>")
+            draft.value[NO_EVENTS] = has_events_section and next_line.endswith("<none>")
             scrap.drafts.append(draft)
         return draft
 
-    def _limits(self, line: str) -> Scrap | None:
-        """Read the table of a namespace, which has its LimitRanges without their names."""
-        if line.strip() != "Resource Limits" or not _PLAIN_TABLE.fullmatch(
-            self._lines[self._at + 1]
-        ):
+    def _read_namespace_limits(self, line: str) -> Scrap | None:
+        """Read the table in `kubectl describe namespace` that has the nameless LimitRanges."""
+        if line.strip() != "Resource Limits":
             return None
-        scrap = self._scrap(DESCRIBED)
+        if not _UNINDENTED_TABLE.fullmatch(self._lines[self._at + 1]):
+            return None
+        scrap = self._new_scrap(DESCRIBED)
         self._at += 1
-        rows = (f" {row}" for row in self._plain_rows())
+        rows = (f" {row}" for row in self._take_unindented_table())
         lines = [f"Name: {UNNAMED}", f"Namespace: {self._namespace}", "Type:", *rows]
-        scrap.drafts.extend(filter(None, [read_described(lines, hint="", has_end=True)]))
+        if draft := read_described(lines, hint="", has_end=True):
+            scrap.drafts.append(draft)
         return scrap
 
-    def _nothing(self, line: str) -> Scrap | None:
+    def _read_no_resources(self, line: str) -> Scrap | None:
+        """Read "No resources found", if the command above has asked for all objects of a kind."""
         is_empty = re.fullmatch(r" *No resources found\.?", line) and self._command.lists_all
-        return self._scrap(EMPTY) if is_empty else None
+        return self._new_scrap(EMPTY) if is_empty else None
 
-    def _body(self, margin: str, *, is_piece: bool = False) -> Iterator[str]:
-        """Yield the lines of an object up to its events, without the margin."""
+    def _take_body(self, margin: str, *, is_fragment: bool = False) -> Iterator[str]:
+        """Yield the lines of an object up to its events, and move past them.
+
+        `margin` is the indentation of the object's own labels, which is removed from each line.
+        """
         lines = self._lines
         deeper = f"{margin} "
-        labels = _Labels("" if is_piece else self._lines[self._at])
-        before = ""
+        labels = ObjectLabels("" if is_fragment else lines[self._at])
+        previous = ""
         while True:
             line = lines[self._at]
-            if line.startswith(deeper) and before and "Events:" not in line:
-                if ("Normal " in line or "Warning " in line) and self._is_own_event(line, margin):
+            if line.startswith(deeper) and previous and "Events:" not in line:
+                if ("Normal " in line or "Warning " in line) and _is_event_row(line, margin):
                     return
-                before = line.removeprefix(margin)
+                previous = line.removeprefix(margin)
                 if "Environment:" in line and line.lstrip().startswith("Environment:"):
-                    yield from self._after_environment(before)
+                    yield from self._skip_environment_in_body(previous)
                     continue
                 self._at += 1
-                yield before
+                yield previous
                 continue
-            self._at = self._next(self._at)
-            if is_piece and indentation(lines[self._at]) < len(margin):
+            self._at = self._next_non_empty(self._at)
+            if is_fragment and indentation(lines[self._at]) < len(margin):
                 return
-            if (outer := self._outer_line(margin, before, labels, after_gap=not line)) is None:
+            text = self._take_outer_line(margin, previous, labels, after_gap=not line)
+            if text is None:
                 return
-            yield from outer.split("\n")
-            before = outer.rpartition("\n")[2]
+            yield from text.split("\n")
+            previous = text.rpartition("\n")[2]
 
-    @staticmethod
-    def _is_own_event(line: str, margin: str) -> bool:
-        """Return whether a line is an event, and no part of a value, which is indented further."""
-        return indentation(line) <= len(margin) + _ROW_DEPTH and events.read_event(line) is not None
-
-    def _after_environment(self, line: str) -> Iterator[str]:
-        """Pass over the variables of a container.
-
-        Yield a cut if the text does not go on as usual.
-        """
+    def _skip_environment_in_body(self, environment_line: str) -> Iterator[str]:
+        """Move past a container's variables. Yield "..." if that skips other containers too."""
         start = self._at
         self._skip_environment()
-        passed = self._lines[start + 1 : self._at]
+        skipped = self._lines[start + 1 : self._at]
         if not self._lines[self._at].lstrip().startswith("Mounts:"):
+            # kubectl always prints "Mounts:" next. Without it, go by the indentation instead.
+            depth = indentation(environment_line)
             ends = (
-                at
-                for at, text in enumerate(passed)
-                if text and indentation(text) <= indentation(line)
+                index for index, line in enumerate(skipped) if line and indentation(line) <= depth
             )
-            self._at = start + 1 + next(ends, len(passed))
-        elif any(text.lstrip().startswith("Image:") for text in passed):
+            self._at = start + 1 + next(ends, len(skipped))
+        elif any(line.lstrip().startswith("Image:") for line in skipped):
             yield "..."
 
-    def _outer_line(
-        self, margin: str, before: str, labels: _Labels, *, after_gap: bool
+    def _take_outer_line(
+        self, margin: str, previous: str, labels: ObjectLabels, *, after_gap: bool
     ) -> str | None:
-        """Take the line at the margin, or after a gap. Return None if the object ends before it."""
+        """Take a line that may end the object: one at the margin, or one after an empty line.
+
+        Return the text to add to the object, which may have several lines, or None if the object
+        ends before this line. `previous` is the object's last line so far.
+        """
         line = self._lines[self._at].removeprefix(margin)
         label = _LABEL.match(line)
         if line == FENCE or (label and label[1] == "Events") or self._starts_object(self._at):
             return None
-        if heading := _PLAIN_TABLE.fullmatch(line):
-            return "\n ".join((f"{heading[1].split()[0]}:", *self._plain_rows()))
+        if heading := _UNINDENTED_TABLE.fullmatch(line):
+            # Turn the table into a section, with its first column as the label.
+            return "\n ".join((f"{heading[1].split()[0]}:", *self._take_unindented_table()))
         if label and label[1] == "Environment":
             self._skip_environment()
             return "Environment:"
-        is_inner = line.startswith(" ") and not (after_gap and _DATA_START.fullmatch(line))
-        if label and not is_inner:
-            is_own = label[1] in _KNOWN or not after_gap or self._goes_on()
-            is_own = is_own and labels.take(label[1], before)
-        elif self._starts_output(self._at) or _FRAME.fullmatch(line):
+        is_nested = line.startswith(" ") and not (after_gap and _DATA_START.fullmatch(line))
+        if label and not is_nested:
+            may_be_section = label[1] in KNOWN_LABELS or not after_gap or self._object_goes_on()
+            belongs = may_be_section and labels.accept(label[1], previous)
+        elif self._starts_output(self._at) or _FRAMING_LINE.fullmatch(line):
             return None
         else:
-            is_own = bool(is_inner or CUT.match(line) or (not after_gap and self._goes_on()))
-        if not is_own:
+            belongs = bool(
+                is_nested or CUT.match(line) or (not after_gap and self._object_goes_on())
+            )
+        if not belongs:
             return None
         self._at += 1
-        if is_inner and after_gap and min(map(indentation, (line, before))) < _VALUE_DEPTH:
+        # Except inside a value, an empty line before a nested one suggests that lines are missing.
+        if is_nested and after_gap and min(map(indentation, (line, previous))) < _VALUE_DEPTH:
             return f"{SEAM}\n{line}"
-        # The rest of a broken line belongs to the section, which may then be unreadable.
-        return line if label or is_inner or CUT.match(line) or not before else LOOSE + line
+        if label or is_nested or CUT.match(line) or not previous:
+            return line
+        # The rest of a wrapped line belongs to the section above, which may then be unreadable.
+        return LOOSE + line
 
-    def _goes_on(self) -> bool:
-        """Return whether a line that starts in the first column is in the middle of an object."""
+    def _object_goes_on(self) -> bool:
+        """Return whether nested lines or known labels follow the current line in its paragraph."""
         return any(
-            line.startswith(" ") or ((label := _LABEL.match(line)) and label[1] in _KNOWN)
-            for line in self._paragraph(self._at + 1, _NAME)
+            line.startswith(" ") or ((label := _LABEL.match(line)) and label[1] in KNOWN_LABELS)
+            for line in self._paragraph(self._at + 1, _NAME_LINE)
         )
 
-    def _paragraph(self, at: int, end: re.Pattern[str]) -> Iterator[str]:
-        """Yield the next few lines, up to a gap, a command or a line that matches `end`."""
-        for line in self._lines[at : at + _MAX_MESSAGE_LINES]:
+    def _paragraph(self, start: int, end: re.Pattern[str]) -> Iterator[str]:
+        """Yield a few lines from `start` on, up to an empty one, a command or a match of `end`."""
+        for line in self._lines[start : start + _MAX_MESSAGE_LINES]:
             if line in ("", FENCE) or end.match(line) or is_typed(line):
                 return
             yield line
 
-    def _plain_rows(self) -> Iterator[str]:
-        columns = 7 if self._lines[self._at].lstrip().startswith("Type") else 3
+    def _take_unindented_table(self) -> Iterator[str]:
+        """Yield the heading and the rows of the table of a LimitRange or a ResourceQuota."""
+        is_limit_range = self._lines[self._at].lstrip().startswith("Type")
+        columns = 7 if is_limit_range else 3
         yield self._lines[self._at].strip()
         self._at += 1
         while len((line := self._lines[self._at]).split()) == columns or line.lstrip()[:3] == "---":
             yield line.strip()
             self._at += 1
 
-    def _events(self, line: str) -> Scrap | None:
+    def _read_events(self, line: str) -> Scrap | None:
         if ("Normal" not in line and "Warning" not in line) or events.read_event(line) is None:
             return None
-        scrap = self._scrap(EVENTS)
-        scrap.events.extend(self._event_rows())
+        scrap = self._new_scrap(EVENTS)
+        scrap.events.extend(self._take_event_rows())
         return scrap
 
-    def _event_rows(self) -> Iterator[EventRow]:
-        """Yield the rows up to the first line that is none, each with the rest of its message."""
+    def _take_event_rows(self) -> Iterator[EventRow]:
+        """Yield the events from the current line on, each with all lines of its message."""
         while True:
-            line = self._lines[at := self._next(self._at)]
+            index = self._next_non_empty(self._at)
+            line = self._lines[index]
             row = events.read_event(line)
-            if row is None and not self._is_in_events(at):
+            if row is None and not self._is_between_events(index):
                 return
-            self._at = at + 1
+            self._at = index + 1
             if row is None:
                 continue
-            after = self._lines[below := self._next(self._at)]
-            if not row.message and after != FENCE and not self._ends_message(below):
-                line = f"{line}  {after.strip()}"
-                self._at = below + 1
-            yield events.read_event("".join((line, *self._rest_of(line)))) or row
+            next_index = self._next_non_empty(self._at)
+            next_line = self._lines[next_index]
+            if not row.message and next_line != FENCE and not self._ends_message(next_index):
+                line = f"{line}  {next_line.strip()}"  # the whole message is on the next line
+                self._at = next_index + 1
+            whole_row = "".join((line, *self._take_rest_of_message(line)))
+            yield events.read_event(whole_row) or row
 
-    def _is_in_events(self, at: int) -> bool:
-        """Return whether a line is a heading, a cut, or a message's line above another row."""
-        line = self._lines[at]
-        below = self._paragraph(at, _LABEL)
-        is_rest = line[0] != " " and any(
-            text[0] == " " and events.read_event(text) for text in below
+    def _is_between_events(self, index: int) -> bool:
+        """Return whether a line is a heading, a cut, or a message's line above another event."""
+        line = self._lines[index]
+        is_rest_of_message = not line.startswith(" ") and any(
+            later.startswith(" ") and events.read_event(later)
+            for later in self._paragraph(index, _LABEL)
         )
-        return bool(is_rest or events.HEADING.fullmatch(line) or CUT.match(line))
+        return bool(is_rest_of_message or events.HEADING.fullmatch(line) or CUT.match(line))
 
-    def _ends_message(self, at: int) -> bool:
-        line = self._lines[at]
+    def _ends_message(self, index: int) -> bool:
+        """Return whether a line evidently starts something else, and so continues no message."""
+        line = self._lines[index]
         return bool(
             CUT.match(line)
             or events.HEADING.fullmatch(line)
-            or self._starts_output(at)
+            or self._starts_output(index)
             or line.lstrip().startswith(("NAME", "# ", "apiVersion:", "kind:", '{"'))
         )
 
-    def _rest_of(self, line: str) -> Iterator[str]:
-        """Yield the further lines of a message, each after the space or line end before it."""
-        unclosed = line.count("{") - line.count("}")
+    def _take_rest_of_message(self, line: str) -> Iterator[str]:
+        """Yield the lines that continue the message in `line`, each with its separator in front."""
+        open_braces = line.count("{") - line.count("}")  # a message may quote JSON
         has_details = False
-        for after in self._paragraph(self._at, _SECTION):
-            text = after.strip()
-            is_detail = bool(_DETAIL.match(text))
+        for next_line in self._paragraph(self._at, _ALIGNED_LABEL):
+            text = next_line.strip()
+            is_detail = bool(_MESSAGE_DETAIL.match(text))
             has_details = has_details or is_detail
-            is_inside = unclosed > 0 or is_detail or (has_details and text[0].islower())
-            has_ended = (line.endswith(".") or text.endswith("?")) and not text[:1].islower()
-            is_short = len(line) < _WRAPPED and not line.endswith((",", ":"))
-            is_other = after[0] == " " and _LABEL.match(after)
-            if self._ends_message(self._at) or (
-                (has_ended or is_short or is_other) and not is_inside
-            ):
+            surely_continues = open_braces > 0 or is_detail or (has_details and text[0].islower())
+            starts_sentence = (line.endswith(".") or text.endswith("?")) and not text[:1].islower()
+            is_too_short_to_wrap = len(line) < _MIN_WRAPPED_LENGTH and not line.endswith((",", ":"))
+            is_nested_label = next_line.startswith(" ") and _LABEL.match(next_line)
+            seems_to_end = starts_sentence or is_too_short_to_wrap or is_nested_label
+            if self._ends_message(self._at) or (seems_to_end and not surely_continues):
                 return
             self._at += 1
-            line = after
-            unclosed = unclosed + after.count("{") - after.count("}")
+            line = next_line
+            open_braces += next_line.count("{") - next_line.count("}")
             yield f"\n{text}" if is_detail else f" {text}"
 
-    def _use(self, line: str) -> Scrap | None:
+    def _read_top_table(self, line: str) -> Scrap | None:
         if (heading := top.HEADING.fullmatch(line)) is None:
             return None
-        above = (self._lines[at] for at in reversed(range(self._at)))
-        namespace = namespace_of_top(next((text for text in above if text not in ("", FENCE)), ""))
-        scrap = self._scrap(USE)
+        lines_above = (self._lines[index] for index in reversed(range(self._at)))
+        command_line = next((text for text in lines_above if text not in ("", FENCE)), "")
+        namespace = namespace_of_top(command_line)
+        scrap = self._new_scrap(USE)
         self._at += 1
         while True:
-            text = self._lines[at := self._next(self._at)]
-            if row := top.read_row(heading, text, namespace):
+            index = self._next_non_empty(self._at)
+            if row := top.read_row(heading, self._lines[index], namespace):
                 scrap.use.append(row)
-            elif not CUT.match(text):
+            elif not CUT.match(self._lines[index]):
                 return scrap
-            self._at = at + 1
+            self._at = index + 1
 
-    def _table(self, line: str) -> Scrap | None:
+    def _read_table(self, line: str) -> Scrap | None:
+        """Read a table of `kubectl get`, or a single row without its heading."""
         table = tables.table_of(line) if line.lstrip().startswith("NAME") else None
-        scrap = self._scrap(TABLE)
+        scrap = self._new_scrap(TABLE)
         if table is None:
-            scrap.drafts.extend(filter(None, [tables.read_lone_row(line)]))
+            if lone_draft := tables.read_lone_row(line):
+                scrap.drafts.append(lone_draft)
             return scrap if scrap.drafts else None
         self._at += 1
         while True:
-            row = self._lines[at := self._next(self._at)]
-            if (draft := table.read(line, row)) is None and not CUT.match(row):
+            index = self._next_non_empty(self._at)
+            if draft := table.read(line, self._lines[index]):
+                scrap.drafts.append(draft)
+            elif not CUT.match(self._lines[index]):
                 return scrap
-            self._at = at + 1
-            scrap.drafts.extend(filter(None, [draft]))
+            self._at = index + 1
 
-    def _data(self, line: str) -> Scrap | None:
+    def _read_yaml_or_json(self, line: str) -> Scrap | None:
         if not _DATA_START.fullmatch(line):
             return None
         start = self._at
         margin = indentation(line)
         self._at += 1
-        while (following := self._lines[self._at]) != FENCE and not self._starts_data_end(
-            following, margin
-        ):
+        while not self._is_after_data(margin):
             self._at += 1
         lines = (text[min(margin, indentation(text)) :] for text in self._lines[start : self._at])
-        return Scrap(DATA, self._numbers[start], self._command, data="\n".join(lines))
+        return Scrap(DATA, self._line_numbers[start], self._command, data="\n".join(lines))
 
-    def _starts_data_end(self, line: str, margin: int) -> bool:
+    def _is_after_data(self, margin: int) -> bool:
+        """Return whether YAML or JSON that is indented by `margin` ends before the current line."""
+        line = self._lines[self._at]
+        if line == FENCE:
+            return True
         if not line or CUT.match(line):
             return False
         if indentation(line) > margin:
             return not self._lines[self._at - 1] and self._starts_object(self._at)
         return not _DATA_LINE.match(line, margin) or is_typed(line)
 
-    def _message(self, line: str) -> Scrap | None:
-        if (found := events.find_message(line)) is None:
+    def _read_message(self, line: str) -> Scrap | None:
+        """Read a well-known message that is in no row of events, as in prose or in a log."""
+        if (reason_and_start := events.find_message(line)) is None:
             return None
-        (reason, start), scrap = found, self._scrap(MESSAGE)
+        reason, start = reason_and_start
+        scrap = self._new_scrap(MESSAGE)
         self._at += 1
-        text = "".join((line[start:], *self._rest_of(line)))
-        if reason == events.FAILED_SCHEDULING:
-            text = events.scheduler_message(text)
+        text = "".join((line[start:], *self._take_rest_of_message(line)))
         row = EventRow("Warning", reason, text)
-        if reason == events.FAILED_SCHEDULING and (pod := events.logged_pod(line)):
-            row = row._replace(kind="Pod", namespace=pod[0], name=pod[1])
+        if reason == events.FAILED_SCHEDULING:
+            row = row._replace(message=events.scheduler_message(text))
+            if pod := events.logged_pod(line):
+                namespace, name = pod
+                row = row._replace(kind="Pod", namespace=namespace, name=name)
         scrap.events.append(row)
         return scrap
+
+
+def _has_no_content(line: str) -> bool:
+    """Return whether a line is empty, a fence, a heading or a mark such as "..."."""
+    if line in ("", FENCE):
+        return True
+    return bool(_FRAMING_LINE.fullmatch(line) or CUT.match(line) or events.HEADING.fullmatch(line))
+
+
+def _is_event_row(line: str, margin: str) -> bool:
+    """Return whether a line is an event, and no part of a value, which is indented further."""
+    return (
+        indentation(line) <= len(margin) + _EVENT_ROW_DEPTH and events.read_event(line) is not None
+    )

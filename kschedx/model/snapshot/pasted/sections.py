@@ -1,7 +1,13 @@
-"""Section, the outline of what `kubectl describe` prints, and the notations of its values.
+"""The building blocks for reading the output of `kubectl describe`.
+
+`outline` splits the output into sections: a line "Label: value" with the lines indented below it.
+A reader is a function that takes one section and returns its value as it would be in JSON. This
+module has readers of single values, such as `number`, and functions that build larger readers, such
+as `fields`. A notation is the way in which kubectl prints one type of value, such as a date.
+
+A reader raises ValueError or LookupError for text that is not in its notation.
 
 Upstream: kubectl pkg/describe/describe.go (1.17 to 1.34).
-A reader raises ValueError or LookupError for text that is not in its notation.
 """
 
 from __future__ import annotations
@@ -15,10 +21,14 @@ from typing import Any, Final, NamedTuple
 from kschedx.model.api.quantity import is_quantity
 
 Raw = dict[str, Any]
+"""The fields of an object, or of a part of one, as they would be in JSON."""
 NOTHING: Final = ("", "<none>", "<unset>", "<nil>")
+"""What kubectl prints for a field without a value."""
 AGE: Final = r"(?:<\w+>|(?:\d{1,3}[ydhms]){1,3})"
+"""Pattern of an age such as "2m30s", or of a placeholder such as "<unknown>"."""
 _YEARS: Final = range(1970, 9000)
-_SECONDS: Final = {"y": 365 * 86400, "d": 86400, "h": 3600, "m": 60, "s": 1}
+"""The plausible years. Go prints an unset time as the year 1."""
+_SECONDS_PER_UNIT: Final = {"y": 365 * 86400, "d": 86400, "h": 3600, "m": 60, "s": 1}
 _ACCESS_MODES: Final = {
     "RWO": "ReadWriteOnce",
     "ROX": "ReadOnlyMany",
@@ -28,8 +38,9 @@ _ACCESS_MODES: Final = {
 _OPERATORS: Final = {
     operator.lower(): operator for operator in ("In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt")
 }
-_PAIR: Final = r"([\w./-]+)=([\w.-]*)"
-_FIELD: Final = re.compile(r"\{([a-zA-Z.]+)(?::(\w+))?\}")
+_LABEL_PAIR: Final = r"([\w./-]+)=([\w.-]*)"
+_PLACEHOLDER: Final = re.compile(r"\{([a-zA-Z.]+)(?::(\w+))?\}")
+"""Pattern of a placeholder in a `template`: "{path}" or "{path:notation}"."""
 
 
 class Section(NamedTuple):
@@ -50,7 +61,7 @@ class Section(NamedTuple):
 
     @property
     def rows(self) -> list[str]:
-        """The rows of a table, without its heading."""
+        """The rows of a table, without its heading and the dashes below that."""
         return [
             stripped for line in self.below[1:] if not (stripped := line.strip()).startswith("--")
         ]
@@ -62,10 +73,10 @@ Reader = Callable[[Section], Any]
 def outline(lines: Sequence[str]) -> list[Section]:
     """Split lines into the sections that are indented like the first one."""
     sections: list[Section] = []
-    deeper = " " * (len(lines[0]) - len(lines[0].lstrip()) + 1) if lines else ""
+    deeper_indent = " " * (len(lines[0]) - len(lines[0].lstrip()) + 1) if lines else ""
     below: list[str] = []
     for line in lines:
-        if line.startswith(deeper):
+        if line.startswith(deeper_indent):
             below.append(line)
         else:
             label, _, value = line.partition(":")
@@ -75,7 +86,10 @@ def outline(lines: Sequence[str]) -> list[Section]:
 
 
 def set_field(target: Raw, path: str, value: Any) -> None:
-    """Set a field such as "spec.nodeName", or with an empty path several. None sets nothing."""
+    """Set a nested field such as "spec.nodeName". Dictionaries are merged, and None sets nothing.
+
+    If the path is empty or ends in a dot, `value` is a dictionary of several fields to set there.
+    """
     if value is None:
         return
     *parents, last = path.split(".")
@@ -93,14 +107,14 @@ def _merge(target: Raw, part: Raw) -> None:
 
 
 def matched(pattern: str, text: str) -> re.Match[str]:
-    """Match the whole text."""
+    """Match the whole text against a pattern. Raises ValueError if it does not match."""
     if (match := re.fullmatch(pattern, text)) is None:
         raise ValueError(pattern)
     return match
 
 
 def quantity(value: str) -> str:
-    """Check a quantity such as "500m"."""
+    """Return a quantity such as "500m" unchanged. Raises ValueError for any other text."""
     if not is_quantity(value):
         raise ValueError("not a quantity")
     return value
@@ -108,45 +122,51 @@ def quantity(value: str) -> str:
 
 def pairs(value: str) -> dict[str, str]:
     """Read labels such as "app=web,tier=front"."""
-    found = (matched(_PAIR, pair) for pair in value.split(",") if pair not in NOTHING)
-    return {match[1]: match[2] for match in found}
+    matches = (matched(_LABEL_PAIR, pair) for pair in value.split(",") if pair not in NOTHING)
+    return {match[1]: match[2] for match in matches}
 
 
 def seconds(age: str) -> int | None:
-    """Convert an age such as "2m30s"; None for "<unknown>"."""
+    """Convert an age such as "2m30s" to seconds; None for "<unknown>" or any other text."""
     parts = re.findall(r"(\d+)([ydhms])", age) if re.fullmatch(AGE, age) else ()
-    return sum(int(count) * _SECONDS[unit] for count, unit in parts) if parts else None
+    return sum(int(count) * _SECONDS_PER_UNIT[unit] for count, unit in parts) if parts else None
 
 
 @lru_cache(maxsize=4096)
 def before(now: datetime, age: int) -> str:
-    """Return the timestamp of something that is so many seconds old."""
-    return f"{now - timedelta(seconds=max(-(10**9), min(age, 10**9))):%Y-%m-%dT%H:%M:%SZ}"
+    """Return the timestamp `age` seconds before `now`, or after it if `age` is negative."""
+    seconds_ago = max(-(10**9), min(age, 10**9))  # at most about 30 years
+    return f"{now - timedelta(seconds=seconds_ago):%Y-%m-%dT%H:%M:%SZ}"
 
 
 @lru_cache(maxsize=4096)
-def _timestamp(value: str) -> str | None:
-    """Convert "Mon, 02 Jan 2006 15:04:05 -0700" to UTC; None for the zero time."""
-    at = datetime.strptime(value, "%a, %d %b %Y %H:%M:%S %z")
-    return f"{at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}" if at.year in _YEARS else None
+def _parse_date(value: str) -> str | None:
+    """Convert "Mon, 02 Jan 2006 15:04:05 -0700" to UTC; None for a time that is not set."""
+    moment = datetime.strptime(value, "%a, %d %b %Y %H:%M:%S %z")
+    return f"{moment.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}" if moment.year in _YEARS else None
 
 
-def _selector(value: str) -> Raw | None:
-    """Read a label selector such as "app=web,tier in (a,b),!old"."""
+def _parse_selector(value: str) -> Raw | None:
+    """Read a label selector such as "app=web,tier in (a,b),!old"; None if there is none."""
     if value in ("<unset>", "<error>"):
         return None
-    exact = Raw()
-    tests = list[Raw]()
+    match_labels = Raw()
+    expressions = list[Raw]()
+    # Split at the commas outside parentheses.
     for part in re.findall(r"[^,(]+(?:\([^()]*\))?", "" if value in NOTHING else value):
         if "=" in part:
-            exact |= pairs(part)
+            match_labels |= pairs(part)
             continue
-        absent, key, name, values = matched(r"(!?)([\w./-]+)(?: (\w+) \((.*)\))?", part).groups()
-        operator = _OPERATORS[name or ("doesnotexist" if absent else "exists")]
-        tests.append(
-            {"key": key, "operator": operator, "values": values.split(",") if name else []}
-        )
-    return {"matchLabels": exact, "matchExpressions": tests}
+        match = matched(r"(!?)([\w./-]+)(?: (\w+) \((.*)\))?", part)
+        negation, key, operator_word, listed_values = match.groups()
+        if operator_word:
+            operator = _OPERATORS[operator_word]
+            values = listed_values.split(",")
+        else:
+            operator = _OPERATORS["doesnotexist" if negation else "exists"]
+            values = []
+        expressions.append({"key": key, "operator": operator, "values": values})
+    return {"matchLabels": match_labels, "matchExpressions": expressions}
 
 
 _NOTATIONS: Final[dict[str, tuple[str, Callable[[str], Any]]]] = {
@@ -158,32 +178,45 @@ _NOTATIONS: Final[dict[str, tuple[str, Callable[[str], Any]]]] = {
     "share": (r"\d{1,9}%?", lambda cell: cell if cell.endswith("%") else int(cell)),
     "status": ("True|False|Unknown", str),
     "amount": (r"\S++", quantity),
-    "date": (r"\w{3}, +\d\d \w{3} \d{4} \d\d:\d\d:\d\d [+-]\d{4}", _timestamp),
+    "date": (r"\w{3}, +\d\d \w{3} \d{4} \d\d:\d\d:\d\d [+-]\d{4}", _parse_date),
     "age": (AGE, seconds),
     "list": (".*", lambda cell: re.findall(r"[^][, ]+", cell)),
     "modes": (
         r"\[.*\]|[A-Z,]++",
-        lambda cell: [_ACCESS_MODES.get(m, m) for m in re.findall(r"\w+", cell)],
+        lambda cell: [_ACCESS_MODES.get(mode, mode) for mode in re.findall(r"\w+", cell)],
     ),
     "operator": ("|".join(_OPERATORS), _OPERATORS.get),
-    "selector": (".*", _selector),
+    "selector": (".*", _parse_selector),
 }
-"""The pattern of each notation, and the function that converts it.
+"""For each notation, the pattern of its text and the function that converts that text.
 
-A plain field is a label's key or value.
+The notation "" is the default, and fits the key or the value of a label. A "share" is a number or a
+percentage.
 """
 
 
 def template(pattern: str) -> Callable[[str], Raw]:
-    """Return a reader of one line. The pattern has each field with its notation: "{a.b:number}"."""
-    fields = _FIELD.findall(pattern)
-    line = _FIELD.sub(lambda match: f"({_NOTATIONS[match[2] or ''][0]})", pattern)
+    """Return a function that reads one line into fields.
+
+    `pattern` is a regular expression with placeholders "{path:notation}". For example,
+    "{spec.replicas:number} desired" reads "3 desired" as {"spec": {"replicas": 3}}.
+    """
+    placeholders = _PLACEHOLDER.findall(pattern)
+
+    def to_group(placeholder: re.Match[str]) -> str:
+        value_pattern, _ = _NOTATIONS[placeholder[2] or ""]
+        return f"({value_pattern})"
+
+    line_pattern = _PLACEHOLDER.sub(to_group, pattern)
 
     def read(text: str) -> Raw:
-        found: Raw = {}
-        for (path, notation), value in zip(fields, matched(line, text).groups(), strict=True):
-            set_field(found, path, None if value is None else _NOTATIONS[notation][1](value))
-        return found
+        values: Raw = {}
+        cells = matched(line_pattern, text).groups()
+        for (path, notation), cell in zip(placeholders, cells, strict=True):
+            if cell is not None:  # None is an optional part that the line lacks
+                _, convert = _NOTATIONS[notation]
+                set_field(values, path, convert(cell))
+        return values
 
     return read
 
@@ -201,16 +234,19 @@ def lines(pattern: str, *, table: bool = False) -> Reader:
 
 
 def value(notation: str) -> Reader:
-    """Return a reader of a section with one value."""
+    """Return a reader of a section with one value in this notation. It reads "<none>" as None."""
     pattern, convert = _NOTATIONS[notation]
     return lambda section: (
         None if section.value in NOTHING else convert(matched(pattern, section.value)[0])
     )
 
 
-word, number, amount, time, modes, listed = map(
-    value, ("word", "number", "amount", "date", "modes", "list")
-)
+word = value("word")
+number = value("number")
+amount = value("amount")
+time = value("date")
+modes = value("modes")
+listed = value("list")
 
 
 def text(section: Section) -> str:
@@ -225,7 +261,7 @@ def flag(section: Section) -> bool:
 
 def selector(section: Section) -> Raw | None:
     """Read a label selector. "<none>" selects everything."""
-    return _selector(section.value)
+    return _parse_selector(section.value)
 
 
 def labels(section: Section) -> dict[str, str]:
@@ -241,60 +277,72 @@ def quantities(section: Section) -> dict[str, str]:
 
 
 class SectionField(NamedTuple):
-    """One section, and the field that it gives."""
+    """A section that kubectl prints, and the field of the object that it shows."""
 
     label: str
     path: str
-    """The field, such as "spec.nodeName".
+    """The path of the field, such as "spec.nodeName".
 
-    With a "+" in front, `read` returns a part of the object.
+    With a "+" in front, `read` returns fields from the top of the object, such as {"spec": ...,
+    "status": ...}. The path then only names the field that is unknown without the section.
     """
     read: Reader = word
     always: bool = False
     """Whether kubectl always prints the section, so that the field is unknown without it."""
 
-    def fill(self, target: Raw, section: Section, at: str = "") -> None:
-        """Set the field, below the path `at`."""
-        set_field(target, at if self.path.startswith("+") else at + self.path, self.read(section))
+    def fill(self, target: Raw, section: Section, prefix: str = "") -> None:
+        """Read the section into `target`, below a `prefix` such as "spec.template."."""
+        path = prefix if self.path.startswith("+") else prefix + self.path
+        set_field(target, path, self.read(section))
 
 
 def fields(*rows: SectionField) -> Callable[[Section], Raw]:
-    """Return a reader of the sections below one. Of two with one label, the first counts."""
+    """Return a reader of a section that has these sections nested in it.
+
+    Of two nested sections with the same label, the first counts.
+    """
 
     def read(section: Section) -> Raw:
-        found: Raw = {}
-        parts = {child.label: child for child in reversed(outline(section.below))}
+        values: Raw = {}
+        children = {child.label: child for child in reversed(outline(section.below))}
         for row in rows:
-            if row.always or row.label in parts:
-                row.fill(found, parts[row.label])
-        return found
+            if row.always or row.label in children:
+                row.fill(values, children[row.label])  # KeyError if a required one is missing
+        return values
 
     return read
 
 
 def named(read: Callable[[Section], Raw]) -> Reader:
-    """Return a reader of a list whose items have their names as labels."""
+    """Return a reader of a list whose items have their names as labels, as containers do."""
 
     def read_all(section: Section) -> list[Raw]:
-        found = outline(section.below)
-        if any(child.value for child in found) or not (found or section.value == "<none>"):
+        children = outline(section.below)
+        lacks_items = not children and section.value != "<none>"
+        # An item's own line has only "NAME:". A line with a value means that this line is missing.
+        if lacks_items or any(child.value for child in children):
             raise ValueError("not a list")
-        return [{"name": child.label, **read(child)} for child in found]
+        return [{"name": child.label, **read(child)} for child in children]
 
     return read_all
 
 
 def series(*rows: SectionField) -> Reader:
-    """Return a reader of a list in which nothing marks the items. The last row ends each one."""
+    """Return a reader of a list whose items follow each other without a separator.
+
+    Each item has the sections in `rows`, and the last of those ends the item.
+    """
 
     def read(section: Section) -> list[Raw]:
-        found = [Raw()]
-        by_label = {row.label: row for row in rows}
+        items = []
+        item: Raw = {}
+        row_by_label = {row.label: row for row in rows}
         for child in outline(section.below):
-            if row := by_label.get(child.label):
-                row.fill(found[-1], child)
+            if row := row_by_label.get(child.label):
+                row.fill(item, child)
                 if row is rows[-1]:
-                    found.append({})
-        return found[:-1]
+                    items.append(item)
+                    item = {}
+        return items
 
     return read

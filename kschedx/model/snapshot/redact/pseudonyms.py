@@ -1,7 +1,11 @@
-"""Pseudonyms for strings. Equal strings get the same pseudonym, and sort order is kept.
+"""Chooses the pseudonyms for a redacted snapshot, such as "node-07" for a node's name.
 
-So a node's name still equals its hostname label, and ties are broken as before. Integers become
-other integers in the same order, because selectors compare them (Gt, Lt).
+Equal strings get the same pseudonym, and sort order is kept. So a node's name still equals its
+hostname label, and ties are broken as before. Integers become other integers in the same order,
+because selectors compare them (Gt, Lt).
+
+This takes two passes over the objects. `Collector` first gathers all strings, and `Pseudonyms` then
+replaces them.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
@@ -21,8 +25,10 @@ _GCE_ZONE: Final = lazy_compile(r"([a-z]+-[a-z]+\d+)-([a-z])")
 
 The scheduler derives a volume's region from the zone name.
 """
-_NUMBERS_FROM: Final = 1_000_000
-_MAX_VALUE: Final = 63
+_FIRST_NUMBER: Final = 1_000_000
+"""The first integer that serves as the pseudonym of an integer."""
+_MAX_VALUE_LENGTH: Final = 63
+"""The maximum length of a valid label value."""
 
 
 class Names(Protocol):
@@ -67,7 +73,9 @@ class Collector:
         self.values: set[str] = set()
         """The collected strings that are used as label values."""
         self.keys: set[str] = set()
+        """The keys of labels and taints."""
         self.words: set[str] = set()
+        """The names of device attributes, and other identifiers in CEL expressions."""
         self.images: set[str] = set()
 
     def keeps(self, text: str) -> bool:
@@ -77,16 +85,17 @@ class Collector:
         if text in self.kept:
             return text
         zone = _GCE_ZONE.fullmatch(text)
-        if zone is not None:
+        if zone is not None:  # a zone's pseudonym is built from that of its region
             self.text(zone[1], "region")
         if role == VALUE:
             self.values.add(text)
-        known = self.texts.get(text)
-        if known is None or self._rank(role) < self._rank(known):
+        earlier_role = self.texts.get(text)
+        if earlier_role is None or self._rank(role) < self._rank(earlier_role):
             self.texts[text] = role
         return text
 
     def _rank(self, role: str) -> int:
+        """Return a number that is lower for a more specific role."""
         return self._ranks.get(role, len(self._ranks))
 
     def key(self, key: str) -> str:
@@ -112,52 +121,58 @@ class Pseudonyms:
         part is replaced separately, and ordinals are kept.
         """
         self._collected = collected
+        # No pseudonym may equal one of the original strings.
         taken = {*collected.texts, *collected.keys, *collected.words, *collected.images}
-        # UIDs break ties in the order of their text, also those that consist of digits.
-        self._texts = _numbers(text for text, role in collected.texts.items() if role != "uid")
-        plain: dict[str, list[str]] = {}
+        # UIDs break ties in the order of their text, so even a UID of only digits is not a number.
+        self._texts = _integer_pseudonyms(
+            text for text, role in collected.texts.items() if role != "uid"
+        )
+        texts_by_prefix: dict[str, list[str]] = {}
         for text, role in collected.texts.items():
             if text not in self._texts and text not in composed and not _GCE_ZONE.fullmatch(text):
-                plain.setdefault("vol" if text.startswith("vol-") else role, []).append(text)
-        for role, texts in plain.items():
-            self._texts |= _assign_numbers(role, texts, taken)
+                # The ID of an AWS volume is valid only with "vol-" in front.
+                prefix = "vol" if text.startswith("vol-") else role
+                texts_by_prefix.setdefault(prefix, []).append(text)
+        for prefix, texts in texts_by_prefix.items():
+            self._texts |= _numbered_pseudonyms(prefix, texts, taken)
         for text, role in collected.texts.items():
-            if role == "driver" and "/" in text:  # the slash shows that it is no CSI driver
+            if (
+                role == "driver" and "/" in text
+            ):  # keep the slash: it shows that this is no CSI driver
                 self._texts[text] = f"example.com/{self._texts[text]}"
             if (zone := _GCE_ZONE.fullmatch(text)) is not None and text not in composed:
-                self._texts[text] = f"{self._texts[zone[1]]}-{zone[2]}"
-        self._compose(composed)
+                region, letter = zone.groups()
+                self._texts[text] = f"{self._texts[region]}-{letter}"
+        self._assign_composed_names(composed)
         for text in collected.values:
-            self._texts[text] = _as_invalid(text, self._texts[text])
+            self._texts[text] = _preserve_invalidity(text, self._texts[text])
         self._keys = self._key_pseudonyms(taken)
-        self._words = {
-            word: pseudonym.replace("-", "_")
-            for word, pseudonym in _assign_numbers(
-                "attribute",
-                collected.words - public_words.DEVICE_WORDS,
-                {word.replace("_", "-") for word in taken},
-            ).items()
-        }
+        self._words = _attribute_pseudonyms(collected.words - public_words.DEVICE_WORDS, taken)
         self._images = _image_pseudonyms(collected.images, taken)
 
-    def _compose(self, composed: Mapping[str, tuple[str, ...]]) -> None:
+    def _assign_composed_names(self, composed: Mapping[str, tuple[str, ...]]) -> None:
+        """Build the pseudonym of each name such as "data-db-0" from the pseudonyms of its parts."""
         used = set(self._texts.values())
         for text in sorted(composed, key=len):  # a part, such as "db-0", may be composed itself
-            whole = "-".join(
-                part
-                if (place and part.isdecimal()) or self.keeps(part)
-                else self._texts.get(part, "name")
-                for place, part in enumerate(composed[text])  # the first is never an ordinal
-            )
-            while whole in used:  # each text needs a pseudonym of its own
-                whole += "x"
-            used.add(whole)
-            self._texts[text] = whole
+            new_parts = []
+            for position, part in enumerate(composed[text]):
+                is_ordinal = position > 0 and part.isdecimal()
+                is_kept = is_ordinal or self.keeps(part)
+                new_parts.append(part if is_kept else self._texts.get(part, "name"))
+            pseudonym = "-".join(new_parts)
+            while pseudonym in used:  # each text needs a pseudonym of its own
+                pseudonym += "x"
+            used.add(pseudonym)
+            self._texts[text] = pseudonym
 
     def _key_pseudonyms(self, taken: set[str]) -> dict[str, str]:
-        wanted = self._collected.keys - public_words.KEYS - self._collected.kept
-        pseudonyms = _assign_numbers("label", wanted, taken)
-        for key in wanted:
+        """Return pseudonyms for the keys of labels and taints that are not public.
+
+        A well-known domain such as node.kubernetes.io is kept, and an invalid key stays invalid.
+        """
+        private_keys = self._collected.keys - public_words.KEYS - self._collected.kept
+        pseudonyms = _numbered_pseudonyms("label", private_keys, taken)
+        for key in private_keys:
             domain = key.rpartition("/")[0]
             if domain in public_words.KEY_DOMAINS:
                 pseudonyms[key] = f"{domain}/{pseudonyms[key]}"
@@ -190,19 +205,26 @@ class Pseudonyms:
         yield from self._images.values()
 
 
-def _assign_numbers(role: str, texts: Iterable[str], taken: set[str]) -> dict[str, str]:
-    """Map the sorted strings to "role-001", "role-002" and so on, avoiding names in `taken`."""
+def _numbered_pseudonyms(prefix: str, texts: Iterable[str], taken: set[str]) -> dict[str, str]:
+    """Map the sorted strings to "PREFIX-001", "PREFIX-002" and so on, avoiding names in `taken`."""
     ordered = sorted(texts)
     width = len(str(len(ordered)))
-    mark = ""
+    infix = ""
     while True:
-        pseudonyms = [f"{role}-{mark}{n:0{width}}" for n in range(1, len(ordered) + 1)]
+        pseudonyms = [f"{prefix}-{infix}{n:0{width}}" for n in range(1, len(ordered) + 1)]
         if taken.isdisjoint(pseudonyms):
             return dict(zip(ordered, pseudonyms, strict=True))
-        mark += "r"
+        infix += "r"  # a real node may be called "node-1", so try "node-r1" next
 
 
-def _numbers(texts: Iterable[str]) -> dict[str, str]:
+def _attribute_pseudonyms(words: Iterable[str], taken: set[str]) -> dict[str, str]:
+    """Map the names of device attributes to CEL identifiers such as "attribute_1"."""
+    taken_with_dashes = {text.replace("_", "-") for text in taken}
+    with_dashes = _numbered_pseudonyms("attribute", words, taken_with_dashes)
+    return {word: pseudonym.replace("-", "_") for word, pseudonym in with_dashes.items()}
+
+
+def _integer_pseudonyms(texts: Iterable[str]) -> dict[str, str]:
     """Map strings that are integers to other integers, keeping their numeric order.
 
     Two spellings of one number, such as "07" and "7", become two spellings of one new number.
@@ -212,27 +234,30 @@ def _numbers(texts: Iterable[str]) -> dict[str, str]:
         value = parse_integer(text)
         if value is not None:
             by_value.setdefault(value, []).append(text)
-    first = _NUMBERS_FROM
+    # Find a range for the new numbers that has none of the original ones.
+    first = _FIRST_NUMBER
     while any(first <= abs(value) <= first + len(by_value) for value in by_value):
-        first += _NUMBERS_FROM
+        first += _FIRST_NUMBER
     pseudonyms = {}
     for rank, value in enumerate(sorted(by_value)):
-        size = first + (rank if value >= 0 else len(by_value) - rank)
-        for zeros, text in enumerate(sorted(by_value[value], key=lambda text: (len(text), text))):
+        # Of two negative numbers, the smaller one needs the larger magnitude.
+        magnitude = first + (rank if value >= 0 else len(by_value) - rank)
+        spellings = sorted(by_value[value], key=lambda text: (len(text), text))
+        for zeros, text in enumerate(spellings):
             sign = text[0] if value and text[0] in "+-" else ""
-            pseudonyms[text] = f"{sign}{'0' * zeros}{size}"
+            pseudonyms[text] = f"{sign}{'0' * zeros}{magnitude}"
     return pseudonyms
 
 
-def _as_invalid(value: str, pseudonym: str) -> str:
+def _preserve_invalidity(value: str, pseudonym: str) -> str:
     """Return the pseudonym for a label value, made invalid if the original value is invalid.
 
     For example, a value that is too long gets a pseudonym that is too long.
     """
     if not label_value_error(value) or parse_integer(value) is not None:
         return pseudonym
-    if len(value.encode()) > _MAX_VALUE:
-        pseudonym = pseudonym.ljust(_MAX_VALUE + 1, "x")
+    if len(value.encode()) > _MAX_VALUE_LENGTH:
+        pseudonym = pseudonym.ljust(_MAX_VALUE_LENGTH + 1, "x")
     return pseudonym if has_value_shape(value) else f"!{pseudonym}"
 
 
@@ -248,22 +273,24 @@ def split_image(image: str) -> tuple[str, str, str]:
 
 
 def _image_pseudonyms(images: Iterable[str], taken: set[str]) -> dict[str, str]:
+    """Map image names to names such as "registry.example/image-1:tag-2".
+
+    The repository, the tag and the digest are replaced separately, so that equal parts stay equal.
+    """
     names = sorted(images)  # a short name comes before the full one that it stands for
-    full = {short_name(image): image for image in names}
-    parts = {image: split_image(full.get(image, image)) for image in names}
-    repositories = _assign_numbers(
-        "image", {repository for repository, _, _ in parts.values()}, taken
-    )
-    tags = _assign_numbers("tag", {tag[1:] for _, tag, _ in parts.values()} - {"", "latest"}, taken)
+    full_by_short_name = {short_name(image): image for image in names}
+    parts = {image: split_image(full_by_short_name.get(image, image)) for image in names}
+    repositories = {repository for repository, _, _ in parts.values()}
+    tags = {tag.removeprefix(":") for _, tag, _ in parts.values()} - {"", "latest"}
     digests = sorted({digest for _, _, digest in parts.values() if digest})
-    numbers = {digest: f"@sha256:{number:064x}" for number, digest in enumerate(digests, 1)}
-    return {
-        image: "".join(
-            (
-                f"registry.example/{repositories[repository]}" if repository else "",
-                f":{tags.get(tag[1:], tag[1:])}" if tag else "",
-                numbers.get(digest, ""),
-            )
-        )
-        for image, (repository, tag, digest) in parts.items()
-    }
+    new_repositories = _numbered_pseudonyms("image", repositories, taken)
+    new_tags = _numbered_pseudonyms("tag", tags, taken)
+    new_digests = {digest: f"@sha256:{number:064x}" for number, digest in enumerate(digests, 1)}
+    pseudonyms = {}
+    for image, (repository, tag, digest) in parts.items():
+        pseudonym = f"registry.example/{new_repositories[repository]}" if repository else ""
+        if tag:
+            bare_tag = tag.removeprefix(":")
+            pseudonym += f":{new_tags.get(bare_tag, bare_tag)}"
+        pseudonyms[image] = pseudonym + new_digests.get(digest, "")
+    return pseudonyms

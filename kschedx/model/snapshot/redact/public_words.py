@@ -1,4 +1,10 @@
-"""Public words: the strings that redaction keeps, because they reveal nothing about a cluster."""
+"""Public words: the strings that redaction keeps, because they reveal nothing about a cluster.
+
+`kschedx snapshot --redact` replaces every other string with a pseudonym. A string belongs here if
+Kubernetes or a public product defines it, and an answer depends on its spelling. For example, a
+taint "node.kubernetes.io/unschedulable" or an effect "NoSchedule" would lose its meaning under a
+pseudonym. Many entries come from the tables about other products in `model/ecosystem`.
+"""
 
 import re
 from collections.abc import Iterator
@@ -69,23 +75,26 @@ _PRODUCT_MARKS: Final = (
 """Labels and taints, as (key, value), by which kschedx recognizes a public product."""
 
 
-def _labels_of_fixed_sets() -> Iterator[tuple[str, str]]:
-    """Yield the label of each set of pods whose name no user chooses, such as Spark's driver."""
+def _operator_role_labels() -> Iterator[tuple[str, str]]:
+    """Yield (key, value) of the labels by which operators mark roles with a fixed name.
+
+    An example is the label of Spark's driver. A "part" is the place in a custom resource that
+    defines one set of equal pods.
+    """
     for kind, rules in POD_RULES.items():
         for part in OWNER_KINDS[kind].parts:
             part_rules = rules.of_part.get(part, rules)
-            if part_rules.part_label and "[" not in part and part != part_rules.shared_part:
+            key = part_rules.part_label
+            # A part with "[" is an item of a list, whose name the user chooses.
+            if key and "[" not in part and part != part_rules.shared_part:
                 name = part_rules.part_names.get(part, part)
-                yield (
-                    part_rules.part_label,
-                    part_rules.labels[part_rules.part_label].format(part=name),
-                )
+                yield key, part_rules.labels[key].format(part=name)
 
 
 LABELS: Final = frozenset(
     {
         *(group.leader for group in RESTART_GROUPS if group.leader),
-        *_labels_of_fixed_sets(),
+        *_operator_role_labels(),
         *(label.partition("=")[::2] for labels in COMPARED_PODS.values() for label in labels),
         *DATA_ON_NODE,
         *PARTNER_REMEDIES,
@@ -97,7 +106,7 @@ LABELS: Final = frozenset(
 The value is kept only under this key. A node or a namespace called "head" gets a pseudonym.
 """
 INDEX_LABELS: Final = (leaderworkerset.GROUP_INDEX_LABEL, leaderworkerset.WORKER_INDEX_LABEL)
-"""Keys of the labels whose values are ordinals, which the names of the pods keep too."""
+"""Keys of the labels whose values are ordinals. They are kept, like the ordinals in pods' names."""
 _INDEX: Final = lazy_compile(r"\d{1,5}", re.ASCII)
 
 NAMES: Final = frozenset(
@@ -308,6 +317,7 @@ GROUPS: Final = frozenset(
 )
 
 ADDRESSES: Final = frozenset({"0.0.0.0", "::", "127.0.0.1", "::1"})
+"""The wildcard and loopback IP addresses."""
 
 _COMPARING_FUNCTIONS: Final = """
     add all asInteger compareTo exists exists_one filter has hasValue includes isGreaterThan
@@ -413,7 +423,7 @@ TIME: Final = lazy_compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?(Z|[+-]\d
 VERSION: Final = lazy_compile(r"v?\d{1,9}\.\d{1,9}(\.\d{1,9})?", re.ASCII)
 API_VERSION: Final = lazy_compile(r"v\d{1,3}((alpha|beta)\d{1,3})?", re.ASCII)
 DURATION: Final = lazy_compile(r"(\d+(\.\d+)?(ns|us|ms|s|m|h))+|\d{1,6}", re.ASCII)
-"""A duration as Go writes it, or a number of seconds."""
+"""Pattern for a duration as Go writes it, such as "1h30m", or for a number of seconds."""
 NUMBER: Final = lazy_compile(r"[+-]?\d+%?", re.ASCII)
 """Pattern for a whole number or a percentage."""
 

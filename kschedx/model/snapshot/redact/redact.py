@@ -1,7 +1,12 @@
 """Redaction of a snapshot, which replaces all strings except public words with pseudonyms.
 
-A node gets labels for its group, for Autopilot and for a local cluster, in place of what its name
-said.
+`kschedx snapshot --redact` must hide a cluster's names, and still give the same answers. Every
+string field has a `TextCategory`, and each category has a function here that keeps what scheduling
+depends on, such as the prefix "hugepages-" of a resource. These functions run twice: their argument
+`names` first collects all strings, and then replaces them. `Redaction` is the entry point.
+
+A node's name may show its node group, GKE Autopilot or a local cluster. The node gets labels that
+say the same.
 """
 
 from __future__ import annotations
@@ -52,57 +57,74 @@ from kschedx.model.snapshot.snapshot import (
 )
 from kschedx.model.snapshot.texts import TextCategory
 
-_STRING: Final = lazy_compile(rb'"([^"\\]*(?:\\.[^"\\]*)*)"')
-_NATIVE: Final = "kubernetes.io/"
-_PREFIXES: Final = ("requests.", "limits.", "count/", HUGEPAGES, "attachable-volumes-")
-_INVALID: Final = "!/"
+_JSON_STRING: Final = lazy_compile(rb'"([^"\\]*(?:\\.[^"\\]*)*)"')
+"""Pattern for a string in JSON. The group is its content, still escaped."""
+_NATIVE_DOMAIN: Final = "kubernetes.io/"
+"""A resource whose name contains this is one of Kubernetes' own, and not an extended one."""
+_RESOURCE_PREFIXES: Final = ("requests.", "limits.", "count/", HUGEPAGES, "attachable-volumes-")
+"""The prefixes of resource names that have a meaning, and so are kept."""
+_INVALID_MARKER: Final = "!/"
 """Marker that makes the pseudonym of an invalid resource name invalid too."""
-_KUBERNETES: Final = ".k8s.io"
+_KUBERNETES_DOMAIN: Final = ".k8s.io"
 _OTHER_DOMAIN: Final = ".example"
-_JOINTS: Final = (OF_STORAGE_CLASS, IMPLICIT_PREFIX, *_PREFIXES, _INVALID, "__", "/", ",")
-_BETWEEN: Final = lazy_compile("|".join(map(re.escape, _JOINTS)) + "|-$")
+_SEPARATORS: Final = (
+    OF_STORAGE_CLASS,
+    IMPLICIT_PREFIX,
+    *_RESOURCE_PREFIXES,
+    _INVALID_MARKER,
+    "__",
+    "/",
+    ",",
+)
+_ANY_SEPARATOR: Final = lazy_compile("|".join(map(re.escape, _SEPARATORS)) + "|-$")
 """Pattern that splits a redacted string into its pseudonyms, for example at "/" or ","."""
 
 
-def _resource(names: Names, text: str) -> str:
+def _redact_resource(names: Names, text: str) -> str:
     """Redact a resource name, keeping well-known parts such as the prefix "hugepages-".
 
     These parts determine whether the scheduler counts the resource.
     """
     if text in public_words.RESOURCES or names.keeps(text):
         return text
-    before, storage, after = text.partition(OF_STORAGE_CLASS)
-    if storage:
-        return names.text(before, "storageclass") + storage + _resource(names, after)
+    # A quota for one class: "gold.storageclass.storage.k8s.io/requests.storage".
+    storage_class, separator, resource = text.partition(OF_STORAGE_CLASS)
+    if separator:
+        return (
+            names.text(storage_class, "storageclass")
+            + separator
+            + _redact_resource(names, resource)
+        )
     if text.startswith(IMPLICIT_PREFIX):
         return IMPLICIT_PREFIX + names.text(text.removeprefix(IMPLICIT_PREFIX), "deviceclass")
-    for prefix in _PREFIXES:
+    for prefix in _RESOURCE_PREFIXES:
         if text.startswith(prefix):
             rest = text.removeprefix(prefix)
-            size = prefix == HUGEPAGES and is_quantity(rest)
-            return prefix + (rest if size else _resource(names, rest))
+            is_page_size = prefix == HUGEPAGES and is_quantity(rest)
+            return prefix + (rest if is_page_size else _redact_resource(names, rest))
     domain, slash, _ = text.rpartition("/")
-    start = _NATIVE if _NATIVE in text else names.text(domain, "domain") + slash
-    return start + (_INVALID if label_key_error(text) else "") + names.text(text, "resource")
+    new_domain = _NATIVE_DOMAIN if _NATIVE_DOMAIN in text else names.text(domain, "domain") + slash
+    invalid_marker = _INVALID_MARKER if label_key_error(text) else ""
+    return new_domain + invalid_marker + names.text(text, "resource")
 
 
-def _generated_name(names: Names, text: str) -> str:
+def _redact_generated_name(names: Names, text: str) -> str:
     """Redact a generateName, keeping its trailing dash. The rest is usually the owner's name."""
-    start, dash = (text[:-1], "-") if text.endswith("-") else (text, "")
-    return names.text(start, "name") + dash
+    dash = "-" if text.endswith("-") else ""
+    return names.text(text.removesuffix("-"), "name") + dash
 
 
-def _value(names: Names, text: str) -> str:
+def _redact_label_value(names: Names, text: str) -> str:
     """Redact a label value. Zones that are joined with "__" are redacted one by one."""
     return "__".join(names.text(part, VALUE) for part in text.split("__"))
 
 
-def _label(names: Names, key: str, value: str) -> tuple[str, str]:
-    kept = public_words.is_public_label(key, value)
-    return names.key(key), value if kept else _value(names, value)
+def _redact_label(names: Names, key: str, value: str) -> tuple[str, str]:
+    is_public = public_words.is_public_label(key, value)
+    return names.key(key), value if is_public else _redact_label_value(names, value)
 
 
-def _group(names: Names, text: str) -> str:
+def _redact_group(names: Names, text: str) -> str:
     """Redact an API group, which may be followed by a version.
 
     A group that is a domain name, such as "example.com", gets a domain name as its pseudonym. This
@@ -113,65 +135,76 @@ def _group(names: Names, text: str) -> str:
         return group
     pseudonym = names.text(group, "group")
     if "." in group and not names.keeps(group):
-        pseudonym += _KUBERNETES if group.endswith(_KUBERNETES) else _OTHER_DOMAIN
-    known = public_words.API_VERSION.fullmatch(version)
-    return pseudonym + slash + (version if known else "")
+        pseudonym += _KUBERNETES_DOMAIN if group.endswith(_KUBERNETES_DOMAIN) else _OTHER_DOMAIN
+    is_version = public_words.API_VERSION.fullmatch(version)
+    return pseudonym + slash + (version if is_version else "")
 
 
-def _time(names: Names, text: str | None) -> str:
+def _redact_time(names: Names, text: str | None) -> str:
+    """Keep a timestamp, and drop any other text."""
     return text if text and public_words.TIME.fullmatch(text) else ""
 
 
-def _version(names: Names, text: str) -> str:
+def _redact_version(names: Names, text: str) -> str:
+    """Keep the number of a version, and drop a suffix such as "-eks-1234"."""
     match = public_words.VERSION.match(text)
     return match.group() if match else ""
 
 
-def _number(names: Names, number: str | int) -> str | int:
+def _redact_number(names: Names, number: str | int) -> str | int:
     if isinstance(number, int) or public_words.NUMBER.fullmatch(number):
         return number
     return names.text(number, "word")
 
 
-def _literal(names: Names, text: str) -> str:
+def _redact_cel_literal(names: Names, text: str) -> str:
     """Redact a string literal in a CEL expression. Quantities and versions are kept."""
     if (is_quantity(text) and not text.isdecimal()) or public_words.VERSION.fullmatch(text):
         return text
     return names.text(text, TextCategory.STRING.value)
 
 
-def _attribute(names: Names, text: str) -> str:
+def _redact_attribute(names: Names, text: str) -> str:
     """Redact a device attribute's name. Its domain, often a driver name, is redacted separately."""
     domain, slash, name = text.rpartition("/")
     return names.text(domain, "domain") + slash + names.word(name)
 
 
-def _selector(names: Names, text: str) -> str:
+def _redact_selector(names: Names, text: str) -> str:
     """Redact a list of labels such as "a=b,c=d", so that it still matches the redacted nodes."""
     labels = (label.partition("=") for label in text.split(",") if label.strip())
-    return ",".join("=".join(_label(names, k.strip(), v.strip())) for k, _, v in labels)
+    redacted = (_redact_label(names, key.strip(), value.strip()) for key, _, value in labels)
+    return ",".join(f"{key}={value}" for key, value in redacted)
 
 
-def _vpa_updates(names: Names, text: str) -> str:
+def _redact_annotations(names: Names, annotations: Mapping[str, str]) -> dict[str, Any]:
+    """Redact the annotations that kschedx reads, each by its own category, and drop the others."""
+    redacted: dict[str, Any] = {}
+    for key, value in annotations.items():
+        if key not in ANNOTATIONS:
+            continue
+        if public_words.is_public_label(key, value):
+            redacted[key] = value
+        else:
+            redacted[key] = _redact_value(names, ANNOTATIONS[key], value)
+    return redacted
+
+
+def _redact_vpa_updates(names: Names, text: str) -> str:
+    """Redact the name of the VerticalPodAutoscaler in the annotation that it puts on a pod."""
     updates = VpaUpdates.parse(text)
     return updates._replace(autoscaler=names.text(updates.autoscaler, "name")).text
 
 
-_CHANGES: Final[Mapping[TextCategory, Callable[[Names, Any], Any]]] = {
-    TextCategory.ANNOTATIONS: lambda names, values: {
-        key: value
-        if public_words.is_public_label(key, value)
-        else _redact_value(names, ANNOTATIONS[key], value)
-        for key, value in values.items()
-        if key in ANNOTATIONS
-    },
-    TextCategory.ATTRIBUTE: _attribute,
+_REDACTORS: Final[Mapping[TextCategory, Callable[[Names, Any], Any]]] = {
+    TextCategory.ANNOTATIONS: _redact_annotations,
+    TextCategory.ATTRIBUTE: _redact_attribute,
     TextCategory.CAPACITIES: lambda names, quantities: {
-        _attribute(names, capacity): quantity for capacity, quantity in quantities.items()
+        _redact_attribute(names, capacity): quantity for capacity, quantity in quantities.items()
     },
     TextCategory.CONFIGURATION: lambda names, data: (
         rename_node_groups(data, lambda name: names.text(name, "nodegroup"))
-        | _kueue_settings(data, _rewriter(names))
+        | _redact_kueue_settings(data, _rewriter(names))
     ),
     TextCategory.COUNTS: lambda names, counts: {
         names.text(name, VALUE): count for name, count in counts.items()
@@ -188,59 +221,60 @@ _CHANGES: Final[Mapping[TextCategory, Callable[[Names, Any], Any]]] = {
         names.text(driver, "driver") for driver in text.split(",")
     ),
     TextCategory.EXPRESSION: lambda names, expression: selectors.redact_expression(
-        expression, names.word, lambda text: _literal(names, text)
+        expression, names.word, lambda text: _redact_cel_literal(names, text)
     ),
     TextCategory.FLAVORS: lambda names, flavors: {
-        _resource(names, resource): names.text(name, "name") for resource, name in flavors.items()
+        _redact_resource(names, resource): names.text(name, "name")
+        for resource, name in flavors.items()
     },
     TextCategory.GATES: lambda names, gates: gates,
-    TextCategory.GENERATED_NAME: _generated_name,
-    TextCategory.GROUP: _group,
+    TextCategory.GENERATED_NAME: _redact_generated_name,
+    TextCategory.GROUP: _redact_group,
     TextCategory.IMAGE: lambda names, image: names.image(image) if image else "",
     TextCategory.KEY: lambda names, key: names.key(key),
     TextCategory.LABELS: lambda names, labels: dict(
-        _label(names, *label) for label in labels.items()
+        _redact_label(names, *label) for label in labels.items()
     ),
     TextCategory.MESSAGE: lambda names, message: "",
     TextCategory.NAMES_AND_TIMES: lambda names, times: {
-        names.text(name, "name"): _time(names, time) for name, time in times.items()
+        names.text(name, "name"): _redact_time(names, time) for name, time in times.items()
     },
     TextCategory.NAMES: lambda names, text: ",".join(
         names.text(name.strip(), "name") for name in text.split(",")
     ),
-    TextCategory.NUMBER: _number,
+    TextCategory.NUMBER: _redact_number,
     TextCategory.PORT: lambda names, port: (
         port if isinstance(port, int) else names.text(port, "name")
     ),
     TextCategory.PHRASES: lambda names, message: only_phrases(message, with_names=False),
     TextCategory.PRESENCE: lambda names, text: "true",
     TextCategory.QUANTITIES: lambda names, quantities: {
-        _resource(names, resource): quantity for resource, quantity in quantities.items()
+        _redact_resource(names, resource): quantity for resource, quantity in quantities.items()
     },
     TextCategory.QUANTITY: lambda names, text: text,
     TextCategory.REQUEST: lambda names, text: "/".join(
         names.text(part, "request") for part in text.split("/")
     ),
-    TextCategory.RESOURCE: _resource,
+    TextCategory.RESOURCE: _redact_resource,
     TextCategory.REVISION: lambda names, text: "",
-    TextCategory.SELECTOR: _selector,
-    TextCategory.TIME: _time,
+    TextCategory.SELECTOR: _redact_selector,
+    TextCategory.TIME: _redact_time,
     TextCategory.TRACKING_ID: lambda names, text: re.sub(
         r"[^:/]+", lambda part: names.text(part[0], "name"), text
     ),
-    TextCategory.VALUE: _value,
-    TextCategory.VERSION: _version,
-    TextCategory.VPA_UPDATES: _vpa_updates,
+    TextCategory.VALUE: _redact_label_value,
+    TextCategory.VERSION: _redact_version,
+    TextCategory.VPA_UPDATES: _redact_vpa_updates,
     TextCategory.WORDS: lambda names, text: ",".join(
-        names.text(w.strip(), "word") for w in text.split(",")
+        names.text(word.strip(), "word") for word in text.split(",")
     ),
 }
 """The redaction function for each category of string. Other categories are treated as names."""
 
 
-def _redact_value(names: Names, text: TextCategory, value: Any) -> Any:
-    change = _CHANGES.get(text)
-    return names.text(value, text.value) if change is None else change(names, value)
+def _redact_value(names: Names, category: TextCategory, value: Any) -> Any:
+    redact = _REDACTORS.get(category)
+    return names.text(value, category.value) if redact is None else redact(names, value)
 
 
 class _Redactor(Rewriter):
@@ -248,18 +282,23 @@ class _Redactor(Rewriter):
 
     def __call__(self, item: T) -> T:
         redacted = super().__call__(item)
+        # An object with a key and values is a requirement, such as "role in (driver)".
         key = getattr(item, "key", "")
         values = getattr(item, "values", None) or ()
-        kept = [public_words.is_public_label(key, value) for value in values]
-        if not any(kept):
+        are_public = [public_words.is_public_label(key, value) for value in values]
+        if not any(are_public):
             return redacted
-        both = zip(kept, values, getattr(redacted, "values", ()), strict=True)
-        return replace(redacted, values=tuple(old if keep else new for keep, old, new in both))
+        choices = zip(are_public, values, getattr(redacted, "values", ()), strict=True)
+        new_values = tuple(old if is_public else new for is_public, old, new in choices)
+        return replace(redacted, values=new_values)
 
 
 def _rewriter(names: Names) -> Rewriter:
-    texts = (text for text in TextCategory if text is not TextCategory.POD_CONDITION)
-    return _Redactor({text: partial(_redact_value, names, text) for text in texts})
+    """Return a rewriter that passes every string of an object through `names`."""
+    categories = (
+        category for category in TextCategory if category is not TextCategory.POD_CONDITION
+    )
+    return _Redactor({category: partial(_redact_value, names, category) for category in categories})
 
 
 class Redaction:
@@ -271,34 +310,34 @@ class Redaction:
         The strings in `kept` are left unchanged. An example is a label that the scheduler
         configuration refers to.
         """
-        # These only help through their names.
+        # Objects of these kinds explain something only through their real names.
         dropped = Lease, OtherObject, ServiceAccount
-        kept_kinds = {k: v for k, v in snapshot.objects.items() if k not in dropped}
+        kept_kinds = {
+            kind: items for kind, items in snapshot.objects.items() if kind not in dropped
+        }
         plain = with_relevant_events(trim_snapshot(replace(snapshot, objects=kept_kinds)))
-        plain = selectors.precompute_selectors(_with_group_labels(plain))
-        plain = _expand_prefixes(plain)
-        roles = {kind.type: _role(kind) for kind in kinds.ALL}
-        collected = Collector((*roles.values(), "container", "name", "region", VALUE), kept)
-        collect = _rewriter(collected)
-        for kind, role in roles.items():
-            for item in plain.all(kind).values():
-                collected.text(item.name, role)
-                collected.text(item.namespace, "namespace")
-                collect(item)
+        # Work out now whatever depends on the spelling of a name.
+        plain = _with_group_labels(plain)
+        plain = selectors.precompute_selectors(plain)
+        plain = _expand_kueue_prefixes(plain)
+
+        collected = _collect_strings(plain, kept)
         composed = {
             text: parts for text, parts in _composed_names(plain) if text in collected.texts
         }
         self._names = Pseudonyms(collected, composed)
-        self._pods: dict[str, str] = {}
+        self._pod_keys: dict[str, str] = {}
+        """The redacted "namespace/name" of each pod, by the original one."""
         redact = _rewriter(self._names)
         objects: dict[type[Object], dict[str, Object]] = {}
         for kind, items in plain.objects.items():
             redacted = {key: redact(item) for key, item in items.items()}
-            for key in redacted if kind in kinds.APPLIED else ():
-                redacted[key] = with_deploy_tool(redacted[key], snapshot.all(kind)[key], snapshot)
+            if kind in kinds.APPLIED:  # record which tool, such as Helm, deploys each workload
+                for key, workload in redacted.items():
+                    redacted[key] = with_deploy_tool(workload, snapshot.all(kind)[key], snapshot)
             objects[kind] = {key_of(item): item for item in redacted.values()}
             if kind is Pod:
-                self._pods = {key: key_of(item) for key, item in redacted.items()}
+                self._pod_keys = {key: key_of(item) for key, item in redacted.items()}
         self.snapshot = Snapshot(
             objects=objects,
             complete=plain.complete,
@@ -328,11 +367,11 @@ class Redaction:
         return self._names.text(name, "name")
 
     def key(self, key: str) -> str:
-        """Return the redacted key of a pod.
+        """Return the redacted "namespace/name" of a pod.
 
         Raises KeyError for a pod that is not in the snapshot.
         """
-        return self._pods[key]
+        return self._pod_keys[key]
 
     def check_for_leaks(self, parts: Iterable[bytes], messages: Collection[str]) -> Iterator[bytes]:
         """Yield each chunk of the output file after checking that it leaks no original string.
@@ -340,62 +379,84 @@ class Redaction:
         Raises KschedxError for any string that is not a pseudonym, a public word or one of the
         scheduler's `messages`.
         """
-        roles = (value for _, value in public_words.LABELS)
-        allowed = chain(self._names.all(), messages, deploy_tool_annotations(), roles)
-        known = {msgspec.json.encode(text)[1:-1] for text in allowed}
-        known |= _words_of_the_format()
-        for item in self.snapshot.all(ConfigMap).values():  # its texts were checked before
-            known |= {
-                msgspec.json.encode(text)[1:-1] for entry in item.data.items() for text in entry
-            }
+        public_values = (value for _, value in public_words.LABELS)
+        allowed = chain(self._names.all(), messages, deploy_tool_annotations(), public_values)
+        safe = set(map(_as_in_json, allowed))
+        safe |= _file_format_words()
+        for config_map in self.snapshot.all(ConfigMap).values():  # its texts were checked before
+            safe.update(_as_in_json(text) for entry in config_map.data.items() for text in entry)
         for part in parts:
-            texts = set(_STRING.findall(part)) - known
-            if not all(
-                known.issuperset(piece.encode() for piece in _pieces(text.decode(), known))
-                for text in texts
-            ):
+            new_texts = set(_JSON_STRING.findall(part)) - safe
+            pieces = (
+                piece for text in new_texts for piece in _non_public_pieces(text.decode(), safe)
+            )
+            if any(piece.encode() not in safe for piece in pieces):
                 raise KschedxError(
                     "redaction-incomplete",
                     "redaction would leave a text of the cluster in the file; nothing was written",
                     hint="this is a bug in kschedx, please report it",
                     exit_code=EXIT_INTERNAL_ERROR,
                 )
-            known |= texts
+            safe |= new_texts
             yield part
 
 
+def _collect_strings(snapshot: Snapshot, kept: Collection[str]) -> Collector:
+    """Collect every string that needs a pseudonym, with what it stands for, such as "node"."""
+    roles = {kind.type: _role_of_kind(kind) for kind in kinds.ALL}
+    collected = Collector((*roles.values(), "container", "name", "region", VALUE), kept)
+    collect = _rewriter(collected)
+    for kind, role in roles.items():
+        for item in snapshot.all(kind).values():
+            collected.text(item.name, role)
+            collected.text(item.namespace, "namespace")
+            collect(item)
+    return collected
+
+
+def _as_in_json(text: str) -> bytes:
+    """Return a string as a JSON file has it between the quotation marks."""
+    return msgspec.json.encode(text)[1:-1]
+
+
 @cache
-def _words_of_the_format() -> frozenset[bytes]:
+def _file_format_words() -> frozenset[bytes]:
     """Return the field names and annotation keys that a snapshot file can contain."""
     fields = {field.encode_name for fields in fields_of_types().values() for field in fields}
-    about = {*LIST_ANNOTATIONS, "apiVersion", "items", "kind", "List"}
+    list_words = {*LIST_ANNOTATIONS, "apiVersion", "items", "kind", "List"}
     fields |= custom_resources.field_names() | {custom_resources.UNREADABLE}
-    return frozenset(word.encode() for word in fields | about | ANNOTATIONS.keys())
+    return frozenset(word.encode() for word in fields | list_words | ANNOTATIONS.keys())
 
 
-def _pieces(text: str, known: Collection[bytes]) -> Iterator[str]:
-    """Split a string at its separators, and yield the parts that are not public words."""
+def _non_public_pieces(text: str, safe: Collection[bytes]) -> Iterator[str]:
+    """Split a string of the output at its separators, and yield the pieces that are not public.
+
+    In a correctly redacted file, each such piece is a pseudonym. `safe` has the strings that are
+    already known to be harmless.
+    """
     unescaped = text.replace('\\"', '"')
-    if only_phrases(unescaped, with_names=False) == unescaped:
+    if only_phrases(unescaped, with_names=False) == unescaped:  # a message of only known phrases
         return
     if (updates := VpaUpdates.parse(text)).autoscaler and text == updates.text:
-        yield from filterfalse(public_words.is_public, [updates.autoscaler])
+        if not public_words.is_public(updates.autoscaler):
+            yield updates.autoscaler
         return
-    if "device." in text:
+    if "device." in text:  # a CEL selector
         yield from filterfalse(public_words.is_public, selectors.names_and_texts(text))
         return
     for item in filterfalse(public_words.is_public, re.split("[,=]", text)):
         # The pseudonym of a label's key may itself contain a separator.
-        parts = () if item.encode() in known else _BETWEEN.split(item)
-        for part in filterfalse(public_words.is_public, parts):
+        if item.encode() in safe:
+            continue
+        for part in filterfalse(public_words.is_public, _ANY_SEPARATOR.split(item)):
             for piece in filterfalse(public_words.is_public, part.split(":")):
-                yield piece.removesuffix(_KUBERNETES).removesuffix(_OTHER_DOMAIN)
+                yield piece.removesuffix(_KUBERNETES_DOMAIN).removesuffix(_OTHER_DOMAIN)
 
 
-def _role(kind: kinds.Kind) -> str:
-    return {"PersistentVolumeClaim": "claim", "PersistentVolume": "volume"}.get(
-        kind.name, kind.name.partition(".")[0].lower()
-    )
+def _role_of_kind(kind: kinds.Kind) -> str:
+    """Return the prefix of the pseudonyms for the names of a kind, such as "node" or "claim"."""
+    short_roles = {"PersistentVolumeClaim": "claim", "PersistentVolume": "volume"}
+    return short_roles.get(kind.name, kind.name.partition(".")[0].lower())
 
 
 def _with_message(pod: Pod, message: str) -> Pod:
@@ -426,6 +487,7 @@ def _composed_names(snapshot: Snapshot) -> Iterator[tuple[str, tuple[str, ...]]]
                 parts = (owner.name, task, ordinal)
                 yield pod.name, parts
         yield from _composed_claims(pod.name, pod.spec, parts)
+    # A StatefulSet's claims may exist without their pods.
     templates = {
         (claim.metadata.name, item.name)
         for item in snapshot.all(StatefulSet).values()
@@ -445,10 +507,13 @@ def _with_group_labels(snapshot: Snapshot) -> Snapshot:
     """
     nodes = dict(snapshot.all(Node))
     for item in snapshot.all(ConfigMap).values():
-        status = read_status(item.data)
-        for group in group_members(nodes.values(), status.node_groups) if status else ():
-            for node in group.nodes if group.statuses else ():
-                nodes[node.name] = with_group_label(node, group.statuses[0])
+        status = read_status(item.data)  # that of Cluster Autoscaler, which names the groups
+        if not status:
+            continue
+        for group in group_members(nodes.values(), status.node_groups):
+            if group.statuses:
+                for node in group.nodes:
+                    nodes[node.name] = with_group_label(node, group.statuses[0])
     if group_creator(snapshot.all(Node).values()):
         nodes = {name: node.with_label(CREATOR_LABEL, "") for name, node in nodes.items()}
     for name, node in nodes.items():
@@ -458,17 +523,18 @@ def _with_group_labels(snapshot: Snapshot) -> Snapshot:
 
 
 def _composed_claims(
-    pod: str, spec: PodSpec, parts: tuple[str, ...]
+    pod_name: str, spec: PodSpec, pod_name_parts: tuple[str, ...]
 ) -> Iterator[tuple[str, tuple[str, ...]]]:
+    """Yield the names of the claims that are named after this pod, each with its parts."""
     for volume in spec.volumes:
         claim = volume.persistent_volume_claim
-        if claim is not None and claim.claim_name == f"{volume.name}-{pod}":
-            yield claim.claim_name, (volume.name, *parts)
+        if claim is not None and claim.claim_name == f"{volume.name}-{pod_name}":  # StatefulSet
+            yield claim.claim_name, (volume.name, *pod_name_parts)
         elif volume.ephemeral is not None:
-            yield f"{pod}-{volume.name}", (*parts, volume.name)
+            yield f"{pod_name}-{volume.name}", (*pod_name_parts, volume.name)
 
 
-def _expand_prefixes(snapshot: Snapshot) -> Snapshot:
+def _expand_kueue_prefixes(snapshot: Snapshot) -> Snapshot:
     """Replace Kueue's excludeResourcePrefixes with the resources that they match.
 
     The pseudonym of a prefix would not be a prefix of the pseudonyms of these resources.
@@ -476,7 +542,8 @@ def _expand_prefixes(snapshot: Snapshot) -> Snapshot:
     for item in snapshot.all(ConfigMap).values():
         settings = parse_settings(item.data.get(KUEUE_FILE, ""))
         if settings and (prefixes := settings.resources.exclude_resource_prefixes):
-            names = tuple(sorted(n for n in _resource_names(snapshot) if n.startswith(prefixes)))
+            matching = (name for name in _resource_names(snapshot) if name.startswith(prefixes))
+            names = tuple(sorted(matching))
             resources = replace(settings.resources, exclude_resource_prefixes=names)
             data = encode_settings(replace(settings, resources=resources))
             snapshot = snapshot.with_objects([replace(item, data=item.data | data)])
@@ -484,6 +551,7 @@ def _expand_prefixes(snapshot: Snapshot) -> Snapshot:
 
 
 def _resource_names(snapshot: Snapshot) -> set[str]:
+    """Return the well-known resource names, and all those that occur in the snapshot."""
     names = set(public_words.RESOURCES)
 
     def note(quantities: StringMap) -> StringMap:
@@ -497,7 +565,7 @@ def _resource_names(snapshot: Snapshot) -> set[str]:
     return names
 
 
-def _kueue_settings(data: StringMap, redact: Rewriter) -> StringMap:
+def _redact_kueue_settings(data: StringMap, redact: Rewriter) -> StringMap:
     """Return Kueue's file in a ConfigMap's data with its strings redacted, or {} if it has none."""
     settings = parse_settings(data.get(KUEUE_FILE, ""))
     return {} if settings is None else encode_settings(redact(settings))

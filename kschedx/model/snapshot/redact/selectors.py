@@ -40,20 +40,25 @@ _TOKEN: Final = lazy_compile(
     r"""(?P<text>'[^'\\\n]*'|"[^"\\\n]*")|(?P<name>[A-Za-z_][A-Za-z_0-9]*)(?![A-Za-z_0-9'"])"""
     r"""|(?P<other>[0-9][0-9A-Za-z_.]*|[^A-Za-z_'"\\`+])"""
 )
+"""Pattern for one token of a CEL expression: a string literal, an identifier or anything else.
+
+It matches no "+" and no string with an escape or a prefix, so `_only_compares` rejects those.
+"""
 _CALL: Final = lazy_compile(r"([A-Za-z_][A-Za-z_0-9]*)\s*\(")
+"""Pattern for a call in a CEL expression. The group is the function's name."""
 
 
 def redact_expression(
-    expression: str, name: Callable[[str], str], text: Callable[[str], str]
+    expression: str, redact_identifier: Callable[[str], str], redact_literal: Callable[[str], str]
 ) -> str:
-    """Redact a CEL expression."""
+    """Redact a CEL expression, with one function for its identifiers and one for its literals."""
     if expression == INVALID:
         return expression
 
     def redact_token(token: re.Match[str]) -> str:
         if token["text"]:
-            return f"'{text(token['text'][1:-1])}'"
-        return name(token["name"]) if token["name"] else token[0]
+            return f"'{redact_literal(token['text'][1:-1])}'"
+        return redact_identifier(token["name"]) if token["name"] else token[0]
 
     return _TOKEN.sub(redact_token, expression)
 
@@ -75,29 +80,33 @@ def precompute_selectors(snapshot: Snapshot) -> Snapshot:
     attribute.
     """
     minor = parse_release(snapshot.version or f"1.{DEFAULT}").minor
-    asked: dict[str, CelSelector] = {}
+    selector_by_attribute: dict[str, CelSelector] = {}
 
     @cache
-    def change(expression: str) -> str:
-        is_kept = _only_compares(expression)  # it then behaves as before in every release
+    def replace_selector(expression: str) -> str:
+        is_kept = _only_compares(expression)
+        # A selector that is kept behaves as before in every release. One that is replaced must be
+        # evaluated as the cluster's own release would.
         try:
             selector = compile_selector(expression, NEWEST if is_kept else minor)
         except CelError:
             return INVALID
         if is_kept:
             return expression
-        attribute = f"s{len(asked) + 1}"
-        asked[f"{ANSWERS}/{attribute}"] = selector
+        attribute = f"s{len(selector_by_attribute) + 1}"
+        selector_by_attribute[f"{ANSWERS}/{attribute}"] = selector
         return f"device.attributes['{ANSWERS}'].{attribute}"
 
-    rewrite = Rewriter({TextCategory.EXPRESSION: change})
+    rewrite = Rewriter({TextCategory.EXPRESSION: replace_selector})
     changed = snapshot.with_objects(
         rewrite(item)
         for kind in (DeviceClass, ResourceClaim, ResourceClaimTemplate)
         for item in snapshot.all(kind).values()
     )
     return changed.with_objects(
-        _with_answers(item, asked) for item in snapshot.all(ResourceSlice).values() if asked
+        _with_selector_results(item, selector_by_attribute)
+        for item in snapshot.all(ResourceSlice).values()
+        if selector_by_attribute
     )
 
 
@@ -106,27 +115,35 @@ def _only_compares(expression: str) -> bool:
 
     For example, `==` qualifies, but `startsWith` does not.
     """
-    rest = _TOKEN.sub("", expression)
-    return not rest and public_words.COMPARING_FUNCTIONS.issuperset(_CALL.findall(expression))
+    unmatched = _TOKEN.sub("", expression)
+    return not unmatched and public_words.COMPARING_FUNCTIONS.issuperset(_CALL.findall(expression))
 
 
-def _with_answers(item: ResourceSlice, asked: Mapping[str, CelSelector]) -> ResourceSlice:
+def _with_selector_results(
+    resource_slice: ResourceSlice, selector_by_attribute: Mapping[str, CelSelector]
+) -> ResourceSlice:
+    """Return the slice with the result of each selector added to the attributes of each device."""
     devices = tuple(
-        replace(device, attributes={**device.attributes, **dict(_answers(item, device, asked))})
-        for device in item.spec.devices
+        replace(
+            device,
+            attributes={
+                **device.attributes,
+                **dict(_evaluate_selectors(resource_slice, device, selector_by_attribute)),
+            },
+        )
+        for device in resource_slice.spec.devices
     )
-    return replace(item, spec=replace(item.spec, devices=devices))
+    return replace(resource_slice, spec=replace(resource_slice.spec, devices=devices))
 
 
-def _answers(
-    item: ResourceSlice, device: Device, asked: Mapping[str, CelSelector]
+def _evaluate_selectors(
+    resource_slice: ResourceSlice, device: Device, selector_by_attribute: Mapping[str, CelSelector]
 ) -> Iterator[tuple[str, DeviceAttribute]]:
-    """Evaluate CEL selectors on a device, and yield each result as a device attribute.
+    """Evaluate CEL selectors on a device, and yield each result as (name, device attribute).
 
-    `asked` maps the name of each new attribute to its selector. Selectors that raise an error are
-    skipped.
+    A selector that raises an error yields nothing, so reading its attribute is an error too.
     """
-    seen = to_selector_device(item.spec.driver, device)
-    for attribute, selector in asked.items():
+    cel_device = to_selector_device(resource_slice.spec.driver, device)
+    for attribute, selector in selector_by_attribute.items():
         with suppress(CelError):
-            yield attribute, DeviceAttribute(bool_value=selector.matches(seen))
+            yield attribute, DeviceAttribute(bool_value=selector.matches(cel_device))
