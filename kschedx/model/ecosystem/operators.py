@@ -1,4 +1,9 @@
-"""Custom resources that own pods, and the fields in which they keep a pod's settings.
+"""A table of the custom resources that own pods, with the fields that configure those pods.
+
+A pod that an operator creates must be changed in its custom resource. For example, a Pending pod of
+CloudNativePG gets a toleration through `spec.affinity.tolerations` of its Cluster. `OWNER_KINDS`
+has one `OwnerKind` with such paths for each kind. Fixes use it to name the right field, and a
+snapshot uses it to decide which fields of the resource to keep.
 
 The fields were read from the CRDs of these versions: Argo Rollouts 1.10, OpenKruise 1.9, Strimzi
 1.2, CloudNativePG 1.30, Zalando's operator 2.0, ECK 3.5, the Prometheus operator 0.93, RabbitMQ's
@@ -8,157 +13,70 @@ Actions Runner Controller 0.14.
 """
 
 from collections.abc import Mapping
-from enum import Enum
 from typing import Final
 
-from kschedx.base.record import Record, field
 from kschedx.model.ecosystem.change_effects import TakesEffect
-
-RESOURCES: Final = "resources"
-REPLICAS: Final = "replicas"
-LABELS: Final = "labels"
-POD_SPEC: Final = "podSpec"
-"""The setting that stands for a whole pod spec."""
-CONTAINERS: Final = "containers"
-INIT_CONTAINERS: Final = "initContainers"
-SCHEDULER: Final = "schedulerName"
-HOST_NETWORK: Final = "hostNetwork"
-COPIED: Final = (CONTAINERS, INIT_CONTAINERS, SCHEDULER, HOST_NETWORK)
-"""The fields of a pod spec that some resources have outside of one."""
-SELECTOR: Final = "nodeSelector"
-TOLERATIONS: Final = "tolerations"
-NODE_AFFINITY: Final = "affinity.nodeAffinity"
-_AFFINITY: Final = "affinity.podAffinity"
-ANTI_AFFINITY: Final = "affinity.podAntiAffinity"
-SPREAD: Final = "topologySpreadConstraints"
-_PRIORITY: Final = "priorityClassName"
-PLACEMENT: Final = (
-    SELECTOR,
-    TOLERATIONS,
-    NODE_AFFINITY,
-    _AFFINITY,
+from kschedx.model.ecosystem.owner_kind import (
     ANTI_AFFINITY,
+    CONTAINERS,
+    COPIED,
+    INIT_CONTAINERS,
+    LABELS,
+    NODE_AFFINITY,
+    PLACEMENT,
+    POD_AFFINITY,
+    POD_SPEC,
+    PRIORITY_CLASS,
+    REPLICAS,
+    RESOURCES,
+    SCHEDULER,
+    SELECTOR,
     SPREAD,
-    _PRIORITY,
+    TOLERATIONS,
+    OwnerKind,
+    Pause,
+    Scalar,
 )
 
 NO_SCALE_DOWN: Final = "its operator refuses to scale down, and then applies no other change"
+"""The clause for the user if a change lowers the replicas of a kind without `scales_down`."""
 
 
-class Scalar(Enum):
-    """The type of a single value in a custom resource. It decides how the value is redacted."""
-
-    FLAG = "flag"
-    IMAGE = "image"
-    KEY = "key"
-    """The key of a label."""
-    NAME = "name"
-    NUMBER = "number"
-    PRESENCE = "presence"
-    """A field that matters only by being there. Its content is dropped."""
-    ROLES = "roles"
-    """A list of roles, or settings that state them. All but the known roles is dropped."""
-    VALUE = "value"
-    """The value of a label."""
-    VERSION = "version"
-    WORD = "word"
-    """One of the values that the operator defines for the field."""
-
-
-class Pause(Record):
-    """A mark on a custom resource whose operator then neither adds pods nor rolls out changes."""
-
-    state: str
-    mark: tuple[str, str] | None = None
-    """The annotation or label as (key, value); None if it is the flag `spec.paused`."""
-    is_label: bool = False
-
-
-class OwnerKind(Record):
-    """The fields in which one kind of custom resource holds the settings of its pods.
-
-    All paths are relative to its `spec`. A word in capitals is a placeholder. For example, NAME in
-    "nodeSets[NAME].count" stands for the pod's node set. A backslash escapes a dot in a key, and
-    a key that ends in * stands for all keys with that start.
-    """
-
-    pod_spec: str = ""
-    """The path of the embedded pod spec, such as "template.spec"; empty if there is none."""
-    fields: Mapping[str, str] = field(default_factory=dict)
-    """The path for each setting of a pod, such as "tolerations". It overrides `pod_spec`."""
-    then: TakesEffect = TakesEffect.AFTER_DELETION
-    job_notes: Mapping[str, str] = field(default_factory=dict)
-    """What a Job of the operator needs besides its deletion, by the name of its container."""
-    notes: Mapping[str, str] = field(default_factory=dict)
-    """A note for the user on a change of each setting."""
-    instead: str = ""
-    """What the user can do if the kind has no field for any setting of its pods."""
-    legend: str = ""
-    """A clause that explains a placeholder in the paths of `fields`."""
-    resource: str = ""
-    """The plural and API version, as in "clusters/v1", if the kind is read through this table."""
-    short: tuple[str, ...] = ()
-    """Short names that kubectl accepts for the kind."""
-    listed: bool = True
-    """Whether the kind is read from a live cluster.
-
-    If not, manifests are compared with its pods.
-    """
-    placeholder: str = ""
-    """The text in the paths that stands for a set of equal pods, if the kind has several sets."""
-    parts: tuple[str, ...] = ()
-    """The values of `placeholder`.
-
-    "nodeSets[name]" means each item of that list, named by `name`.
-    """
-    exact: Mapping[str, str] = field(default_factory=dict)
-    """The path to read for a setting whose entry in `fields` is only advice; "" reads nothing."""
-    other_paths: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
-    """Further places, written like `parts`, each with the path of each setting below it.
-
-    One that is among `parts` is a set of pods whose fields differ from those of the other sets.
-    """
-    settings: Mapping[str, Scalar] = field(default_factory=dict)
-    """Further fields to keep, such as the update strategy. All other fields are dropped."""
-    pauses: tuple[Pause, ...] = ()
-    stop_annotation: str = ""
-    """The annotation that, if it is "true", leaves the resource without pods."""
-    scales_down: bool = True
-
-    @property
-    def read_paths(self) -> dict[str, str]:
-        paths = {POD_SPEC: self.pod_spec, **self.fields, **self.exact}
-        return {name: path for name, path in paths.items() if path}
-
-    def path_of(self, setting: str) -> str:
-        """Return the custom resource's field for a setting; empty if unknown."""
-        path = self.fields.get(setting, "")
-        return path and f"spec.{path}"
-
-
-def _below(prefix: str, *, without: tuple[str, ...] = ()) -> dict[str, str]:
+def _placement_paths(prefix: str, *, without: tuple[str, ...] = ()) -> dict[str, str]:
     """Map each placement setting, such as "tolerations", to `prefix` plus its usual field name."""
     return {name: f"{prefix}{name}" for name in PLACEMENT if name not in without}
 
 
-_COMPONENT: Final = {**_below(""), CONTAINERS: CONTAINERS, REPLICAS: "minReplicas", LABELS: LABELS}
-_TEMPLATE: Final = "template.spec"
-_SCALED: Final = {REPLICAS: REPLICAS}
-_LIKE_A_DEPLOYMENT: Final = OwnerKind(_TEMPLATE, _SCALED, then=TakesEffect.BY_ITSELF)
+_KSERVE_COMPONENT: Final = {
+    **_placement_paths(""),
+    CONTAINERS: CONTAINERS,
+    REPLICAS: "minReplicas",
+    LABELS: LABELS,
+}
+"""The paths of the settings below one component of a KServe InferenceService."""
+_TEMPLATE_SPEC: Final = "template.spec"
+_REPLICAS_FIELD: Final = {REPLICAS: REPLICAS}
+_LIKE_A_DEPLOYMENT: Final = OwnerKind(_TEMPLATE_SPEC, _REPLICAS_FIELD, then=TakesEffect.BY_ITSELF)
 _RAY_GROUP: Final = "(headGroupSpec or workerGroupSpecs[NAME])"
 _SPARK_ROLE: Final = "(driver or executor)"
-_SUSPEND: Final = {"suspend": Scalar.FLAG}
-_RELEASE: Final = {"image": Scalar.IMAGE, "version": Scalar.VERSION}
-_STEP: Final = {RESOURCES: "computeResources"}
+_SUSPEND_FIELD: Final = {"suspend": Scalar.FLAG}
+_IMAGE_AND_VERSION: Final = {"image": Scalar.IMAGE, "version": Scalar.VERSION}
+_TEKTON_RESOURCES: Final = {RESOURCES: "computeResources"}
+
+# Paths in a CephCluster of Rook.
 DEVICE_SETS: Final = "storage.storageClassDeviceSets"
 STORAGE_NODES: Final = "storage.nodes"
 DEVICE_CLASS_RESOURCES: Final = "resources.osd-*"
+
+# Paths in a VirtualMachine of KubeVirt.
 VM_DOMAIN: Final = "template.spec.domain"
 VM_CPU_COUNTS: Final = tuple(f"{VM_DOMAIN}.cpu.{name}" for name in ("threads", "sockets", "cores"))
+
 MIN_SCALE: Final = tuple(
     rf"template.metadata.annotations.autoscaling\.knative\.dev/{key}"
     for key in ("min-scale", "minScale")
 )
+"""The paths of both spellings of the annotation with a Knative Service's minimum of replicas."""
 TRAINER_PATCHES: Final = {
     "runtimePatches[].trainingRuntimeSpec.template.spec.replicatedJobs[name]": (
         "template.spec.template.spec."
@@ -166,23 +84,25 @@ TRAINER_PATCHES: Final = {
     "podTemplateOverrides[]": "spec.",  # Trainer 2.1
     "podSpecOverrides[]": "",  # Trainer 2.0
 }
-"""The lists with which a TrainJob changes its runtime, each with the way to an item's pod spec."""
+"""The lists in which a TrainJob patches its runtime, each with the path to an item's pod spec."""
 WORKFLOW_CALLS: Final = ("steps[][]", "dag.tasks[]")
-"""The lists in which a template of a Workflow calls others."""
+"""The lists in which a template of an Argo Workflow calls other templates."""
 WORKFLOW_CONTAINERS: Final = ("sidecars[name]", "initContainers[name]")
+"""The lists in which a template of a Workflow has containers besides its main one."""
 WORKFLOW_UNREAD: Final = ("podSpecPatch", "schedulerName", "podResources", "resourceClaims")
 """The fields of a Workflow or of its templates that affect scheduling, and are not modelled."""
 WORKFLOW_DEFAULTS: Final = tuple(
     f"templateDefaults.{name}"
     for name in (
-        *(*WORKFLOW_UNREAD, SELECTOR, TOLERATIONS, "affinity", _PRIORITY),
+        *(*WORKFLOW_UNREAD, SELECTOR, TOLERATIONS, "affinity", PRIORITY_CLASS),
         *("container.resources", "script.resources", "sidecars", "initContainers"),
     )
 )
+"""The fields of a Workflow's `templateDefaults` that affect scheduling, and are not modelled."""
 
 
-def _ray(resource: str, root: str = "", **settings: Scalar) -> OwnerKind:
-    """Return the row of a kind that has the spec of a RayCluster at `root`."""
+def _ray_kind(resource: str, root: str = "", **settings: Scalar) -> OwnerKind:
+    """Return the entry for a kind that has the spec of a RayCluster at the path `root`."""
     group = f"{root}{_RAY_GROUP}"
     counts = ("minReplicas", "maxReplicas", "numOfHosts")
     return OwnerKind(
@@ -193,7 +113,7 @@ def _ray(resource: str, root: str = "", **settings: Scalar) -> OwnerKind:
         parts=(f"{root}headGroupSpec", f"{root}workerGroupSpecs[groupName]"),
         exact={REPLICAS: f"{group}.replicas", LABELS: f"{group}.template.metadata.labels"},
         settings={
-            **_SUSPEND,
+            **_SUSPEND_FIELD,
             f"{group}.suspend": Scalar.FLAG,
             **{f"{group}.{name}": Scalar.NUMBER for name in counts},
             **settings,
@@ -201,25 +121,32 @@ def _ray(resource: str, root: str = "", **settings: Scalar) -> OwnerKind:
     )
 
 
-def _monitoring(resource: str, short: str, **settings: Scalar) -> OwnerKind:
+def _prometheus_kind(resource: str, short: str, **settings: Scalar) -> OwnerKind:
+    """Return the entry for a kind of the Prometheus operator."""
     return OwnerKind(
-        fields={**_below(""), RESOURCES: RESOURCES, **_SCALED},
+        fields={**_placement_paths(""), RESOURCES: RESOURCES, **_REPLICAS_FIELD},
         resource=resource,
         short=(short,),
         exact={LABELS: "podMetadata.labels", **{name: name for name in COPIED}},
-        settings={**_RELEASE, "paused": Scalar.FLAG, **settings},
+        settings={**_IMAGE_AND_VERSION, "paused": Scalar.FLAG, **settings},
         pauses=(Pause("paused"),),
     )
 
 
 def _ceph_placement(prefix: str) -> dict[str, str]:
-    names = (TOLERATIONS, NODE_AFFINITY, _AFFINITY, ANTI_AFFINITY, SPREAD)
+    """Return the paths of Rook's placement settings, which have no `affinity` level."""
+    names = (TOLERATIONS, NODE_AFFINITY, POD_AFFINITY, ANTI_AFFINITY, SPREAD)
     return {name: f"{prefix}{name.removeprefix('affinity.')}" for name in names}
 
 
-def _ceph_daemon(resource: str, root: str, count: str, more: Mapping[str, Scalar]) -> OwnerKind:
-    """Return the row of a kind of Rook that has one type of daemon, described at `root`."""
-    common = {RESOURCES: RESOURCES, _PRIORITY: _PRIORITY, REPLICAS: count}
+def _ceph_daemon_kind(
+    resource: str, root: str, count_field: str, extra_fields: Mapping[str, Scalar]
+) -> OwnerKind:
+    """Return the entry for a kind of Rook that has one type of daemon, described at `root`.
+
+    `count_field` holds the number of daemons. It and `extra_fields` are relative to `root`.
+    """
+    common = {RESOURCES: RESOURCES, PRIORITY_CLASS: PRIORITY_CLASS, REPLICAS: count_field}
     paths = {**_ceph_placement("placement."), **common}
     return OwnerKind(
         fields={setting: f"{root}.{path}" for setting, path in paths.items()},
@@ -227,19 +154,19 @@ def _ceph_daemon(resource: str, root: str, count: str, more: Mapping[str, Scalar
         resource=resource,
         listed=False,
         exact={LABELS: f"{root}.labels"},
-        settings={f"{root}.{path}": scalar for path, scalar in more.items()},
+        settings={f"{root}.{path}": scalar for path, scalar in extra_fields.items()},
     )
 
 
-def _workflow(resource: str, short: str, root: str = "") -> OwnerKind:
-    """Return the row of a kind that has the spec of an Argo Workflow at `root`."""
+def _workflow_kind(resource: str, short: str, root: str = "") -> OwnerKind:
+    """Return the entry for a kind that has the spec of an Argo Workflow at the path `root`."""
     template = f"{root}templates[NAME]"
-    placement = {**_below("", without=(SPREAD,)), _PRIORITY: "podPriorityClassName"}
-    call = {"template": Scalar.NAME} | dict.fromkeys(
+    placement = {**_placement_paths("", without=(SPREAD,)), PRIORITY_CLASS: "podPriorityClassName"}
+    call_fields = {"template": Scalar.NAME} | dict.fromkeys(
         ("templateRef", "inline", "when"), Scalar.PRESENCE
     )
-    unread = (*WORKFLOW_UNREAD, *WORKFLOW_DEFAULTS, "workflowTemplateRef")
-    marks = (*WORKFLOW_UNREAD, "containerSet", "dag.target")
+    unmodelled_in_workflow = (*WORKFLOW_UNREAD, *WORKFLOW_DEFAULTS, "workflowTemplateRef")
+    unmodelled_in_template = (*WORKFLOW_UNREAD, "containerSet", "dag.target")
     return OwnerKind(
         fields={
             **{setting: f"{root}{path}" for setting, path in placement.items()},
@@ -252,7 +179,7 @@ def _workflow(resource: str, short: str, root: str = "") -> OwnerKind:
         placeholder=template,
         parts=(f"{root}templates[name]",),
         exact={
-            **_below(f"{template}.", without=(SPREAD,)),
+            **_placement_paths(f"{template}.", without=(SPREAD,)),
             RESOURCES: f"{template}.container.resources",
         },
         other_paths={
@@ -264,12 +191,16 @@ def _workflow(resource: str, short: str, root: str = "") -> OwnerKind:
             },
         },
         settings={
-            **_SUSPEND,
+            **_SUSPEND_FIELD,
             **{f"{root}{name}": Scalar.NAME for name in ("entrypoint", "onExit")},
-            **{f"{root}{name}": Scalar.PRESENCE for name in unread},
-            **{f"{template}.{name}": Scalar.PRESENCE for name in marks},
+            **{f"{root}{name}": Scalar.PRESENCE for name in unmodelled_in_workflow},
+            **{f"{template}.{name}": Scalar.PRESENCE for name in unmodelled_in_template},
             f"{template}.initContainers[].restartPolicy": Scalar.WORD,
-            **{f"{template}.{at}.{name}": call[name] for at in WORKFLOW_CALLS for name in call},
+            **{
+                f"{template}.{call_list}.{name}": call_fields[name]
+                for call_list in WORKFLOW_CALLS
+                for name in call_fields
+            },
         },
     )
 
@@ -278,9 +209,9 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
     ("helm.cattle.io", "HelmChart"): OwnerKind(instead="make the change in a copy of its Job"),
     ("argoproj.io", "Rollout"): _LIKE_A_DEPLOYMENT,
     ("apps.kruise.io", "CloneSet"): _LIKE_A_DEPLOYMENT,
-    ("apps.kruise.io", "StatefulSet"): OwnerKind(_TEMPLATE, _SCALED),
+    ("apps.kruise.io", "StatefulSet"): OwnerKind(_TEMPLATE_SPEC, _REPLICAS_FIELD),
     ("apps.kruise.io", "DaemonSet"): OwnerKind(
-        _TEMPLATE,
+        _TEMPLATE_SPEC,
         resource="daemonsets/v1alpha1",
         listed=False,
         exact={LABELS: "template.metadata.labels"},
@@ -298,7 +229,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             LABELS: "nodeSets[NAME].podTemplate.metadata.labels",
         },
         settings={
-            **_RELEASE,
+            **_IMAGE_AND_VERSION,
             "updateStrategy.changeBudget.maxSurge": Scalar.NUMBER,
             "updateStrategy.changeBudget.maxUnavailable": Scalar.NUMBER,
             "nodeSets[NAME].config": Scalar.ROLES,
@@ -311,9 +242,11 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             Pause("paused", ("common.k8s.elastic.co/pause", "true")),
         ),
     ),
-    ("ray.io", "RayCluster"): _ray("rayclusters/v1"),
-    ("ray.io", "RayJob"): _ray("rayjobs/v1", "rayClusterSpec.", clusterSelector=Scalar.PRESENCE),
-    ("ray.io", "RayService"): _ray("rayservices/v1", "rayClusterConfig."),
+    ("ray.io", "RayCluster"): _ray_kind("rayclusters/v1"),
+    ("ray.io", "RayJob"): _ray_kind(
+        "rayjobs/v1", "rayClusterSpec.", clusterSelector=Scalar.PRESENCE
+    ),
+    ("ray.io", "RayService"): _ray_kind("rayservices/v1", "rayClusterConfig."),
     ("jobset.x-k8s.io", "JobSet"): OwnerKind(
         "replicatedJobs[NAME].template.spec.template.spec",
         then=TakesEffect.IN_NEW_RUN,
@@ -326,17 +259,17 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             LABELS: "replicatedJobs[NAME].template.spec.template.metadata.labels",
         },
         settings={
-            **_SUSPEND,
+            **_SUSPEND_FIELD,
             "replicatedJobs[NAME].dependsOn": Scalar.PRESENCE,
             "replicatedJobs[NAME].template.spec.completions": Scalar.NUMBER,
             "replicatedJobs[NAME].template.spec.parallelism": Scalar.NUMBER,
         },
     ),
     ("leaderworkerset.x-k8s.io", "LeaderWorkerSet"): OwnerKind(
-        "leaderWorkerTemplate.(workerTemplate or leaderTemplate).spec", _SCALED
+        "leaderWorkerTemplate.(workerTemplate or leaderTemplate).spec", _REPLICAS_FIELD
     ),
     ("serving.knative.dev", "Service"): OwnerKind(
-        _TEMPLATE,
+        _TEMPLATE_SPEC,
         then=TakesEffect.BY_ITSELF,
         notes=dict.fromkeys(
             PLACEMENT, "Knative accepts a placement rule only with its flag in config-features"
@@ -348,7 +281,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
     ),
     ("serving.kserve.io", "InferenceService"): OwnerKind(
         fields={
-            **{setting: f"COMPONENT.{path}" for setting, path in _COMPONENT.items()},
+            **{setting: f"COMPONENT.{path}" for setting, path in _KSERVE_COMPONENT.items()},
             RESOURCES: "COMPONENT.model.resources",
         },
         legend="where COMPONENT stands for predictor, transformer or explainer",
@@ -358,18 +291,22 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         listed=False,
         placeholder="COMPONENT",
         parts=("predictor", "transformer", "explainer"),
-        other_paths=dict.fromkeys(("transformer", "explainer"), _COMPONENT),
+        other_paths=dict.fromkeys(("transformer", "explainer"), _KSERVE_COMPONENT),
         stop_annotation="serving.kserve.io/stop",
     ),
     ("actions.github.com", "AutoscalingRunnerSet"): OwnerKind(
-        _TEMPLATE,
+        _TEMPLATE_SPEC,
         {REPLICAS: "maxRunners"},
         resource="autoscalingrunnersets/v1alpha1",
         listed=False,
         exact={REPLICAS: "minRunners"},
     ),
     ("kafka.strimzi.io", "KafkaNodePool"): OwnerKind(
-        fields={**_below("template.pod.", without=(SELECTOR,)), RESOURCES: RESOURCES, **_SCALED},
+        fields={
+            **_placement_paths("template.pod.", without=(SELECTOR,)),
+            RESOURCES: RESOURCES,
+            **_REPLICAS_FIELD,
+        },
         then=TakesEffect.BY_ITSELF,
         notes=dict.fromkeys(
             PLACEMENT, "a pool with its own template.pod inherits none of the Kafka's"
@@ -380,7 +317,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         settings={"roles": Scalar.ROLES},
     ),
     ("kafka.strimzi.io", "Kafka"): OwnerKind(
-        fields=_below("kafka.template.pod.", without=(SELECTOR,)),
+        fields=_placement_paths("kafka.template.pod.", without=(SELECTOR,)),
         then=TakesEffect.BY_ITSELF,
         resource="kafkas/v1",
         short=("k",),
@@ -400,11 +337,11 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
     ),
     ("postgresql.cnpg.io", "Cluster"): OwnerKind(
         fields={
-            **_below(""),
+            **_placement_paths(""),
             RESOURCES: RESOURCES,
             SELECTOR: "affinity.nodeSelector",
             TOLERATIONS: "affinity.tolerations",
-            _AFFINITY: "affinity.additionalPodAffinity",
+            POD_AFFINITY: "affinity.additionalPodAffinity",
             ANTI_AFFINITY: "affinity.podAntiAffinityType or .additionalPodAntiAffinity",
             REPLICAS: "instances",
         },
@@ -446,7 +383,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             TOLERATIONS: TOLERATIONS,
             NODE_AFFINITY: "nodeAffinity",
             SPREAD: SPREAD,
-            _PRIORITY: "podPriorityClassName",
+            PRIORITY_CLASS: "podPriorityClassName",
             REPLICAS: "numberOfInstances",
         },
         notes={TOLERATIONS: "that list replaces the operator's default toleration, if it has one"},
@@ -455,19 +392,19 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         exact={CONTAINERS: "sidecars", INIT_CONTAINERS: INIT_CONTAINERS, SCHEDULER: SCHEDULER},
         settings={"dockerImage": Scalar.IMAGE},
     ),
-    ("monitoring.coreos.com", "Prometheus"): _monitoring(
+    ("monitoring.coreos.com", "Prometheus"): _prometheus_kind(
         "prometheuses/v1", "prom", shards=Scalar.NUMBER
     ),
-    ("monitoring.coreos.com", "Alertmanager"): _monitoring("alertmanagers/v1", "am"),
+    ("monitoring.coreos.com", "Alertmanager"): _prometheus_kind("alertmanagers/v1", "am"),
     ("rabbitmq.com", "RabbitmqCluster"): OwnerKind(
         fields={
-            **_below(""),
+            **_placement_paths(""),
             **{
                 name: f"override.statefulSet.spec.template.spec.{name}"
-                for name in (SELECTOR, SPREAD, _PRIORITY)
+                for name in (SELECTOR, SPREAD, PRIORITY_CLASS)
             },
             RESOURCES: RESOURCES,
-            **_SCALED,
+            **_REPLICAS_FIELD,
         },
         resource="rabbitmqclusters/v1beta1",
         short=("rmq",),
@@ -475,7 +412,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         exact={
             POD_SPEC: "override.statefulSet.spec.template.spec",
             LABELS: "override.statefulSet.spec.template.metadata.labels",
-            **dict.fromkeys((SELECTOR, SPREAD, _PRIORITY), ""),
+            **dict.fromkeys((SELECTOR, SPREAD, PRIORITY_CLASS), ""),
         },
         settings={"image": Scalar.IMAGE},
         pauses=(Pause("paused", ("rabbitmq.com/pauseReconciliation", "true"), is_label=True),),
@@ -484,7 +421,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         fields={
             **_ceph_placement("placement.DAEMON."),
             RESOURCES: "resources.DAEMON",
-            _PRIORITY: "priorityClassNames.DAEMON",
+            PRIORITY_CLASS: "priorityClassNames.DAEMON",
         },
         legend="where DAEMON stands for the type of the pod, such as mon or osd",
         then=TakesEffect.BY_ITSELF,
@@ -500,7 +437,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
                 REPLICAS: "count",
             },
             f"{STORAGE_NODES}[name]": {RESOURCES: RESOURCES},
-            "": {_PRIORITY: "priorityClassNames.osd", RESOURCES: "resources.osd"},
+            "": {PRIORITY_CLASS: "priorityClassNames.osd", RESOURCES: "resources.osd"},
         },
         settings={
             "external.enable": Scalar.FLAG,
@@ -510,15 +447,15 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             DEVICE_CLASS_RESOURCES: Scalar.PRESENCE,
         },
     ),
-    ("ceph.rook.io", "CephFilesystem"): _ceph_daemon(
+    ("ceph.rook.io", "CephFilesystem"): _ceph_daemon_kind(
         "cephfilesystems/v1", "metadataServer", "activeCount", {"activeStandby": Scalar.FLAG}
     ),
-    ("ceph.rook.io", "CephObjectStore"): _ceph_daemon(
+    ("ceph.rook.io", "CephObjectStore"): _ceph_daemon_kind(
         "cephobjectstores/v1", "gateway", "instances", {"externalRgwEndpoints": Scalar.PRESENCE}
     ),
     ("sparkoperator.k8s.io", "SparkApplication"): OwnerKind(
         fields={
-            **_below("(driver or executor).", without=(SPREAD,)),
+            **_placement_paths("(driver or executor).", without=(SPREAD,)),
             RESOURCES: "(driver or executor).coreRequest, .memory or .gpu",
         },
         then=TakesEffect.BY_RESTARTING,
@@ -534,7 +471,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         },
         other_paths={"": {SELECTOR: SELECTOR}},
         settings={
-            **_SUSPEND,
+            **_SUSPEND_FIELD,
             "batchScheduler": Scalar.PRESENCE,
             f"{_SPARK_ROLE}.coreRequest": Scalar.WORD,
             f"{_SPARK_ROLE}.cores": Scalar.NUMBER,
@@ -551,17 +488,17 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         resource="trainjobs/v1alpha1",
         listed=False,
         other_paths={
-            patches: _below(pod_spec, without=(SPREAD, _PRIORITY))
+            patches: _placement_paths(pod_spec, without=(SPREAD, PRIORITY_CLASS))
             for patches, pod_spec in TRAINER_PATCHES.items()
         },
         settings={
-            **_SUSPEND,
+            **_SUSPEND_FIELD,
             "podTemplateOverrides[].targetJobs[].name": Scalar.NAME,
             "podSpecOverrides[].targetJobs[].name": Scalar.NAME,
         },
     ),
     ("kubevirt.io", "VirtualMachine"): OwnerKind(
-        fields={**_below("template.spec."), RESOURCES: VM_DOMAIN},
+        fields={**_placement_paths("template.spec."), RESOURCES: VM_DOMAIN},
         then=TakesEffect.AFTER_RESTART,
         resource="virtualmachines/v1",
         short=("vm",),
@@ -577,18 +514,27 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             "running": Scalar.FLAG,
         },
     ),
-    ("argoproj.io", "Workflow"): _workflow("workflows/v1alpha1", "wf"),
-    ("argoproj.io", "CronWorkflow"): _workflow("cronworkflows/v1alpha1", "cwf", "workflowSpec."),
+    ("argoproj.io", "Workflow"): _workflow_kind("workflows/v1alpha1", "wf"),
+    ("argoproj.io", "CronWorkflow"): _workflow_kind(
+        "cronworkflows/v1alpha1", "cwf", "workflowSpec."
+    ),
     ("tekton.dev", "TaskRun"): OwnerKind(
-        fields={**_below("podTemplate."), RESOURCES: "computeResources, or that of a step"},
-        exact=_STEP,
+        fields={
+            **_placement_paths("podTemplate."),
+            RESOURCES: "computeResources, or that of a step",
+        },
+        exact=_TEKTON_RESOURCES,
         then=TakesEffect.IN_NEW_RUN,
         resource="taskruns/v1",
         listed=False,
-        other_paths={"taskSpec.steps[name]": _STEP, "stepSpecs[name]": _STEP},
+        other_paths={
+            "taskSpec.steps[name]": _TEKTON_RESOURCES,
+            "stepSpecs[name]": _TEKTON_RESOURCES,
+        },
     ),
 }
 """For each known custom resource, by (API group, kind), the fields that configure its pods."""
 PAUSE_MARKS: Final = tuple(
     pause.mark for kind in OWNER_KINDS.values() for pause in kind.pauses if pause.mark
 )
+"""All annotations and labels that pause a known custom resource, as (key, value)."""

@@ -1,8 +1,14 @@
-"""How operators replace their named pods: one row for each kind of custom resource.
+"""Tables of the order and the limits with which operators replace their pods in an update.
 
-All of them delete a pod first, and then create one with the same name and claims. The rows were
-read from the sources of CloudNativePG 1.30, Strimzi 1.2, ECK 3.5, Zalando's operator 1.14, the
-Prometheus operator 0.93 and RabbitMQ's operator 2.22. `RESTART_GROUPS` has those of `operators.py`.
+Operators of databases and brokers roll out a change by their own rules. For example, CloudNativePG
+replaces the replicas first and the primary last. Their pods are "named pods": a pod is deleted
+first, and then created again with the same name and claims. The simulation of a rollout follows the
+`PodReplacement` that `REPLACEMENTS` has for the custom resource. A second table, `RESTART_GROUPS`,
+lists the pods that restart together if one of them is deleted.
+
+`REPLACEMENTS` was read from the sources of CloudNativePG 1.30, Strimzi 1.2, ECK 3.5, Zalando's
+operator 1.14, the Prometheus operator 0.93 and RabbitMQ's operator 2.22. `RESTART_GROUPS` is for
+the versions that `operators.py` names.
 """
 
 from collections.abc import Mapping
@@ -23,11 +29,17 @@ class Role(Record):
 
     name: str
     labels: tuple[tuple[str, str], ...] = ()
-    """The labels that mark the role; one is enough. A role without any takes the other pods."""
+    """The labels, as (key, value), of which a pod needs one to have this role.
+
+    A role without labels gets the pods that match no other role.
+    """
     open_order: bool = False
-    """Whether lag or leadership decides the order within the role, which no snapshot shows."""
+    """Whether the order within the role is unknown, as it depends on lag or leadership."""
     one_at_a_time: bool = False
-    """Whether only one pod of the role may be down, and its last pod waits for all other roles."""
+    """Whether only one pod of the role may be down at a time.
+
+    The last outdated pod of the role also waits until the pods of all other roles are replaced.
+    """
 
 
 class StuckPod(Enum):
@@ -39,9 +51,9 @@ class StuckPod(Enum):
 
 
 class Guard(StrEnum):
-    """A safety check that a resource can switch off.
+    """A safety check of an operator that an annotation on the custom resource can switch off.
 
-    The values are the names of ECK's predicates.
+    The values are the names of the upgrade predicates of ECK, the operator of Elasticsearch.
     """
 
     BUDGET = "do_not_restart_healthy_node_if_MaxUnavailable_reached"
@@ -51,7 +63,7 @@ class Guard(StrEnum):
     TIER_ORDER = "data_tier_with_higher_priority_must_be_upgraded_first"
     UNHEALTHY = "only_restart_healthy_node_if_green_or_yellow"
     DEGRADED = "if_yellow_only_restart_upgrading_nodes_with_unassigned_replicas"
-    """The check that lets a Ready pod go only for a new version, or if it is the only pod."""
+    """In yellow health, a Ready pod restarts only for a new version, or if it is the only pod."""
 
 
 class HoldSetting(Record):
@@ -67,87 +79,113 @@ class PodReplacement(Record, kw_only=True):
     operator: str
     """The operator's name in sentences, such as "Strimzi"."""
     deletes_pods: bool = True
-    """Whether it deletes old pods itself. If not, the controller of its StatefulSets does."""
+    """Whether the operator deletes old pods itself. If not, the StatefulSet controller does."""
     roles: tuple[Role, ...] = (Role("pod"),)
     """The roles, in the order in which their pods are replaced."""
     highest_first: bool = False
-    """Whether pods whose names differ only in their number are taken from the highest down."""
+    """Whether numbered pods are replaced from the highest number down: db-2, db-1, db-0."""
     unready_first: bool = False
     """Whether the pods of a role that are not Ready go before the others, in reverse order."""
     max_unavailable: int = 1
+    """How many pods may be down at the same time, unless the resource sets another number."""
     max_unavailable_path: str = ""
-    """The field below the resource's `spec` that sets `max_unavailable`.
+    """The field below the resource's `spec` that sets `max_unavailable`; empty if there is none.
 
-    Negative means no limit.
+    A negative value in that field means no limit.
     """
     max_surge_path: str = ""
-    """The field that limits the pods beyond the wanted number while StatefulSets are resized."""
+    """The field that limits the surplus pods while the operator resizes its StatefulSets."""
     hold: HoldSetting | None = None
+    """The setting that makes the operator wait for the user before it replaces the last role."""
     tiers: tuple[tuple[str, str], ...] = ()
-    """Labels of which one pod is kept Ready, if several pods have them."""
+    """Labels that each mark a tier, such as the hot data nodes of Elasticsearch.
+
+    If a tier has several pods, the operator keeps at least one of them Ready.
+    """
     counts_later_pods: bool = True
-    """Whether a pod that is down also holds up the pods that come before it in the order."""
+    """Whether a pod that is down also blocks the replacement of pods earlier in the order."""
     stuck: StuckPod = StuckPod.NONE
+    """Which outdated pods that are not Ready the operator replaces, to get past a stuck pod."""
     risk_when_stuck: str = ""
     """A sentence on harm that the operator may do later, while a replacement is Pending."""
     delay: str = ""
-    """A note on how long it takes to act on a change, while a replacement is Pending."""
+    """A note on how long the operator takes to act on a change, while a replacement is Pending."""
     is_compared: bool = False
-    """Whether tests/judges/databases runs the real operator."""
+    """Whether tests/judges/databases compares the simulation with the real operator."""
     ignores_priority: bool = False
     """Whether a pod is not replaced if only its priority class changes."""
     init_containers_follow: bool = False
     """Whether the operator gives init containers the resources of the main container."""
     stops_for_major_version: bool = False
-    """Whether another major version in the image's tag is no rolling update."""
+    """Whether a new major version in the image's tag stops all pods, with no rolling update."""
     refuses_downgrade: bool = False
+    """Whether the operator refuses an image with a lower version."""
     upgrades_from: tuple[tuple[int, int], ...] = ()
     """The lowest versions from which the next major version can be reached, as (major, minor)."""
     validates_pods: bool = False
-    """Whether it changes nothing while the API server finds the new pods invalid."""
+    """Whether the operator changes nothing while the API server finds the new pods invalid."""
     in_place_annotation: str = ""
-    """The annotation of the resource that lets resources change in place if the node has room."""
+    """The annotation that lets the operator resize running pods, if their nodes have room."""
     tier_order: tuple[tuple[tuple[str, str], ...], ...] = ()
-    """The labels of those `tiers` that get a higher version of the main image in turn."""
+    """The order in which `tiers` get a higher version of the main image.
+
+    Each item has the labels of one stage.
+    """
     quorum: int = 0
-    """The pods of the last role that a new version needs; with fewer, no deletion waits."""
+    """How many pods the last role needs for a rolling upgrade to a new version; 0 for no minimum.
+
+    With fewer, the operator deletes all pods without waiting for any to be Ready.
+    """
     passes_waiting_pods: bool = True
-    """Whether it reaches a stuck pod behind a Ready, outdated one that has to wait."""
+    """Whether a stuck pod is replaced even while an outdated Ready pod before it must wait."""
     bad_health: tuple[tuple[str, Guard], ...] = ()
-    """The values of the resource's `status.health` that keep Ready pods, each with its guard."""
+    """The values of `status.health` at which Ready pods are not replaced, each with its guard."""
     good_health: str = ""
-    """The value of `status.health` that keeps no pod."""
+    """The value of `status.health` at which any pod may be replaced."""
     guards_annotation: str = ""
     """The annotation of the resource that lists the guards to switch off; "*" means all."""
     guards_off: frozenset[Guard] = frozenset()
+    """The guards that one resource has switched off. A simulation sets this in its own copy."""
     assumption: str = "the application stays healthy"
-    """A clause on what the operator checks before a restart, and no snapshot shows."""
+    """A clause for the user on what the operator checks before a restart, but no snapshot shows."""
 
     def guards_off_by(self, annotations: Mapping[str, str]) -> frozenset[Guard]:
-        listed = annotations.get(self.guards_annotation, "") if self.guards_annotation else ""
-        names = {name.strip() for name in listed.split(",")}
-        return frozenset(guard for guard in Guard if names & {guard, "*"})
+        """Return the guards that these annotations of a custom resource switch off."""
+        value = annotations.get(self.guards_annotation, "") if self.guards_annotation else ""
+        names = {name.strip() for name in value.split(",")}
+        return frozenset(guard for guard in Guard if guard in names or "*" in names)
 
     def rank_of(self, labels: Mapping[str, str]) -> int:
-        """Return the position in `roles` of a pod with these labels. The last match applies."""
-        ranks = range(len(self.roles))
-        marked = [n for n in ranks if not labels.items().isdisjoint(self.roles[n].labels)]
-        return max(marked or [n for n in ranks if not self.roles[n].labels] or [0])
+        """Return the index in `roles` of the role of a pod with these labels.
+
+        If several roles match, the last one applies. If none does, a role without labels applies.
+        """
+        pod_labels = labels.items()
+        matching = [
+            rank for rank, role in enumerate(self.roles) if not pod_labels.isdisjoint(role.labels)
+        ]
+        if matching:
+            return max(matching)
+        return max((rank for rank, role in enumerate(self.roles) if not role.labels), default=0)
 
 
 UNLISTED: Final = PodReplacement(operator="its operator", highest_first=True)
-"""What is assumed of an operator that has no row: one pod at a time, while all others are Ready."""
+"""What is assumed of an unknown operator: one pod at a time, while all others are Ready."""
 
 ADVANCED_STATEFUL_SET: Final = PodReplacement(
     operator="OpenKruise", highest_first=True, stuck=StuckPod.ANY, passes_waiting_pods=False
 )
-"""The row of OpenKruise's StatefulSet, which has a pod template and so is a workload kind."""
+"""How OpenKruise replaces the pods of its Advanced StatefulSet.
+
+It is not in `REPLACEMENTS`, because that kind has a pod template and is read as a workload.
+"""
 
 _ECK: Final = "elasticsearch.k8s.elastic.co"
 GUARDS_ANNOTATION: Final = "eck.k8s.elastic.co/disable-upgrade-predicates"
 
 
 def _eck_roles(*roles: str) -> tuple[tuple[str, str], ...]:
+    """Return the labels that ECK gives to the pods with these Elasticsearch roles."""
     return tuple((f"{_ECK}/node-{role}", "true") for role in roles)
 
 
@@ -232,18 +270,19 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], PodReplacement]] = {
 PARTS: Final[Mapping[tuple[str, str], tuple[str, str]]] = {
     ("kafka.strimzi.io", "KafkaNodePool"): ("Kafka", "strimzi.io/cluster"),
 }
-"""Custom resources whose pods are replaced as a part of another one of the same API group.
+"""Custom resources whose pods are replaced as a part of a parent resource of the same API group.
 
-Each value is the kind of the whole, and the pod label that has its name.
+The keys are (API group, kind). Each value is the parent's kind, and the pod label that holds the
+parent's name.
 """
 
 ROLE_LABELS: Final = frozenset(
     label
-    for row in REPLACEMENTS.values()
-    for role in (*row.roles, Role("", row.tiers))
+    for replacement in REPLACEMENTS.values()
+    for role in (*replacement.roles, Role("", replacement.tiers))
     for label in role.labels
 )
-"""The labels, as (key, value), that show a pod's role. Redaction keeps them."""
+"""The labels, as (key, value), that show a pod's role or tier. A redacted snapshot keeps them."""
 
 GUARD_WORDS: Final = frozenset(
     {
@@ -252,7 +291,7 @@ GUARD_WORDS: Final = frozenset(
         *(row.good_health for row in REPLACEMENTS.values() if row.good_health),
     }
 )
-"""The names of the guards, and the health that they react to. Redaction keeps them."""
+"""The names of the guards, and the values of `status.health`. A redacted snapshot keeps them."""
 
 _WITHOUT_NAMED_PODS: Final = frozenset(
     {
@@ -262,22 +301,23 @@ _WITHOUT_NAMED_PODS: Final = frozenset(
         *({group for group, _ in OWNER_KINDS} - {group for group, _ in REPLACEMENTS}),
     }
 )
-"""API groups whose pods are runs, or are replaced in another way than by a row of this table."""
+"""API groups whose pods run to completion, or are replaced in a way that this table lacks."""
 
 
 def replacement_of(group: str, kind: str) -> PodReplacement | None:
     """Return how a custom resource's pods are replaced; None if they are not named pods."""
-    row = REPLACEMENTS.get((group, kind))
-    return row or (None if group in _WITHOUT_NAMED_PODS else UNLISTED)
+    if replacement := REPLACEMENTS.get((group, kind)):
+        return replacement
+    return None if group in _WITHOUT_NAMED_PODS else UNLISTED
 
 
 class RestartGroup(Record):
-    """One product's group of pods in a namespace."""
+    """A rule that finds the pods of a namespace that restart together, such as a Ray cluster."""
 
     labels: tuple[str, ...]
     """The keys of the labels whose values the pods of a group share."""
     leader: tuple[str, str] | None = None
-    """The label of the only pod whose loss restarts the group; None if that of any pod does."""
+    """The label of the only pod whose loss restarts the group; None if any pod's loss does."""
     certain: bool = True
     """Whether the group always restarts. If not, it depends on settings that are not read."""
 
@@ -292,3 +332,4 @@ RESTART_GROUPS: Final = (
     # A deleted pod counts as a failure of its Job, and a failed Job restarts or ends the JobSet.
     RestartGroup(("jobset.sigs.k8s.io/jobset-name",), certain=False),
 )
+"""The known groups in which the deletion of one pod may also stop the other pods."""

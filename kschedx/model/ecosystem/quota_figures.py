@@ -1,6 +1,9 @@
-"""The name and the amounts of an exceeded quota, in the message of the API server or of a cloud.
+"""Extracts the name and the amounts of an exceeded quota from an error message.
 
-A snapshot stores them, so each part has a narrow shape that leaves no room for free text.
+The message is that of the API server for a ResourceQuota, as in "exceeded quota: team, requested:
+pods=1, used: pods=10, limited: pods=10", or that of Google Cloud or Azure. A saved snapshot must
+not hold whole messages, as they can contain credentials. It stores only this extract, so the
+patterns are narrow and leave no room for free text.
 """
 
 import re
@@ -10,6 +13,7 @@ from kschedx.base.credentials import AZURE_QUOTA, GOOGLE_QUOTA, without_credenti
 from kschedx.base.lazy_regex import lazy_compile
 
 _AMOUNT: Final = r"[a-z\d][\w./-]{0,252}=\d{1,19}(?:\.\d{1,9})?(?:e\d\d?|[KMGTPE]i|[numkMGTPE])?"
+"""Matches one resource with its quantity, such as "requests.cpu=500m"."""
 _AMOUNTS: Final = rf"({_AMOUNT}(?:,{_AMOUNT}){{0,19}})"
 _RESOURCE_QUOTA: Final = lazy_compile(
     rf"exceeded quota: ([a-z\d.-]{{1,253}}), requested: {_AMOUNTS}, used: {_AMOUNTS}, "
@@ -19,6 +23,7 @@ _RESOURCE_QUOTA: Final = lazy_compile(
 _PUBLIC_RESOURCE: Final = lazy_compile(
     r"(?:(?:requests|limits)\.)?(?:cpu|memory|storage|ephemeral-storage|pods)="
 )
+"""Matches the amounts of standard resources, whose names reveal nothing about the user."""
 _CLOUD_QUOTAS: Final = (
     lazy_compile(
         rf"(Quota '{GOOGLE_QUOTA}' exceeded)(\. Limit: \d{{1,12}}(?:\.\d)?"
@@ -31,24 +36,31 @@ _CLOUD_QUOTAS: Final = (
         re.ASCII,
     ),
 )
-"""The errors of Google Cloud and of Azure. Their groups are kept."""
+"""The quota errors of Google Cloud and of Azure. Only the text in the capture groups is kept."""
 
 
 def quota_figures(message: str, *, with_names: bool = True) -> str:
-    """Return the words of a message with a quota's name and amounts; empty if it has none.
+    """Return the part of `message` with a quota's name and amounts; empty if it has none.
 
-    Without `with_names`, only the amounts of a ResourceQuota's common resources remain.
+    If `with_names` is false, only a ResourceQuota is reported, without its name and with only the
+    amounts of standard resources.
     """
+    # "uota" is a quick test for both "Quota" and "quota".
     text = without_credentials(message) if "uota" in message else ""
-    if found := _RESOURCE_QUOTA.search(text):
+    if match := _RESOURCE_QUOTA.search(text):
         if with_names:
-            return found[0]
-        requested, used, limited = map(_public_amounts, found.groups()[1:])
-        words = f"exceeded quota: ..., requested: {requested}, used: {used}, limited: {limited}"
-        return words if requested and used and limited else ""
-    matches = (pattern.search(text) for pattern in _CLOUD_QUOTAS if with_names)
-    return next(("".join(match.groups("")) for match in matches if match), "")
+            return match[0]
+        requested, used, limited = map(_public_amounts, match.groups()[1:])
+        if not (requested and used and limited):
+            return ""
+        return f"exceeded quota: ..., requested: {requested}, used: {used}, limited: {limited}"
+    if with_names:
+        for pattern in _CLOUD_QUOTAS:
+            if match := pattern.search(text):
+                return "".join(match.groups(""))
+    return ""
 
 
 def _public_amounts(amounts: str) -> str:
+    """Return only the standard resources of a list such as "cpu=1,example.com/fpga=2"."""
     return ",".join(filter(_PUBLIC_RESOURCE.match, amounts.split(",")))

@@ -1,4 +1,9 @@
-"""The autoscalers that overwrite a workload's replicas, and the fields of their limits."""
+"""The autoscalers that overwrite a workload's replicas, and the fields that hold their limits.
+
+To change the replicas of an autoscaled workload, a fix must change the limits of the right object.
+For example, KEDA generates a HorizontalPodAutoscaler (HPA) from a ScaledObject, so the limits must
+be changed in the ScaledObject.
+"""
 
 from typing import Final, NamedTuple
 
@@ -10,11 +15,13 @@ class ReplicaScaler(NamedTuple):
 
     kind: str
     minimum: str
+    """The path of the field with the lowest number of replicas."""
     maximum: str
+    """The path of the field with the highest number of replicas."""
     starts_from_zero: bool = False
-    """Whether it scales up a workload with 0 replicas. That number turns a plain HPA off."""
+    """Whether the scaler scales up a workload with 0 replicas. A plain HPA leaves that alone."""
     pause: str = ""
-    """The annotation with which it holds its workload at 0 replicas."""
+    """The annotation, as "key=value", that holds the workload at 0 replicas; empty if none does."""
 
 
 HPA: Final = ReplicaScaler("HorizontalPodAutoscaler", "spec.minReplicas", "spec.maxReplicas")
@@ -26,11 +33,13 @@ KEDA: Final = ReplicaScaler(
     pause="autoscaling.keda.sh/paused-replicas=0",
 )
 SCALERS_BY_LABEL: Final = {"scaledobject.keda.sh/name": KEDA}
-"""The kinds that write a HorizontalPodAutoscaler, by the label that has their object's name."""
+"""The scalers that generate an HPA, by the label on the HPA that names the scaler's object."""
 
 
 def scaler_behind(item: HorizontalPodAutoscaler) -> tuple[ReplicaScaler, str]:
-    """Return the kind and name of the object that writes an HPA, or else those of the HPA."""
+    """Return the kind and name of the object that generates the HPA, or else of the HPA itself."""
     labels = item.metadata.labels
-    writers = ((kind, labels[key]) for key, kind in SCALERS_BY_LABEL.items() if key in labels)
-    return next(writers, (HPA, item.name))
+    for key, scaler in SCALERS_BY_LABEL.items():
+        if key in labels:
+            return scaler, labels[key]
+    return HPA, item.name

@@ -1,9 +1,14 @@
-"""Tables of what other tools keep in a repository, and of what they fill in before a deployment."""
+"""Tables of what other tools keep in a repository, and of what they fill in before a deployment.
+
+`kschedx check` reads the manifests in a repository, which also holds much that is never applied as
+it is written. These tables keep that from being reported as a mistake. For example, a config file
+of kind has `apiVersion` and `kind`, but is not an object for a cluster.
+"""
 
 from typing import Final
 
 BUILT_IMAGES: Final = ("ko://",)
-"""The starts of references that a build tool replaces by the name of the image that it pushes."""
+"""The prefixes of image references that a build tool replaces with the image that it pushes."""
 DEPENDENCY_FOLDERS: Final = frozenset({"node_modules", "vendor"})
 """The folders into which package managers copy other projects."""
 SETTINGS_GROUPS: Final = frozenset(
@@ -27,10 +32,10 @@ SETTINGS_GROUPS: Final = frozenset(
         "skaffold",
     }
 )
-"""The API groups of files that look like objects, but that a program reads and no cluster gets."""
+"""The API groups of tools' config files, which look like objects but are never applied."""
 PIPELINE_FILES: Final = (
     r"(.*/)?(.*\.(sh|bash|mk|ps1)|Makefile|[Jj]ustfile|Jenkinsfile|Tiltfile"
     r"|(\.(github|gitlab|circleci|taskfiles)/.*|\.gitlab-ci|\.drone|\.travis|azure-pipelines"
     r"|bitbucket-pipelines|buildspec|cloudbuild|Taskfile)\.ya?ml)"
 )
-"""Pattern of the scripts and the settings of CI servers, whose commands may write files."""
+"""Matches the paths of scripts and CI configuration, whose commands may generate files."""

@@ -1,14 +1,22 @@
-"""What usually helps against each reason in a scheduler's message, and which matters most."""
+"""General advice for each reason in a scheduler's message, and a ranking of those reasons.
+
+A Pending pod has a message such as "0/5 nodes are available: 2 Insufficient cpu, 3 node(s) had
+untolerated taint". Where kschedx cannot simulate a fix, it gives the usual advice for these reasons
+from the table `USUAL`. `rank_of` tells which reason matters most: here the CPU, because the pod is
+probably not meant for the tainted nodes.
+"""
 
 import re
 from typing import Final, NamedTuple
 
 from kschedx.model.ecosystem.taints import CONTROL_PLANE, TROUBLES
 
+# Regular expressions that are searched for in the text of one reason.
 SELECTOR_REASON: Final = r"didn't match (?:Pod's )?node (?:selector|affinity)|MatchNodeSelector"
 PINNED_REASON: Final = r"didn't satisfy plugin|filtered out by the prefilter"
-"""The reason for all other nodes, if a pod's affinity names its nodes or its volume has one."""
+"""The reason given for all other nodes if a pod's affinity or volume ties it to certain nodes."""
 WAITS_FOR_CLAIM: Final = r"has unbound |find available persistent volumes|VolumeBinding"
+"""The reasons which show that a pod waits for a PersistentVolumeClaim to get a volume."""
 CACHE_REASON: Final = r"state wasn't initial but get assumed|is in the cache, so can't be assumed"
 """The errors of AssumePod in pkg/scheduler, in old and in current releases."""
 PRE_BIND_REASON: Final = (
@@ -19,13 +27,23 @@ BIND_TIMEOUT_REASON: Final = (
     rf"{PRE_BIND_REASON}.* volumes: "
     "(?:context deadline exceeded|timed out waiting for the condition)"
 )
+"""The form of `PRE_BIND_REASON` in which the scheduler gave up waiting for the volume."""
 CORDON_REASON: Final = r"were unschedulable|node\.kubernetes\.io/unschedulable"
 CONTROL_PLANE_REASON: Final = rf"taint \{{({'|'.join(CONTROL_PLANE)}):"
 _VOLUME_REASON: Final = r"volume node affinity|PersistentVolume's node affinity|volume zone"
 TROUBLE_REASON: Final = "|".join((*map(re.escape, TROUBLES), "were not ready|pressure|out of disk"))
+"""The reasons for nodes that are unhealthy, such as not ready or low on memory."""
 
-OWN_NODES, UNAVAILABLE, EXCLUDED, NOT_MEANT = range(4)
-"""The ranks of reasons. The lower it is, the likelier the pod is meant for these nodes."""
+# The ranks of reasons. The lower the rank, the likelier it is that the pod is meant for the nodes
+# with that reason, and so the more the reason matters.
+OWN_NODES: Final = 0
+"""The pod seems to be meant for the nodes, but they lack something, such as free CPU."""
+UNAVAILABLE: Final = 1
+"""The nodes are cordoned or unhealthy."""
+EXCLUDED: Final = 2
+"""A node selector, a node affinity or a taint keeps the pod off the nodes."""
+NOT_MEANT: Final = 3
+"""The nodes belong to the control plane, or the pod is tied to other nodes."""
 _RANKS: Final = (
     (f"{PINNED_REASON}|{CONTROL_PLANE_REASON}", NOT_MEANT),
     (f"{CORDON_REASON}|{TROUBLE_REASON}", UNAVAILABLE),
@@ -36,11 +54,14 @@ _RANKS: Final = (
 def rank_of(reason: str, nodes: int, total: int) -> int:
     """Return the rank of a reason that rules out `nodes` of a cluster's `total` nodes."""
     rank = next((rank for pattern, rank in _RANKS if re.search(pattern, reason)), OWN_NODES)
-    return OWN_NODES if rank == UNAVAILABLE and 2 * nodes > total else rank
+    # If most of the cluster is cordoned or unhealthy, that is likely to be the pod's problem.
+    if rank == UNAVAILABLE and 2 * nodes > total:
+        return OWN_NODES
+    return rank
 
 
 def against_taint(key: str, node: str) -> str:
-    """Return what helps if a node that the pod is meant for has this taint."""
+    """Return advice for a pod that is meant for `node`, but is kept off by the taint with `key`."""
     if key in TROUBLES:
         return TROUBLES[key].remedy.format(nodes=node)
     if re.search(CORDON_REASON, key):
@@ -49,30 +70,34 @@ def against_taint(key: str, node: str) -> str:
 
 
 class Usual(NamedTuple):
-    """What usually helps against one reason."""
+    """The usual advice for one reason, with a kubectl command that shows more."""
 
     pattern: str
+    """A regular expression that is searched for in the reason."""
     action: str
+    r"""What the user should do. It may refer to the groups of `pattern`, as in \1."""
     shows: str
-    """The arguments of kubectl that show more."""
+    """The arguments of a kubectl command that shows more, such as "describe nodes"."""
     look_for: str
     """What to look for in the output."""
     if_pinned: str = ""
-    """The action for a pod that may use only one node, if it is another."""
+    """The action for a pod that may use only one node; empty if `action` suits such a pod too."""
     only_reads: bool = False
+    """Whether the action only investigates, so that it does not get the pod a node by itself."""
 
 
-_NODES: Final = "describe nodes"
-_LABELS: Final = "get nodes --show-labels"
+_DESCRIBE_NODES: Final = "describe nodes"
+_GET_NODE_LABELS: Final = "get nodes --show-labels"
 TOO_LARGE: Final = "Lower the pod's request for {}, or add a larger node"
+"""The action if the pod requests more of the resource `{}` than any node has."""
 TOO_LARGE_IF_PINNED: Final = "Lower the pod's request for {}"
 AGAINST_ANTI_AFFINITY: Final = "Add a node, run fewer replicas, or make the anti-affinity preferred"
 INSTALL_NETWORK: Final = (
     "Install a network plugin, such as Calico, Cilium or Flannel, if there is none"
 )
-_PODS: Final = "get pods -o wide"
-_ROOM: Final = "the room under Allocated resources"
-_REPLICAS: Final = "the nodes of the replicas"
+_GET_PODS: Final = "get pods -o wide"
+_FREE_RESOURCES: Final = "the room under Allocated resources"
+_REPLICA_NODES: Final = "the nodes of the replicas"
 USUAL: Final = (
     Usual(
         r'claim "(\S+)" not found',
@@ -115,35 +140,41 @@ USUAL: Final = (
     Usual(
         r"anti-affinity|MatchInterPodAffinity",
         AGAINST_ANTI_AFFINITY,
-        _PODS,
-        _REPLICAS,
+        _GET_PODS,
+        _REPLICA_NODES,
     ),
-    Usual(r"missing required label", "Check the topologyKey", _LABELS, "that key", only_reads=True),
+    Usual(
+        r"missing required label",
+        "Check the topologyKey",
+        _GET_NODE_LABELS,
+        "that key",
+        only_reads=True,
+    ),
     Usual(
         r"topology spread",
         "Add a node where the fewest replicas run, or raise maxSkew",
-        _PODS,
-        _REPLICAS,
+        _GET_PODS,
+        _REPLICA_NODES,
     ),
     Usual(
         r"Insufficient (\S+/[\w.-]*\w)",
         r"Check that a node has free \1, and that its device plugin runs",
-        _NODES,
+        _DESCRIBE_NODES,
         "that resource under Allocatable",
         only_reads=True,
     ),
     Usual(
         r"Too many pods|Insufficient pods",
         "Add a node, or remove pods that are not needed",
-        _NODES,
+        _DESCRIBE_NODES,
         "Non-terminated Pods",
         "Free a pod slot on the pod's own node, or give the pod a higher priority",
     ),
     Usual(
         r"Insufficient (\S+)",
         r"Lower the pod's request for \1, free some, or add a node",
-        _NODES,
-        _ROOM,
+        _DESCRIBE_NODES,
+        _FREE_RESOURCES,
         r"Free \1 on the pod's own node, lower its request, or give it a higher priority",
     ),
     Usual(
@@ -160,16 +191,25 @@ USUAL: Final = (
         "the Count of each driver",
     ),
     *(
-        Usual(re.escape(key), trouble.remedy.format(nodes="such a node"), _NODES, "Conditions")
+        Usual(
+            re.escape(key),
+            trouble.remedy.format(nodes="such a node"),
+            _DESCRIBE_NODES,
+            "Conditions",
+        )
         for key, trouble in TROUBLES.items()
     ),
     Usual(
-        TROUBLE_REASON, "Read the conditions of the nodes", _NODES, "Conditions", only_reads=True
+        TROUBLE_REASON,
+        "Read the conditions of the nodes",
+        _DESCRIBE_NODES,
+        "Conditions",
+        only_reads=True,
     ),
     Usual(
         SELECTOR_REASON,
         "Correct the pod's nodeSelector or node affinity, or label a node",
-        _LABELS,
+        _GET_NODE_LABELS,
         "the labels that the pod selects",
     ),
     Usual(
@@ -193,20 +233,20 @@ USUAL: Final = (
     Usual(
         r"taint \{(?!node\.kubernetes\.io/)(?P<taint>[^\s:]+):",
         r"Add a toleration for \1, if the pod may run on such a node",
-        _NODES,
+        _DESCRIBE_NODES,
         "the value and the effect under Taints",
     ),
     Usual(
         r"taint\(s\)|had taints|PodToleratesNodeTaints",
         "Compare the nodes' taints with the pod's tolerations",
-        _NODES,
+        _DESCRIBE_NODES,
         "Taints",
         only_reads=True,
     ),
     Usual(
         CACHE_REASON,
         "Recreate the pod or restart the scheduler, if this lasts",
-        _PODS,
+        _GET_PODS,
         "whether it has a node by now",
     ),
     Usual(
@@ -216,6 +256,9 @@ USUAL: Final = (
         "a node that has joined since",
     ),
 )
-"""The first row whose pattern a reason has applies."""
+"""The advice for each known reason. The first entry whose pattern is found in a reason applies."""
 FIRST_REASONS: Final = f"{_VOLUME_REASON}|find available persistent volumes"
-"""A volume confines the pod to a few nodes, and a node that lacks only a volume has room."""
+"""Matches the reasons about volumes, which are listed before all others, whatever their rank.
+
+A volume confines the pod to a few nodes, and a node that is rejected only for a volume has room.
+"""

@@ -1,9 +1,15 @@
-"""The reasons in the messages of kube-scheduler 1.11 to 1.38, with their meanings and wordings."""
+"""Translations into plain words of the reasons in the messages of kube-scheduler 1.11 to 1.38.
+
+A Pending pod has a message such as "0/3 nodes are available: 3 node(s) were unschedulable".
+`MEANINGS` explains each reason in it, here as "cordoned", and says where the user can look. A few
+reasons of other schedulers, such as those about pod groups, are included.
+"""
 
 from typing import Final
 
 from kschedx.model.ecosystem.scheduler_advice import BIND_TIMEOUT_REASON, CACHE_REASON
 
+# What the user can inspect to learn more about a reason.
 _LABELS: Final = "kubectl get nodes --show-labels"
 _DESCRIBE: Final = "kubectl describe nodes"
 _CLAIMS: Final = "kubectl get pvc,pv,storageclass -A"
@@ -216,7 +222,8 @@ MEANINGS: Final = (
 )
 """The known reasons in scheduler messages, each with its translation into plain words.
 
-Each entry is (pattern, plain wording, what to inspect). The first matching pattern is used.
+Each entry is (pattern, plain wording, what to inspect). The first pattern that matches the whole
+reason is used, and the wording may refer to its groups.
 """
 REWORDED: Final = (
     r"had (untolerated )?taint",

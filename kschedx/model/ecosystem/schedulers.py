@@ -1,4 +1,9 @@
-"""The schedulerName values that clouds and add-ons use, and the scheduler behind each."""
+"""The schedulerName values that clouds and add-ons use, and the scheduler behind each.
+
+kschedx explains a Pending pod by replaying the decision of kube-scheduler. If a pod names another
+scheduler, this table says how far such a replay can be trusted: mostly for a `KubeBased` scheduler,
+and not at all for an `Independent` one.
+"""
 
 from typing import Final
 
@@ -26,8 +31,12 @@ class Independent(Record):
     """Pod label that names the pod's queue."""
 
 
-_TOPOLVM: Final = ("topolvm.io/capacity",)
-_HAMI: Final = ("nvidia.com/gpumem", "nvidia.com/gpumem-percentage", "nvidia.com/gpucores")
+_TOPOLVM_RESOURCES: Final = ("topolvm.io/capacity",)
+_HAMI_RESOURCES: Final = (
+    "nvidia.com/gpumem",
+    "nvidia.com/gpumem-percentage",
+    "nvidia.com/gpucores",
+)
 _GKE: Final = KubeBased(may_reject=False, node_label="cloud.google.com/gke-nodepool")
 
 SCHEDULERS: Final[dict[str, KubeBased | Independent]] = {
@@ -36,8 +45,8 @@ SCHEDULERS: Final[dict[str, KubeBased | Independent]] = {
     "aks-system": KubeBased(may_reject=False, node_label="kubernetes.azure.com/cluster"),
     "stork": KubeBased(),
     "linstor": KubeBased(),
-    "topolvm-scheduler": KubeBased(ignored_resources=_TOPOLVM),
-    "hami-scheduler": KubeBased(ignored_resources=("nvidia.com/gpu", *_HAMI)),
+    "topolvm-scheduler": KubeBased(ignored_resources=_TOPOLVM_RESOURCES),
+    "hami-scheduler": KubeBased(ignored_resources=("nvidia.com/gpu", *_HAMI_RESOURCES)),
     "koord-scheduler": KubeBased(),
     "scheduler-plugins-scheduler": KubeBased(),
     "yunikorn": Independent("queue"),
@@ -50,7 +59,7 @@ BY_DOMAIN: Final = {"gke.io": _GKE}
 
 For example, the entry "gke.io" covers every name of the form "gke.io/NAME".
 """
-UNLISTED: Final = KubeBased(ignored_resources=(*_TOPOLVM, *_HAMI))
+UNLISTED: Final = KubeBased(ignored_resources=(*_TOPOLVM_RESOURCES, *_HAMI_RESOURCES))
 """The assumed properties of a scheduler whose name is not in `SCHEDULERS`.
 
 They are used if the scheduler's messages look like those of kube-scheduler.

@@ -1,4 +1,9 @@
-"""The pods that k3s generates for a Service of type LoadBalancer (ServiceLB)."""
+"""Recognizes the pods that k3s generates for a Service of type LoadBalancer (ServiceLB).
+
+These pods use the ports of their Service as host ports. If two Services have the same port, the
+pods of one of them stay Pending. The fix is then to change a Service or the settings of k3s, and
+not the pod.
+"""
 
 from typing import Final
 
@@ -8,14 +13,15 @@ SERVICE_LABELS: Final = (
     "svccontroller.k3s.cattle.io/svcnamespace",
     "svccontroller.k3s.cattle.io/svcname",
 )
-"""The labels with the namespace and the name of the Service. Its ports are the pod's host ports."""
+"""The labels of a ServiceLB pod that hold the namespace and the name of its Service."""
 K3S_SETTINGS: Final = "/etc/rancher/k3s/config.yaml"
+"""The configuration file of a k3s server, in which bundled components can be disabled."""
 BUNDLED_SERVICES: Final = {
     "kube-system/traefik": (
         "Start every k3s server with --disable=traefik, if you do not need its bundled Traefik"
     ),
 }
-"""For each Service that comes with the distribution, the advice on how to turn it off."""
+"""For each Service that comes with k3s, by "namespace/name", advice on how to turn it off."""
 OTHER_LOAD_BALANCERS: Final = {
     "MetalLB": r"\bmetallb\b",
     "kube-vip": r"\bkube-vip-cloud-provider\b",  # kube-vip alone may serve only the control plane

@@ -1,7 +1,12 @@
-"""What to check for known errors with images, volumes and sandboxes.
+"""Tables of advice for the errors that keep a pod from starting: images, volumes and sandboxes.
 
-A phrase in a message chooses the advice. It never stands for the cause, as the same words can come
-from many layers: "not found" may be about a tag, a layer or a credential helper.
+A pod that has a node can still be Pending, with an event such as "Failed to pull image". kschedx
+finds known phrases in the event's message, and each phrase has a `Meaning`, such as `RATE_LIMITED`.
+The tables give an `Advice` for each: an action, and a check, which is a command with which the user
+can confirm the cause.
+
+A phrase only chooses the advice. It does not prove the cause, as the same words can come from many
+layers: "not found" may be about a tag, an image layer or a credential helper.
 """
 
 from collections.abc import Mapping
@@ -12,7 +17,7 @@ from kschedx.model.ecosystem.event_phrases import Meaning
 
 
 class Shows(Enum):
-    """What the check of some advice prints."""
+    """The kinds of check that an `Advice` can offer, named after what the command prints."""
 
     KUBELET_LOG = auto()
     KUBELET_SETTINGS = auto()
@@ -26,11 +31,16 @@ class Shows(Enum):
 
 
 class SpecCorrection(NamedTuple):
-    """An edit of one field of the pod's spec. `{container}` and `{image}` are the failing ones."""
+    """A suggested edit of one field of the pod's spec, which is shown as a diff.
+
+    `{container}` and `{image}` are placeholders for the failing container and its image.
+    """
 
     field: str
     before: str | None
+    """The present value; None if the edit adds the field."""
     after: str | None
+    """The new value, in capitals if the user must choose it; None if the edit removes the field."""
 
 
 class Advice(NamedTuple):
@@ -38,24 +48,33 @@ class Advice(NamedTuple):
 
     action: str
     look_for: str = ""
-    """What to look for in the output of the check; empty if the advice needs none."""
+    """What to look for in the output of the check; empty if the advice has no check."""
     shows: Shows = Shows.KUBELET_LOG
+    """Which check to offer, unless `on_node` is set."""
     change: SpecCorrection | None = None
+    """The edit of the pod's spec that carries out the action; None if there is none."""
     on_node: str = ""
-    """The command for the node's machine that is the check instead."""
+    """A shell command to run on the node's machine as the check, in place of `shows`."""
     note: str = ""
     harm: str = ""
+    """What the action may damage, as a warning for the user; usually empty."""
     is_no_fix: bool = False
     """Whether the error is unknown, so that the action only looks for its cause."""
 
 
 AdviceTable = Mapping[Meaning | str | None, Advice]
-"""The advice by the `Meaning` of a phrase or by a reason. None stands for any other error."""
+"""Advice by the `Meaning` of a phrase, or by a reason of the kubelet such as "InvalidImageName".
+
+The key None stands for any other error.
+"""
 
 IN_POD: Final = frozenset(
     (Meaning.NO_SUCH_CONTAINER, Meaning.ABSENT_OR_DENIED, Meaning.NOT_FOUND, "InvalidImageName")
 )
-"""The errors that often come from a value in the pod, so that a rollback is as good a remedy."""
+"""The errors that often come from a wrong value in the pod's spec, and not from the cluster.
+
+A rollback may cure such an error just as well as the advice does.
+"""
 LASTING: Final[frozenset[Meaning | str]] = frozenset(
     (
         "InvalidImageName",
@@ -79,7 +98,7 @@ LASTING: Final[frozenset[Meaning | str]] = frozenset(
 )
 """The errors that come from a setting, so that each retry fails in the same way."""
 
-_SUB_PATH: Final = Advice(
+_CHECK_SUB_PATH: Final = Advice(
     "Check that the subPath exists in the volume, or that the kubelet may create it there",
     "the lines with subPath, which have the cause that the event leaves out",
 )
@@ -90,9 +109,10 @@ CONTAINER_ADVICE: Final[AdviceTable] = {
         change=SpecCorrection("{container}.securityContext.runAsUser", None, "USER_ID"),
         note="the same holds for each other container with runAsNonRoot that would run as root",
     ),
-    Meaning.BAD_SUB_PATH: _SUB_PATH,
+    Meaning.BAD_SUB_PATH: _CHECK_SUB_PATH,
     None: Advice("Read the kubelet's log", "the lines before that error", is_no_fix=True),
 }
+"""Advice for the errors with which the kubelet fails to create a container."""
 MOUNT_ADVICE: Final[AdviceTable] = {
     Meaning.ATTACHED_ELSEWHERE: Advice(
         "Find the node that has the volume, and stop the pod that uses it there",
@@ -112,7 +132,7 @@ MOUNT_ADVICE: Final[AdviceTable] = {
         "whether HOST_PATH, the path in the error, exists and has that type",
         on_node="ls -ld HOST_PATH",
     ),
-    Meaning.BAD_SUB_PATH: _SUB_PATH,
+    Meaning.BAD_SUB_PATH: _CHECK_SUB_PATH,
     Meaning.NO_SUCH_CONTAINER: Advice(
         "Set containerName in the resourceFieldRef of each downward API volume to one of the "
         "pod's containers",
@@ -203,13 +223,14 @@ MOUNT_ADVICE: Final[AdviceTable] = {
         is_no_fix=True,
     ),
 }
+"""Advice for the errors with which a volume fails to be attached or mounted."""
 _PLUGIN_POD: Final = "a pod of the network plugin that is missing or not Ready"
-_NETWORK: Final = Advice(
+_CHECK_NETWORK_PLUGIN: Final = Advice(
     "Check that the pod of {plugin} runs on this node, and read its log",
     _PLUGIN_POD,
     Shows.NODE_PODS,
 )
-_UNINSTALLED: Final = "if the plugin was uninstalled, remove its file from /etc/cni/net.d"
+_NOTE_IF_UNINSTALLED: Final = "if the plugin was uninstalled, remove its file from /etc/cni/net.d"
 RUNTIME_ADVICE: Final[AdviceTable] = {
     Meaning.NO_RUNTIME: Advice(
         "Configure the runtime of the pod's RuntimeClass on the node, or give the RuntimeClass a "
@@ -252,34 +273,34 @@ RUNTIME_ADVICE: Final[AdviceTable] = {
         Shows.NODE_PODS,
     ),
 }
-"""For the errors of a sandbox that no pod of a network plugin causes."""
+"""Advice for the errors of a pod sandbox that are not caused by the network plugin's pod."""
 SANDBOX_ADVICE: Final[AdviceTable] = {
     **RUNTIME_ADVICE,
     Meaning.NO_PLUGIN_BINARY: Advice(
         "Check that the node's CNI directory, normally /opt/cni/bin, has that program",
         "that program",
         on_node="ls /opt/cni/bin",
-        note=_UNINSTALLED,
+        note=_NOTE_IF_UNINSTALLED,
     ),
     Meaning.NO_FLANNEL_SUBNET: Advice(
         "Check that Flannel's pod runs on this node, and that the node has a podCIDR in Flannel's "
         "network",
         _PLUGIN_POD,
         Shows.NODE_PODS,
-        note=_UNINSTALLED,
+        note=_NOTE_IF_UNINSTALLED,
     ),
-    Meaning.NO_PLUGIN_CONFIG: _NETWORK._replace(
+    Meaning.NO_PLUGIN_CONFIG: _CHECK_NETWORK_PLUGIN._replace(
         note="it has to write its configuration to /etc/cni/net.d"
     ),
-    Meaning.NETWORK_NOT_READY: _NETWORK,
-    "NetworkNotReady": _NETWORK,
+    Meaning.NETWORK_NOT_READY: _CHECK_NETWORK_PLUGIN,
+    "NetworkNotReady": _CHECK_NETWORK_PLUGIN,
     Meaning.DENIED: Advice(
         "Restart the pod of {plugin} on this node, if its token has expired",
         "the name and the age of that pod",
         Shows.NODE_PODS,
-        note=_UNINSTALLED,
+        note=_NOTE_IF_UNINSTALLED,
     ),
-    Meaning.NETWORK_FAILED: _NETWORK,
+    Meaning.NETWORK_FAILED: _CHECK_NETWORK_PLUGIN,
     None: Advice(
         "Read the logs of the node's container runtime and network plugin",
         _PLUGIN_POD,
@@ -287,10 +308,13 @@ SANDBOX_ADVICE: Final[AdviceTable] = {
         is_no_fix=True,
     ),
 }
-"""`{plugin}` stands for "the network plugin", with its name if the message has one."""
-_EXISTS: Final = "a manifest. If you get one, the image exists and the node lacks access"
-_OTHER_IMAGE: Final = SpecCorrection("{container}.image", "{image}", "EXISTING_IMAGE")
-_ROUTE: Final = Advice(
+"""Advice for all errors with which a pod sandbox fails to be created.
+
+In an action, `{plugin}` stands for "the network plugin", with its name if the message has one.
+"""
+_IMAGE_MANIFEST: Final = "a manifest. If you get one, the image exists and the node lacks access"
+_USE_EXISTING_IMAGE: Final = SpecCorrection("{container}.image", "{image}", "EXISTING_IMAGE")
+_CHECK_ROUTE: Final = Advice(
     "Check the registry's name, and the node's DNS, proxy and route to it",
     "an answer. If you get one, the fault is the node's",
     Shows.IMAGE,
@@ -329,29 +353,30 @@ PULL_ADVICE: Final[AdviceTable] = {
     ),
     Meaning.ABSENT_OR_DENIED: Advice(
         "Correct the name of the image, or add a valid imagePullSecret if it is private",
-        _EXISTS,
+        _IMAGE_MANIFEST,
         Shows.IMAGE,
-        _OTHER_IMAGE,
+        _USE_EXISTING_IMAGE,
     ),
     Meaning.DENIED: Advice(
         "Add a valid imagePullSecret or give the nodes access, if that error is the registry's",
         "a name under Image pull secrets",
         Shows.PULL_SECRETS,
     ),
-    Meaning.UNREACHABLE: _ROUTE,
-    Meaning.TIMED_OUT: _ROUTE,
+    Meaning.UNREACHABLE: _CHECK_ROUTE,
+    Meaning.TIMED_OUT: _CHECK_ROUTE,
     Meaning.NOT_FOUND: Advice(
         "Correct the image's name or tag, or push it, if the registry lacks the image",
-        _EXISTS,
+        _IMAGE_MANIFEST,
         Shows.IMAGE,
-        _OTHER_IMAGE,
+        _USE_EXISTING_IMAGE,
     ),
     None: Advice(
         "Check the name and tag of the image, its imagePullSecret, and the registry",
-        _EXISTS,
+        _IMAGE_MANIFEST,
         Shows.IMAGE,
     ),
 }
+"""Advice for the errors with which an image fails to be pulled."""
 PROVISIONING_ADVICE: Final[Mapping[Meaning | None, str]] = {
     Meaning.MISSING_CLASS: "Create that StorageClass, or recreate the claim with one that exists",
     Meaning.NO_CLASS: "Mark a StorageClass as the default, or create a PersistentVolume for the "
@@ -376,6 +401,7 @@ PROVISIONING_ADVICE: Final[Mapping[Meaning | None, str]] = {
     Meaning.UNREACHABLE: "Check that the provisioner's controller can reach the storage system",
     None: "Read the provisioner's log",
 }
+"""The action for each error with which a claim fails to get a volume; None is any other error."""
 
 
 class AddressPlugin(NamedTuple):

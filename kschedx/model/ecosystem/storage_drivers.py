@@ -1,4 +1,9 @@
-"""What is known about storage provisioners and CSI drivers."""
+"""Facts about storage provisioners and CSI drivers that their objects in a cluster do not show.
+
+They help to explain why a claim gets no volume. For example, a StorageClass with the provisioner
+"kubernetes.io/aws-ebs" is served by the CSI driver "ebs.csi.aws.com", so that driver must be
+installed.
+"""
 
 from typing import Final
 

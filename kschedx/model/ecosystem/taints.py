@@ -1,4 +1,9 @@
-"""The meaning of well-known taints, which mark a node as temporarily unusable or as reserved."""
+"""The meaning of well-known taints, which mark a node as temporarily unusable or as reserved.
+
+A toleration is often the wrong fix for a pod that a taint keeps off a node. These tables tell the
+cases apart: the node needs a repair (`TROUBLES`), is still starting (`is_startup_taint`), is about
+to be removed (`LEAVING`), or is meant for certain pods, such as a GPU node (`purpose_of`).
+"""
 
 from typing import Final, NamedTuple
 
@@ -6,6 +11,7 @@ NOT_READY: Final = "node.kubernetes.io/not-ready"
 UNREACHABLE: Final = "node.kubernetes.io/unreachable"
 UNINITIALIZED: Final = "node.cloudprovider.kubernetes.io/uninitialized"
 CONTROL_PLANE: Final = ("node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master")
+"""The current and the old key of the taint and label of a control-plane node."""
 ETCD_ROLE: Final = "node-role.kubernetes.io/etcd"
 FARGATE: Final = ("eks.amazonaws.com/compute-type", "fargate")
 """The key and value of both the taint and the label of a Fargate node."""
@@ -101,7 +107,7 @@ DRAINING_MANAGERS: Final = (
     "machine-config-daemon",
     "node-termination-handler",
 )
-"""The programs that cordon a node in order to drain it. A field manager has its program's name."""
+"""The programs that cordon a node in order to drain it, as they are named in `managedFields`."""
 
 TEMPORARY: Final = (
     *UNHEALTHY,
@@ -117,6 +123,7 @@ A new node either does not have such a taint, or loses it automatically.
 
 def is_startup_taint(key: str) -> bool:
     """Return whether a taint with this key keeps pods off a new node until an agent removes it."""
+    # Kubernetes' own not-ready taint has such a suffix too, but it marks a problem of the node.
     return key != NOT_READY and (key.endswith(STARTING) or key.startswith(_STARTING_PREFIXES))
 
 
@@ -162,7 +169,10 @@ _PURPOSES: Final = {
 }
 """The purpose of each well-known taint, by "key=value" or by key alone."""
 PURPOSE_TAINTS: Final = tuple(text.partition("=")[::2] for text in _PURPOSES)
-"""The key and value of each of these taints. A redacted snapshot keeps them."""
+"""The (key, value) of each taint in `_PURPOSES`. A redacted snapshot keeps them.
+
+The value is empty for a taint that is known by its key alone.
+"""
 
 
 def purpose_of(key: str, value: str) -> TaintPurpose | None:

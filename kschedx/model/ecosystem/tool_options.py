@@ -1,4 +1,10 @@
-"""The options that Helm, Argo CD, Flux and Reloader read from objects, and how each is read."""
+"""The annotations and labels that steer Helm, Argo CD, Flux and Reloader, and how each is parsed.
+
+To predict what a deployment does, kschedx must read them exactly as the tool does. For example,
+Helm keeps an object with `helm.sh/resource-policy: Keep` at an uninstall, where it ignores the
+case, but deletes it at an upgrade, where it does not. So each `ToolOption` has a `Syntax`, and the
+places in which the tool looks. The comments name the upstream source of each option.
+"""
 
 from typing import Final
 
@@ -7,39 +13,52 @@ from kschedx.model.api.meta import ObjectMeta
 
 SYNC_OPTIONS: Final = "argocd.argoproj.io/sync-options"
 INHERITED: Final = "kschedx.io/inherited-options"
-"""The annotation with the words that a manifest has only from its Application or Kustomization."""
-_TRUE: Final = ("1", "t", "T", "true", "True", "TRUE")
-"""The words that Go's strconv.ParseBool takes for true."""
+"""An annotation that kschedx adds to a rendered manifest, to record where its options come from.
+
+It lists the values, such as "Prune=false", that the manifest does not state itself, but gets from
+its Argo CD Application or Flux Kustomization.
+"""
+_TRUE_VALUES: Final = ("1", "t", "T", "true", "True", "TRUE")
+"""The values that Go's strconv.ParseBool parses as true."""
 
 
 class Syntax(Record):
-    """The way in which a tool reads a value. By default, it compares an annotation exactly."""
+    """The way in which a tool parses an option's value. By default, it must match exactly."""
 
     name: str
+    """The name of the syntax. It is a part of `ToolOption.code`, and so of saved snapshots."""
     in_labels: bool = False
+    """Whether the tool accepts the option as a label too, and not only as an annotation."""
     is_list: bool = False
+    """Whether the value is a list that is separated by commas."""
     strips_spaces: bool = False
     ignores_case: bool = False
     is_boolean: bool = False
 
     def words(self, text: str) -> list[str]:
-        """Return the words of a value, in lower case if the case does not matter."""
+        """Split a value into its items, normalized for comparison, and drop the empty ones.
+
+        A boolean gives ["true"] or nothing.
+        """
         if self.is_boolean:
-            return ["true"] if text in _TRUE else []
-        text = text.lower() if self.ignores_case else text
-        parts = text.split(",") if self.is_list else [text]
-        return list(filter(None, map(str.strip, parts) if self.strips_spaces else parts))
+            return ["true"] if text in _TRUE_VALUES else []
+        if self.ignores_case:
+            text = text.lower()
+        items = text.split(",") if self.is_list else [text]
+        if self.strips_spaces:
+            items = [item.strip() for item in items]
+        return [item for item in items if item]
 
 
 class ToolOption(Record):
-    """A setting for a tool, written on an object."""
+    """An annotation or label with which an object tells a tool how to treat it."""
 
     key: str
     word: str
-    """The word that turns it on; empty if the value is data, such as a list of names."""
+    """The value that turns the option on; empty if the value is data, such as a list of names."""
     syntax: Syntax
     places: tuple[str, ...]
-    """Where the tool looks for it."""
+    """Where the tool looks for the option: some of `MANIFEST`, `LIVE` and `TEMPLATE`."""
 
     def __str__(self) -> str:
         return f"{self.key}={self.word}"
@@ -50,7 +69,7 @@ class ToolOption(Record):
         return f"{self.syntax.name}:{self}"
 
     def words(self, metadata: ObjectMeta) -> list[str]:
-        """Return the words that the tool finds under the key."""
+        """Return the parsed items of the value that `metadata` has under this option's key."""
         label = metadata.labels.get(self.key, "") if self.syntax.in_labels else ""
         return self.syntax.words(metadata.annotations.get(self.key, "")) + self.syntax.words(label)
 
@@ -70,6 +89,7 @@ _LIST: Final = Syntax("list", is_list=True, strips_spaces=True)
 _LOOSE_LIST: Final = Syntax("loose-list", is_list=True, strips_spaces=True, ignores_case=True)
 _OR_LABEL: Final = Syntax("or-label", in_labels=True, ignores_case=True)
 
+# The places in which a tool can look for an option.
 MANIFEST: Final = "manifest"
 LIVE: Final = "live object"
 TEMPLATE: Final = "pod template"
@@ -84,7 +104,7 @@ HELM_HOOK_DELETION: Final = ToolOption("helm.sh/hook-delete-policy", "", _LOOSE_
 HELM_HOOK_WEIGHT: Final = ToolOption("helm.sh/hook-weight", "", _EXACT, (MANIFEST,))
 
 # Argo CD splits its lists in gitops-engine/pkg/sync/resource/annotations.go.
-# gitops-engine/pkg/sync/sync_context.go.
+# It reads these options in gitops-engine/pkg/sync/sync_context.go.
 ARGO_CD_NO_PRUNE: Final = ToolOption(SYNC_OPTIONS, "Prune=false", _LIST, (LIVE,))
 ARGO_CD_CONFIRM_PRUNE: Final = ToolOption(SYNC_OPTIONS, "Prune=confirm", _LIST, (LIVE,))
 ARGO_CD_PRUNE_LAST: Final = ToolOption(SYNC_OPTIONS, "PruneLast=true", _LIST, (LIVE,))
@@ -92,7 +112,8 @@ ARGO_CD_SERVER_SIDE: Final = ToolOption(SYNC_OPTIONS, "ServerSideApply=true", _L
 # The same file. The live object counts since 3.4 (argo-cd#26110).
 ARGO_CD_REPLACE: Final = ToolOption(SYNC_OPTIONS, "Replace=true", _LIST, (MANIFEST, LIVE))
 ARGO_CD_FORCE: Final = ToolOption(SYNC_OPTIONS, "Force=true", _LIST, (MANIFEST, LIVE))
-# controller/appcontroller.go. Helm's keep stops no pruning (argo-cd#17819).
+# controller/appcontroller.go. Helm's "keep" prevents only this deletion with the Application,
+# and not pruning (argo-cd#17819).
 ARGO_CD_NO_DELETE: Final = ToolOption(SYNC_OPTIONS, "Delete=false", _LIST, (LIVE,))
 ARGO_CD_CONFIRM_DELETE: Final = ToolOption(SYNC_OPTIONS, "Delete=confirm", _LIST, (LIVE,))
 ARGO_CD_HELM_KEEP: Final = ToolOption(HELM_KEEP.key, "keep", _LIST, (LIVE,))
@@ -105,7 +126,7 @@ ARGO_CD_WAVE: Final = ToolOption("argocd.argoproj.io/sync-wave", "", _EXACT, (MA
 ARGO_CD_HELM_HOOK: Final = ToolOption(HELM_HOOK.key, "", _LIST, (MANIFEST,))
 ARGO_CD_HELM_HOOK_DELETION: Final = ToolOption(HELM_HOOK_DELETION.key, "", _LIST, (MANIFEST,))
 
-# Flux compares in fluxcd/pkg ssa/utils/meta.go.
+# Flux compares the values of labels and annotations in fluxcd/pkg ssa/utils/meta.go.
 _FLUX: Final = "kustomize.toolkit.fluxcd.io"
 # ssa/manager_apply.go.
 FLUX_NO_RECONCILE: Final = ToolOption(f"{_FLUX}/reconcile", "disabled", _OR_LABEL, (MANIFEST, LIVE))

@@ -1,4 +1,8 @@
-"""Top-level owners of pods that owner references do not show, and the names of all known owners."""
+"""Rules that find a pod's top-level owner from its labels, and the names of all known owner kinds.
+
+A fix for a pod must name the custom resource that the user edits. Owner references do not always
+lead there: those of a Kafka pod end at a StrimziPodSet, and only a label names its KafkaNodePool.
+"""
 
 from typing import Final
 
@@ -19,7 +23,9 @@ class TopByLabel(Record):
     label: str
     """The pod label whose value is the name of the top-level owner."""
     group: str
+    """The API group of the top-level owner."""
     kind: str
+    """The kind of the top-level owner."""
     witness: tuple[str, str] | None = None
     """A further label, as (key, value), that the pod must have for the rule to apply."""
     same_name: bool = False
@@ -88,9 +94,9 @@ OTHER_OWNERS: Final = {
     "serving.knative.dev": ("Configuration",),
     "tekton.dev": ("PipelineRun",),
 }
-"""Further kinds of public products that own pods, by API group. Their fields are not known."""
+"""Further well-known kinds that own pods, by API group. kschedx does not know their fields."""
 SHORT_NAMES: Final = {"dc": "deploymentconfig"}
-"""The kinds of `OTHER_OWNERS` by the short names that their products register."""
+"""The short names that kubectl accepts for kinds in `OTHER_OWNERS`, each with its full name."""
 PUBLIC_OWNERS: Final = frozenset(
     {
         *(word for key in OWNER_KINDS for word in key),
@@ -102,6 +108,11 @@ PUBLIC_OWNERS: Final = frozenset(
 
 
 def group_of_owner(word: str) -> str:
-    """Return the API group of a kind in `OTHER_OWNERS`, written as kubectl takes it; else ""."""
-    listed = ((group, kind) for group, kinds in OTHER_OWNERS.items() for kind in kinds)
-    return next((group for group, kind in listed if word in kind_spellings(kind)), "")
+    """Return the API group of the kind in `OTHER_OWNERS` that `word` names; empty if none.
+
+    `word` is spelled as on a kubectl command line, such as "pipelineruns".
+    """
+    for group, kinds in OTHER_OWNERS.items():
+        if any(word in kind_spellings(kind) for kind in kinds):
+            return group
+    return ""

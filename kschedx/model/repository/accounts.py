@@ -1,4 +1,10 @@
-"""Says what became of each kustomization, chart, helmfile, release and application of the input."""
+"""Lists each kustomization, chart and GitOps object of the input, and whether it was checked.
+
+A user of `kschedx check` must be able to see that nothing was skipped silently. So the report has a
+`RepositoryPart` for each of them, with a state such as "checked", "included" (by a checked part),
+"unchanged" or "not-checked". A *build* is one run of kustomize or Helm, and a *declaration* is an
+object of Flux or Argo CD that stands for a build, such as a HelmRelease.
+"""
 
 from __future__ import annotations
 
@@ -16,79 +22,95 @@ from kschedx.model.snapshot.files.repository_parts import PartState, RepositoryP
 from kschedx.model.snapshot.files.unrendered import HELMFILE, declared_kinds
 
 
-class _Account(Record):
-    """A build, and what became of it."""
+class _BuildStatus(Record):
+    """A build, and its entry for the report."""
 
     build: Build
     part: RepositoryPart
     is_declared: bool
+    """Whether the build comes from an object of Flux or Argo CD."""
 
 
 def parts_of(
     repository: Repository, roots: Sequence[Rendered], clusters: Sequence[ClusterBuilds]
 ) -> list[RepositoryPart]:
-    """Return one part for each file that marks a folder, and for each declaration."""
-    taken = {(part.rendered.root, part.name) for cluster in clusters for part in cluster.parts}
-    accounts = [account for each in roots for account in _accounts(repository, each, taken)]
-    users: dict[str, list[RepositoryPart]] = {}
-    own: dict[str, RepositoryPart] = {}
-    for account in accounts:
-        for path in account.build.used:
-            users.setdefault(path, []).append(account.part)
-        if not account.is_declared and account.build.name.kind != FOLDER:
-            own[account.build.source.file] = account.part
+    """Return a part for each kustomization, chart, helmfile and declaration, sorted by state.
+
+    `roots` has all builds that were found, and `clusters` has the builds that are checked.
+    """
+    checked = {(part.rendered.root, part.name) for cluster in clusters for part in cluster.parts}
+    statuses: list[_BuildStatus] = []
+    for rendered in roots:
+        statuses += _build_statuses(repository, rendered, checked)
+
+    users_of_file: dict[str, list[RepositoryPart]] = {}
+    # The parts that were built directly, by their kustomization.yaml, Chart.yaml or other file.
+    direct_parts: dict[str, RepositoryPart] = {}
+    for status in statuses:
+        for path in status.build.used:
+            users_of_file.setdefault(path, []).append(status.part)
+        if not status.is_declared and status.build.name.kind != FOLDER:
+            direct_parts[status.build.source.file] = status.part
 
     def part_for(kind: str, name: str, path: str) -> RepositoryPart:
+        """Return the part for a file, with the state of its own build or of one that uses it."""
         state = PartState.EXCLUDED
         reason = ""
-        if path in own:
-            state = own[path].state
-            reason = own[path].reason
-        elif path in users:
-            state, reason = _through(min(users[path], key=lambda user: user.state.rank))
+        if path in direct_parts:
+            state = direct_parts[path].state
+            reason = direct_parts[path].reason
+        elif path in users_of_file:
+            best_user = min(users_of_file[path], key=lambda user: user.state.rank)
+            state, reason = _state_if_included_by(best_user)
         return RepositoryPart(kind, repository.shown(name), repository.shown(path), state, reason)
 
-    parts = [part_for(tool, _name(tool, path), path) for path, tool in repository.markers.items()]
-    parts += (account.part for account in accounts if account.is_declared)
-    rendered = {path for each in roots for path in each.new.declaring_files}
-    for path in (path for path in repository.declaring if path not in rendered):
-        kinds = declared_kinds(content_of(repository.tree, path))
-        parts += (part_for(kind, path, path) for kind in kinds)
+    parts = [
+        part_for(tool, _part_name(tool, path), path) for path, tool in repository.markers.items()
+    ]
+    parts += (status.part for status in statuses if status.is_declared)
+    # A file with declarations that no build has rendered is listed under its own path.
+    rendered_files = {path for root in roots for path in root.new.declaring_files}
+    for path in repository.declaring:
+        if path not in rendered_files:
+            kinds = declared_kinds(content_of(repository.tree, path))
+            parts += (part_for(kind, path, path) for kind in kinds)
     return sorted(parts, key=lambda part: (part.state.rank, part.file, part.kind, part.name))
 
 
-def _name(tool: str, path: str) -> str:
+def _part_name(tool: str, path: str) -> str:
+    """Return the name of the part that a file marks: a helmfile's own path, or else the folder."""
     return path if tool == HELMFILE else parent_folder(path)
 
 
-def _accounts(
-    repository: Repository, rendered: Rendered, taken: Collection[tuple[Root, Name]]
-) -> Iterator[_Account]:
+def _build_statuses(
+    repository: Repository, rendered: Rendered, checked: Collection[tuple[Root, Name]]
+) -> Iterator[_BuildStatus]:
+    """Yield the status of each build of one root. `checked` has the builds that are checked."""
     new = rendered.new
     touched = set(rendered.touched())
     for name, build in new.builds.items():
-        shown = shown_name(repository, name)
+        display_name = shown_name(repository, name)
         error = new.outputs.get(name, Output()).error
-        key = str(shown).removeprefix(f"{shown.kind} ")
+        name_without_kind = str(display_name).removeprefix(f"{display_name.kind} ")
         file = repository.shown(build.source.file)
-        part = RepositoryPart(shown.kind, key, file, PartState.CHECKED)
+        part = RepositoryPart(display_name.kind, name_without_kind, file, PartState.CHECKED)
         if isinstance(error, ExcludedError):
             part = replace(part, state=PartState.EXCLUDED)
         elif name not in touched:
             part = replace(part, state=PartState.UNCHANGED)
-        elif (rendered.root, name) not in taken:
+        elif (rendered.root, name) not in checked:
             part = replace(part, state=PartState.EXCLUDED, reason="it is for another cluster")
         elif error is not None:
             part = replace(part, state=PartState.NOT_CHECKED, reason=str(error))
         elif build.gaps:
             part = replace(part, reason=f"only in part: {build.gaps[0].why}")
-        yield _Account(build, part, name in new.declarations)
+        yield _BuildStatus(build, part, is_declared=name in new.declarations)
 
 
-def _through(user: RepositoryPart) -> tuple[PartState, str]:
-    """Return the state of a part that another one includes, and the reason."""
-    if user.state is PartState.CHECKED:
-        return PartState.INCLUDED, f"in {user}"
-    if user.state is PartState.NOT_CHECKED:
-        return user.state, f"it is part of {user}, which is not checked"
-    return user.state, user.reason
+def _state_if_included_by(includer: RepositoryPart) -> tuple[PartState, str]:
+    """Return the state and the reason for a part that is only built as a piece of `includer`."""
+    if includer.state is PartState.CHECKED:
+        return PartState.INCLUDED, f"in {includer}"
+    if includer.state is PartState.NOT_CHECKED:
+        return includer.state, f"it is part of {includer}, which is not checked"
+    return includer.state, includer.reason

@@ -1,4 +1,9 @@
-"""Turns an ApplicationSet of Argo CD into its Applications.
+"""Expands an ApplicationSet of Argo CD into its Applications, so that they can be checked.
+
+Each generator of the set gives sets of parameters, such as one for each folder that matches
+`apps/*`. Each set of parameters is filled into the template, and gives one Application. With
+`goTemplate: true`, parameters are nested and written as `{{ .path.basename }}`. Without it, they
+have flat names and are written as `{{ path.basename }}`.
 
 Upstream: argoproj/argo-cd applicationset/generators (list.go, git.go, matrix.go) and
 applicationset/utils/utils.go.
@@ -27,16 +32,20 @@ from kschedx.model.snapshot.snapshot import Source
 
 Parameters = Mapping[str, Any]
 ACTION: Final = lazy_compile(r"(?s)(?:\s*\{\{-\s|\{\{)\s*(.*?)\s*(?:\s-\}\}\s*|\}\})")
-"""Pattern of an action of a template, such as {{ .path.basename }}."""
+"""Matches an action of a template, such as {{ .path.basename }}. The group is its content."""
 _PARAMETER: Final = lazy_compile(r"""\$?((?:\.\w+)+)|index \$?((?:\.\w+)+|\.) (\d+|"[^"]*")""")
-_OF_MATRIX: Final = 2
+"""Matches the actions of a Go template that only look up a value: `.a.b` or `index .a "b"`."""
+_GENERATORS_IN_MATRIX: Final = 2
 _MAX_APPLICATIONS: Final = 5_000
 _MAX_PLAIN_NUMBER: Final = 999_999
-"""Go writes a larger one with an exponent."""
+"""The largest number that is filled in. Go may print a larger one with an exponent."""
 
 
 class ApplicationSet(Build, dict=True, kw_only=True):
-    """The Applications of a set. Its files are those that gave parameters."""
+    """The build of an ApplicationSet: its output is the Applications, and it runs no program.
+
+    Its `files` are the files from which a git generator has read parameters.
+    """
 
     applications: Sequence[dict[str, Any]]
 
@@ -53,15 +62,22 @@ class ApplicationSet(Build, dict=True, kw_only=True):
 
 
 def application_set(item: Item, source: Source, context: Context) -> list[Build]:
-    """Return the build that gives the Applications of a set. Raises NotRenderedError."""
+    """Return one build with the Applications of the set `item`. Raises NotRenderedError."""
     expansion = Expansion(item.spec, context)
-    applications = []
+    applications: list[dict[str, Any]] = []
     for generator in mappings_in_list(item.spec.get("generators")):
         for parameters in expansion.parameters(generator):
-            filled = mapping_or_empty(expansion.filled(item.spec.get("template"), parameters))
-            metadata = mapping_or_empty(filled.get("metadata")) | {"namespace": item.name.namespace}
-            about = {"apiVersion": item.value.get("apiVersion"), "kind": "Application"}
-            applications.append(about | {"metadata": metadata, "spec": filled.get("spec")})
+            template = mapping_or_empty(expansion.filled(item.spec.get("template"), parameters))
+            metadata = mapping_or_empty(template.get("metadata"))
+            applications.append(
+                {
+                    "apiVersion": item.value.get("apiVersion"),
+                    "kind": "Application",
+                    # Argo CD always creates an Application in the namespace of its set.
+                    "metadata": metadata | {"namespace": item.name.namespace},
+                    "spec": template.get("spec"),
+                }
+            )
             if len(applications) > _MAX_APPLICATIONS:
                 raise RenderError(f"it generates more than {_MAX_APPLICATIONS:,} Applications")
     files = expansion.files
@@ -69,146 +85,205 @@ def application_set(item: Item, source: Source, context: Context) -> list[Build]
 
 
 class Expansion:
-    """The generators and the templates of one set. The methods raise NotRenderedError."""
+    """Runs the generators of one ApplicationSet, and fills their parameters into templates.
+
+    The methods raise NotRenderedError.
+    """
 
     def __init__(self, spec: Mapping[str, Any], context: Context) -> None:
-        self._is_go = bool(spec.get("goTemplate"))
+        self._uses_go_template = bool(spec.get("goTemplate"))
         self._context = context
         self.files: dict[str, File] = {}
+        """The files from which git generators have read parameters so far, by path."""
 
     def parameters(self, generator: Mapping[str, Any]) -> Iterator[Parameters]:
         """Yield the parameters for each Application of a generator."""
         if "list" in generator:
-            yield from map(self._element, mappings_in_list(value_at(generator, "list.elements")))
+            for element in mappings_in_list(value_at(generator, "list.elements")):
+                yield self._element_parameters(element)
         elif "git" in generator:
-            yield from self._from_git(mapping_or_empty(generator["git"]))
-        elif len(pair := mappings_in_list(value_at(generator, "matrix.generators"))) == _OF_MATRIX:
-            for first in self.parameters(pair[0]):
-                inner = self.filled(pair[1], first, keeps_unknown=True)
-                yield from (self._combined(first, second) for second in self.parameters(inner))
+            yield from self._git_parameters(mapping_or_empty(generator["git"]))
         elif "matrix" in generator:
-            raise RenderError("a matrix does not have two generators")
+            yield from self._matrix_parameters(generator)
         else:
             raise OutOfReachError("a generator is empty, so that something else must fill it in")
 
-    def _element(self, element: Parameters) -> Parameters:
-        own = [value for key, value in element.items() if key != "values"]
-        values = (*own, *mapping_or_empty(element.get("values")).values())
-        if not self._is_go and not all(isinstance(value, str) for value in values):
+    def _element_parameters(self, element: Parameters) -> Parameters:
+        """Return the parameters for one element of a list generator."""
+        top_level = [value for key, value in element.items() if key != "values"]
+        values = (*top_level, *mapping_or_empty(element.get("values")).values())
+        if not self._uses_go_template and not all(isinstance(value, str) for value in values):
             raise RenderError("without goTemplate, the elements of a list may have only strings")
         return self.named(element)
 
-    def _combined(self, first: Parameters, second: Parameters) -> Parameters:
+    def _matrix_parameters(self, generator: Mapping[str, Any]) -> Iterator[Parameters]:
+        """Yield each combination of the parameters of a matrix's two generators."""
+        children = mappings_in_list(value_at(generator, "matrix.generators"))
+        if len(children) != _GENERATORS_IN_MATRIX:
+            raise RenderError("a matrix does not have two generators")
+        first_generator, second_generator = children
+        for first in self.parameters(first_generator):
+            # The second generator may use the parameters of the first, as in its path.
+            filled_generator = self.filled(second_generator, first, keeps_unknown=True)
+            for second in self.parameters(filled_generator):
+                yield self._merge_parameters(first, second)
+
+    def _merge_parameters(self, first: Parameters, second: Parameters) -> Parameters:
+        """Merge the parameters of a matrix's generators. With goTemplate, `first` wins a clash."""
         clashes = [key for key in first if second.get(key, first[key]) != first[key]]
-        if clashes and not self._is_go:
+        if clashes and not self._uses_go_template:
             raise RenderError(printable(f"the generators of a matrix differ in {clashes[0]}"))
         return merge_values((second, first))
 
     def named(self, values: Parameters) -> Parameters:
-        """Return nested values by the names that the templates have for them."""
-        if self._is_go:
+        """Return nested values as parameters. Without goTemplate, {a: {b: 1}} becomes {a.b: 1}."""
+        if self._uses_go_template:
             return values
-        return {".".join(map(str, each)): value_in(values, each) for each in _leaves(values)}
+        return {
+            ".".join(map(str, address)): value_in(values, address)
+            for address in _leaf_addresses(values)
+        }
 
-    def _from_git(self, settings: Mapping[str, Any]) -> Iterator[Parameters]:
+    def _git_parameters(self, settings: Mapping[str, Any]) -> Iterator[Parameters]:
+        """Yield the parameters of a git generator, for each folder or file that it selects."""
         key = "directories" if settings.get("directories") else "files"
         entries = mappings_in_list(settings.get(key))
-        start = re.split(r"[*?[{]", text_at(entries[0], "path"))[0] if entries else ""
+        # The part of the first pattern before any wildcard helps to recognize the repository.
+        fixed_prefix = re.split(r"[*?[{]", text_at(entries[0], "path"))[0] if entries else ""
         url = text_at(settings, "repoURL")
         revision = text_at(settings, "revision")
-        tree = repository_at(url, revision, parent_folder(start.lstrip("/")), self._context)
-        search = _folders if key == "directories" else _files
-        for path in _selected(entries, lambda pattern: search(tree, pattern)):
+        tree = repository_at(url, revision, parent_folder(fixed_prefix.lstrip("/")), self._context)
+        search = _matching_folders if key == "directories" else _matching_files
+        for path in _select_paths(entries, lambda pattern: search(tree, pattern)):
             file = tree.file(path)
-            about = self._about(path, text_at(settings, "pathParamPrefix"), is_file=bool(file))
-            for content in self._contents(path, file) if file else [{}]:
-                own = {**self.named(content), **about}
-                values = self.filled(mapping_or_empty(settings.get("values")), own)
-                yield {**own, **self.named({"values": values})} if values else own
+            prefix = text_at(settings, "pathParamPrefix")
+            path_parameters = self._path_parameters(path, prefix, is_file=bool(file))
+            # A folder gives one Application, which has only the parameters of its path.
+            contents = self._read_parameter_file(path, file) if file else [{}]
+            for content in contents:
+                parameters = {**self.named(content), **path_parameters}
+                values = self.filled(mapping_or_empty(settings.get("values")), parameters)
+                if values:
+                    parameters.update(self.named({"values": values}))
+                yield parameters
 
-    def _contents(self, path: str, file: File) -> list[dict[str, Any]]:
+    def _read_parameter_file(self, path: str, file: File) -> list[dict[str, Any]]:
+        """Return the one mapping or the list of mappings in a file, and add the file to `files`."""
         self.files[path] = file
         value = next((document.value for document in parsed(file.content, path)), None)
         return mappings_in_list(value) if isinstance(value, list) else [mapping_or_empty(value)]
 
-    def _about(self, path: str, prefix: str, *, is_file: bool) -> Parameters:
-        """Return the parameters that describe a path."""
+    def _path_parameters(self, path: str, prefix: str, *, is_file: bool) -> Parameters:
+        """Return the parameters that describe a path, such as `path.basename`.
+
+        `prefix` is the generator's `pathParamPrefix`, and may be empty.
+        """
         folder = parent_folder(path) if is_file else path
         names = {"basename": folder.rpartition("/")[2]}
-        names |= {"filename": path.rpartition("/")[2]} if is_file else {}
-        names |= {f"{key}Normalized": _normalized(name) for key, name in names.items()}
-        if self._is_go:
-            about = {"path": {"path": folder, "segments": folder.split("/"), **names}}
-            return {prefix: about} if prefix else about
-        start = f"{prefix}.path" if prefix else "path"
-        steps = {f"{start}[{number}]": step for number, step in enumerate(folder.split("/"))}
-        return {start: folder, **steps, **{f"{start}.{key}": name for key, name in names.items()}}
+        if is_file:
+            names["filename"] = path.rpartition("/")[2]
+        names |= {f"{key}Normalized": _normalize_name(name) for key, name in names.items()}
+        segments = folder.split("/")
+        if self._uses_go_template:
+            nested = {"path": {"path": folder, "segments": segments, **names}}
+            return {prefix: nested} if prefix else nested
+        path_key = f"{prefix}.path" if prefix else "path"
+        return {
+            path_key: folder,
+            **{f"{path_key}[{index}]": segment for index, segment in enumerate(segments)},
+            **{f"{path_key}.{key}": name for key, name in names.items()},
+        }
 
     def filled(self, value: Any, parameters: Parameters, *, keeps_unknown: bool = False) -> Any:
-        """Return a template with the parameters in each of its strings and keys."""
+        """Return a copy of the template `value` with the parameters in all its strings and keys.
 
-        def text(action: re.Match[str]) -> str:
-            known = self.value_of(action[1], parameters)
-            if known is None and self._is_go and not keeps_unknown:
-                shown = f"{{{{ {' '.join(action[1].split())[:60]} }}}}"
-                raise OutOfReachError(printable(f"its template {shown} is not a known parameter"))
-            return action[0] if known is None else known
+        An action that cannot be evaluated stays as it is. With goTemplate, such an action raises
+        OutOfReachError instead, unless `keeps_unknown` is true.
+        """
+
+        def replacement_for(action: re.Match[str]) -> str:
+            text = self.value_of(action[1], parameters)
+            if text is not None:
+                return text
+            if self._uses_go_template and not keeps_unknown:
+                excerpt = " ".join(action[1].split())[:60]
+                raise OutOfReachError(
+                    printable(f"its template {{{{ {excerpt} }}}} is not a known parameter")
+                )
+            return action[0]
 
         def fill(part: Any) -> Any:
             if isinstance(part, dict):
                 return {fill(key): fill(inner) for key, inner in part.items()}
             if isinstance(part, list):
                 return list(map(fill, part))
-            return ACTION.sub(text, part) if isinstance(part, str) else part
+            return ACTION.sub(replacement_for, part) if isinstance(part, str) else part
 
         return fill(value)
 
     def value_of(self, action: str, parameters: Parameters) -> str | None:
-        """Return the text for an action; None unless it names a parameter that is a scalar."""
+        """Return the text that replaces an action, which is given without its braces.
+
+        Return None unless the action just names a parameter whose value is a scalar.
+        """
         value = parameters.get(action)
-        if self._is_go:
-            if not (match := _PARAMETER.fullmatch(" ".join(action.split()))):
+        if self._uses_go_template:
+            match = _PARAMETER.fullmatch(" ".join(action.split()))
+            if not match:
                 return None
-            steps = list[str | int](filter(None, (match[1] or match[2]).split(".")))
-            if key := match[3]:
-                steps.append(int(key) if key.isdecimal() else key[1:-1])
-            value = value_in(parameters, tuple(steps))
-        is_plain = isinstance(value, int | float) and abs(value) <= _MAX_PLAIN_NUMBER
-        return format_scalar(value) if is_plain or isinstance(value, str) else None
+            plain_path, indexed_path, index = match.groups()
+            address = list[str | int](filter(None, (plain_path or indexed_path).split(".")))
+            if index:  # a number, or a key in quotes
+                address.append(int(index) if index.isdecimal() else index[1:-1])
+            value = value_in(parameters, tuple(address))
+        is_plain_number = isinstance(value, int | float) and abs(value) <= _MAX_PLAIN_NUMBER
+        return format_scalar(value) if is_plain_number or isinstance(value, str) else None
 
 
-def _leaves(values: Parameters) -> Iterator[tuple[str | int, ...]]:
-    """Yield the address of each scalar, also of empty strings, unlike `scalar_addresses`."""
+def _leaf_addresses(values: Parameters) -> Iterator[tuple[str | int, ...]]:
+    """Yield the path to each scalar in nested values, as a tuple of keys and indexes."""
 
-    def marked(value: Any) -> Any:
+    def with_true_leaves(value: Any) -> Any:
         if isinstance(value, dict):
-            return {key: marked(part) for key, part in value.items()}
-        return list(map(marked, value)) if isinstance(value, list) else True
+            return {key: with_true_leaves(part) for key, part in value.items()}
+        return list(map(with_true_leaves, value)) if isinstance(value, list) else True
 
-    return scalar_addresses(marked(values))
+    # `scalar_addresses` skips empty strings and None, but they are parameters too.
+    return scalar_addresses(with_true_leaves(values))
 
 
-def _selected(entries: Sequence[Parameters], search: Callable[[str], list[str]]) -> list[str]:
-    """Return the paths that one of these entries finds, and none of them excludes."""
-    taken = set[str]()
+def _select_paths(entries: Sequence[Parameters], search: Callable[[str], list[str]]) -> list[str]:
+    """Return the paths that an entry of a git generator matches, and that no entry excludes.
+
+    `search` returns the paths that match a pattern.
+    """
+    included = set[str]()
     excluded = set[str]()
     for entry in entries:
-        (excluded if entry.get("exclude") else taken).update(search(text_at(entry, "path")))
-    return sorted(taken - excluded)
+        paths = search(text_at(entry, "path"))
+        if entry.get("exclude"):
+            excluded.update(paths)
+        else:
+            included.update(paths)
+    return sorted(included - excluded)
 
 
-def _folders(tree: Tree, pattern: str) -> list[str]:
-    pattern = re.sub(r"[{},]", r"[\g<0>]", pattern)  # Go's path.Match has no alternatives
+def _matching_folders(tree: Tree, pattern: str) -> list[str]:
+    """Return the folders that match a pattern, except hidden ones and those below them."""
+    # Argo CD uses Go's path.Match, in which {a,b} is literal text and not a choice.
+    pattern = re.sub(r"[{},]", r"[\g<0>]", pattern)
     paths = (path for path in tree.matching(pattern) if matches(path, pattern))
     return [path for path in paths if tree.is_folder(path) and "/." not in f"/{path}"]
 
 
-def _files(tree: Tree, pattern: str) -> list[str]:
-    """Return the files for a pattern as `git ls-files` does, for which * also matches a slash."""
+def _matching_files(tree: Tree, pattern: str) -> list[str]:
+    """Return the files that match a pattern. As in `git ls-files`, * also matches a slash."""
     pattern = pattern.removeprefix("./")
-    start = re.split(r"[*?[]", pattern)[0].rpartition("/")[0] or ROOT
-    return [path for path in tree.below(start) if matches(path, pattern, any_depth=True)]
+    fixed_prefix = re.split(r"[*?[]", pattern)[0]
+    folder = fixed_prefix.rpartition("/")[0] or ROOT
+    return [path for path in tree.below(folder) if matches(path, pattern, any_depth=True)]
 
 
-def _normalized(name: str) -> str:
+def _normalize_name(name: str) -> str:
+    """Turn a name into a DNS subdomain name, as for the parameter `path.basenameNormalized`."""
     return re.sub(r"[^-a-z0-9.]", "-", name.lower())[:253].strip("-.")

@@ -1,4 +1,10 @@
-"""Turns the Applications of Argo CD into builds.
+"""Turns an Application of Argo CD into builds, so that `kschedx check` sees what it deploys.
+
+A *build* is one run of kustomize or Helm, or a set of plain files, with all that decides its
+output. Each source of an Application gives one. For example, a source with `path: charts/web` and
+`helm.valueFiles` becomes a `HelmBuild` of that chart with those values. Nothing is rendered here.
+OutOfReachError means that kschedx cannot know the output, and RenderError that Argo CD would fail
+too.
 
 Upstream: argoproj/argo-cd reposerver/repository/repository.go and util/kustomize/kustomize.go.
 Differences: a revision counts as pinned only if it looks like a commit or a version. Of
@@ -34,7 +40,8 @@ from kschedx.model.repository.charts import local_chart, remote_chart
 from kschedx.model.repository.context import Context, source_path
 from kschedx.model.repository.downloads import RemoteChart
 from kschedx.model.repository.helm import UNKNOWN_VALUE, HelmBuild, capability_options
-from kschedx.model.repository.kustomize import Collector, kustomization_in, with_named
+from kschedx.model.repository.kustomize import kustomization_in, with_named
+from kschedx.model.repository.kustomize_collector import Collector
 from kschedx.model.repository.problems import UNKNOWN_VARIABLE, OutOfReachError, RenderError
 from kschedx.model.repository.source_fields import require_read
 from kschedx.model.repository.tree import ROOT, File, Tree, parent_folder, within
@@ -44,39 +51,48 @@ from kschedx.model.snapshot.files.unrendered import CHART_FILE
 from kschedx.model.snapshot.snapshot import Source
 
 _OWN_CLUSTER: Final = ("in-cluster", "https://kubernetes.default.svc")
-_PINNED: Final = lazy_compile(r"[0-9a-f]{7,40}|(refs/tags/.*)|[v^~<>=]*\d+\.[\d*x].*")
-_IMAGE: Final = lazy_compile(
+"""The name and the address of the destination that is the cluster in which Argo CD runs."""
+_PINNED_REVISION: Final = lazy_compile(r"[0-9a-f]{7,40}|(refs/tags/.*)|[v^~<>=]*\d+\.[\d*x].*")
+"""Matches a revision that is a commit, a tag or a version, and so is not a branch."""
+_IMAGE_OVERRIDE: Final = lazy_compile(
     r"(?:(?P<name>[^=]+)=)?(?P<newName>[^@]+?)(?::(?P<newTag>[^:/@]+))?(?:@(?P<digest>.+))?"
 )
-_SKIPPED: Final = b"+argocd:skip-file-rendering"
+"""Matches an entry of `kustomize.images`. The groups are named like kustomize's own fields."""
+_SKIP_MARKER: Final = b"+argocd:skip-file-rendering"
+"""The comment with which a file tells Argo CD not to read it as a manifest."""
 _VARIABLE: Final = lazy_compile(r"\$(?:(\$)|\{(\w+)\}|(\w+))")
+"""Matches $NAME, ${NAME}, and $$, which stands for a dollar sign."""
 _GLOB: Final = lazy_compile(r"[*?[]")
-_OF_EACH_OBJECT: Final = tuple(
+_PER_OBJECT_SYNC_OPTIONS: Final = tuple(
     option.word
     for option in (*ARGO_CD.keep, ARGO_CD.prune_last, ARGO_CD.replace, ARGO_CD.server_side)
     if option
 )
-"""The sync options that an object can also have itself.
+"""The sync options of an Application that an object can also state in its own annotation.
 
 `Force=true` is not among them: Argo CD reads it only from an object (controller/sync.go).
 """
 
 
-class _Source(Record):
-    """One source of an Application, with the place of its files."""
+class _ApplicationSource(Record):
+    """One source of an Application, with the location of its files."""
 
     application: Item
     field: tuple[str | int, ...]
+    """The path of the source in the Application, such as ("spec", "sources", 0)."""
     spec: Mapping[str, Any]
     tree: Tree
+    """The files of the repository that the source names."""
     folder: str
     name: Name
+    """The name for the source's build."""
     place: Source
+    """The file and line in which the Application is written."""
 
-    def expanded(self, text: str) -> str:
-        """Return a text with the variables of the build, such as $ARGOCD_APP_NAME, filled in."""
+    def expand_variables(self, text: str) -> str:
+        """Fill in the variables of Argo CD's build environment, such as $ARGOCD_APP_NAME."""
         application = self.application
-        known = {
+        variables = {
             "$": "$",
             "ARGOCD_APP_NAME": application.name.name,
             "ARGOCD_APP_NAMESPACE": text_at(application.spec, "destination.namespace"),
@@ -86,37 +102,31 @@ class _Source(Record):
             "ARGOCD_APP_SOURCE_TARGET_REVISION": text_at(self.spec, "targetRevision"),
         }
 
-        def value(match: re.Match[str]) -> str:
+        def value_of(match: re.Match[str]) -> str:
             name = match[1] or match[2] or match[3]
-            return known.get(name, UNKNOWN_VALUE if name.startswith("ARGOCD_APP_REVISION") else "")
+            # The commit is known only at the time of the sync.
+            if name.startswith("ARGOCD_APP_REVISION"):
+                return UNKNOWN_VALUE
+            return variables.get(name, "")
 
-        return _VARIABLE.sub(value, text)
+        return _VARIABLE.sub(value_of, text)
 
 
 def application(item: Item, source: Source, context: Context) -> list[Build]:
-    """Return a build for each source of an Application. Raises NotRenderedError."""
+    """Return a build for each source of the Application `item`. Raises NotRenderedError.
+
+    `source` is the file and line in which the Application is written.
+    """
+    builds = _builds_of_sources(item, source, context)
     spec = item.spec
-    builds = list[Build]()
-    several = mappings_in_list(spec.get("sources"))
-    for number, each in enumerate(several or [mapping_or_empty(spec.get("source"))]):
-        if each.get("ref") and not (each.get("path") or each.get("chart")):
-            continue
-        name = item.name._replace(name=f"{item.name.name}, source {number + 1}")
-        field = ("spec", "sources", number) if several else ("spec", "source")
-        folder = source_path(text_at(each, "path"))
-        tree = context.tree if each.get("chart") else _repository(each, folder, context)
-        its = _Source(item, field, each, tree, folder, name if builds else item.name, source)
-        builds.append(_build(its, context))
-    automated = value_at(spec, "syncPolicy.automated")
     options = _sync_options(spec)
-    is_automated = automated is not None and mapping_or_empty(automated).get("enabled") is not False
     return [
         replace(
             build,
             namespace=build.namespace or text_at(spec, "destination.namespace"),
             destination=destination_of(spec),
-            prunes=bool(mapping_or_empty(automated).get("prune")) if is_automated else None,
-            sync_options=tuple(each for each in options if each in _OF_EACH_OBJECT),
+            prunes=_prunes(spec),
+            sync_options=tuple(option for option in options if option in _PER_OBJECT_SYNC_OPTIONS),
             kept_fields=tuple(_kept_fields(spec)),
             creates_namespace="CreateNamespace=true" in options,
             added=tuple(_managed_namespace(spec, source)),
@@ -125,8 +135,39 @@ def application(item: Item, source: Source, context: Context) -> list[Build]:
     ]
 
 
+def _builds_of_sources(item: Item, place: Source, context: Context) -> list[Build]:
+    """Return the builds of an Application's sources, still without its sync policy."""
+    builds = list[Build]()
+    listed_sources = mappings_in_list(item.spec.get("sources"))
+    source_specs = listed_sources or [mapping_or_empty(item.spec.get("source"))]
+    for index, spec in enumerate(source_specs):
+        # A source with only a `ref` deploys nothing. It provides files of values to the others.
+        if spec.get("ref") and not (spec.get("path") or spec.get("chart")):
+            continue
+        name = item.name
+        if builds:  # the first build has the Application's own name
+            name = name._replace(name=f"{name.name}, source {index + 1}")
+        field = ("spec", "sources", index) if listed_sources else ("spec", "source")
+        folder = source_path(text_at(spec, "path"))
+        tree = context.tree if spec.get("chart") else _repository_of_source(spec, folder, context)
+        builds.append(
+            _build_of_source(
+                _ApplicationSource(item, field, spec, tree, folder, name, place), context
+            )
+        )
+    return builds
+
+
+def _prunes(spec: Mapping[str, Any]) -> bool | None:
+    """Return whether an Application prunes; None if it is synced by hand, so a person decides."""
+    automated = value_at(spec, "syncPolicy.automated")
+    if automated is None or mapping_or_empty(automated).get("enabled") is False:
+        return None
+    return bool(mapping_or_empty(automated).get("prune"))
+
+
 def destination_of(spec: Mapping[str, Any]) -> str:
-    """Return the name for the cluster that gets the objects; empty for Argo CD's own."""
+    """Return the name or URL of the cluster that an Application deploys to; empty for Argo CD's."""
     destination = text_at(spec, "destination.name") or text_at(spec, "destination.server")
     return "" if destination.rstrip("/") in _OWN_CLUSTER else destination
 
@@ -136,178 +177,232 @@ def _sync_options(spec: Mapping[str, Any]) -> list[str]:
 
 
 def _managed_namespace(spec: Mapping[str, Any], source: Source) -> Iterator[Item]:
+    """Yield the Namespace that Argo CD creates with `managedNamespaceMetadata`, if there is one."""
     metadata = mapping_or_empty(value_at(spec, "syncPolicy.managedNamespaceMetadata"))
     name = text_at(spec, "destination.namespace")
     if metadata and name and "CreateNamespace=true" in _sync_options(spec):
         # Argo CD does not track such a namespace, and so does not delete it.
-        kept = {"argocd.argoproj.io/sync-options": "Prune=false,Delete=false"}
-        metadata = metadata | {"annotations": mapping_or_empty(metadata.get("annotations")) | kept}
-        value = {"apiVersion": "v1", "kind": "Namespace", "metadata": metadata | {"name": name}}
-        yield Item(value, source)
+        never_delete = {"argocd.argoproj.io/sync-options": "Prune=false,Delete=false"}
+        annotations = mapping_or_empty(metadata.get("annotations")) | never_delete
+        metadata = metadata | {"annotations": annotations, "name": name}
+        yield Item({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}, source)
 
 
 def _kept_fields(spec: Mapping[str, Any]) -> Iterator[KeptField]:
-    """Yield the fields of `ignoreDifferences`, if a sync leaves them alone."""
-    is_respected = "RespectIgnoreDifferences=true" in _sync_options(spec)
-    for rule in mappings_in_list(spec.get("ignoreDifferences")) if is_respected else ():
-        objects = Name(*(text_at(rule, key) for key in ("kind", "namespace", "name")))
-        paths = [each.replace("/", ".") for each in strings_in(rule.get("jsonPointers"))]
-        paths += (re.split(r"[ |(]", each)[0] for each in strings_in(rule.get("jqPathExpressions")))
-        paths += [""] if rule.get("managedFieldsManagers") else []  # they may own any field
-        yield from (KeptField(text_at(rule, "group"), objects, each.strip(".")) for each in paths)
+    """Yield the fields of `ignoreDifferences` that a sync leaves as the cluster has them."""
+    # Without this option, the fields are ignored only in the diff, and a sync overwrites them.
+    if "RespectIgnoreDifferences=true" not in _sync_options(spec):
+        return
+    for rule in mappings_in_list(spec.get("ignoreDifferences")):
+        objects = Name(text_at(rule, "kind"), text_at(rule, "namespace"), text_at(rule, "name"))
+        paths = [pointer.replace("/", ".") for pointer in strings_in(rule.get("jsonPointers"))]
+        for expression in strings_in(rule.get("jqPathExpressions")):
+            paths.append(re.split(r"[ |(]", expression)[0])  # only the path at its start
+        if rule.get("managedFieldsManagers"):
+            paths.append("")  # those managers may own any field
+        for path in paths:
+            yield KeptField(text_at(rule, "group"), objects, path.strip("."))
 
 
 def repository_at(url: str, revision: str, folder: str, context: Context) -> Tree:
-    """Return the tree that has a folder at a revision. Raises NotRenderedError."""
-    return context.repository(url, revision, folder, is_pinned=bool(_PINNED.fullmatch(revision)))
+    """Return the files of the repository at `url` in a revision. Raises NotRenderedError.
+
+    `folder` is a path that the repository should have. If git has no remote, that path decides
+    whether the repository is the one being checked.
+    """
+    return context.repository(
+        url, revision, folder, is_pinned=bool(_PINNED_REVISION.fullmatch(revision))
+    )
 
 
-def _repository(spec: Mapping[str, Any], folder: str, context: Context) -> Tree:
+def _repository_of_source(spec: Mapping[str, Any], folder: str, context: Context) -> Tree:
     return repository_at(text_at(spec, "repoURL"), text_at(spec, "targetRevision"), folder, context)
 
 
-def _build(source: _Source, context: Context) -> Build:
+def _build_of_source(source: _ApplicationSource, context: Context) -> Build:
+    """Return the build of one source, with the tool that Argo CD would choose for it."""
     tree = source.tree
     folder = source.folder
     if source.spec.get("chart"):
-        return _helm(source, context)
+        return _helm_build(source, context)
     if not tree.is_folder(folder):
         raise RenderError(f"its path {folder} does not exist")
+    # Argo CD lets these files in the folder override the settings of the source.
     names = ".argocd-source.yaml", f".argocd-source-{source.application.name.name}.yaml"
     overrides = [first_mapping(tree.file(within(folder, name)), name) for name in names]
     source = replace(source, spec=merge_values((source.spec, *overrides)))
     require_read("Application", {"source": source.spec})
     if source.spec.get("plugin") is not None:
         raise OutOfReachError("a plugin of Argo CD is not run")
-    # A block in which nothing is set does not decide the type.
-    blocks = (key for key in ("kustomize", "helm", "directory") if _is_set(source.spec.get(key)))
-    stated = next(blocks, "")
-    if (found := kustomization_in(tree, folder)) and stated in ("", "kustomize"):
-        return _kustomize(source, found[1], context)
-    if tree.file(within(folder, CHART_FILE)) and stated in ("", "helm"):
-        return _helm(source, context)
-    if stated in ("kustomize", "helm"):
-        raise RenderError(f"it has options for {stated}, but {folder} is not made for that")
-    return _directory(source)
+    stated_tool = _stated_tool(source.spec)
+    path_and_content = kustomization_in(tree, folder)
+    if path_and_content and stated_tool in ("", "kustomize"):
+        _, kustomization = path_and_content
+        return _kustomize_build(source, kustomization, context)
+    if tree.file(within(folder, CHART_FILE)) and stated_tool in ("", "helm"):
+        return _helm_build(source, context)
+    if stated_tool in ("kustomize", "helm"):
+        raise RenderError(f"it has options for {stated_tool}, but {folder} is not made for that")
+    return _directory_build(source)
 
 
-def _is_set(value: Any) -> bool:
-    return any(map(_is_set, value.values())) if isinstance(value, dict) else bool(value)
+def _stated_tool(spec: Mapping[str, Any]) -> str:
+    """Return the tool for which a source has options; empty if its files decide the tool."""
+    for tool in ("kustomize", "helm", "directory"):
+        # A block in which nothing is set, such as `helm: {}`, does not decide.
+        if _has_any_value(spec.get(tool)):
+            return tool
+    return ""
 
 
-def _kustomize(source: _Source, written: Mapping[str, Any], context: Context) -> Build:
+def _has_any_value(value: Any) -> bool:
+    return any(map(_has_any_value, value.values())) if isinstance(value, dict) else bool(value)
+
+
+def _kustomize_build(
+    source: _ApplicationSource, original: Mapping[str, Any], context: Context
+) -> Build:
+    """Return the build of the kustomization `original`, edited with the source's options."""
     options = mapping_or_empty(source.spec.get("kustomize"))
-    value = dict(written)
-    value |= {k: options[k] for k in ("namePrefix", "nameSuffix", "namespace") if options.get(k)}
+    edited = dict(original)
+    for key in ("namePrefix", "nameSuffix", "namespace"):
+        if options.get(key):
+            edited[key] = options[key]
     components = strings_in(options.get("components"))
     if options.get("ignoreMissingComponents"):
-        components = [c for c in components if source.tree.is_folder(within(source.folder, c))]
-    value["components"] = [*list_or_empty(value.get("components")), *components]
-    value["patches"] = [
-        *list_or_empty(value.get("patches")),
+        components = [
+            path for path in components if source.tree.is_folder(within(source.folder, path))
+        ]
+    edited["components"] = [*list_or_empty(edited.get("components")), *components]
+    edited["patches"] = [
+        *list_or_empty(edited.get("patches")),
         *list_or_empty(options.get("patches")),
     ]
-    images = (_IMAGE.fullmatch(source.expanded(each)) for each in strings_in(options.get("images")))
-    changes = [
-        {"name": match["newName"], **{k: v for k, v in match.groupdict().items() if v}}
-        for match in filter(None, images)
-    ]
-    value["images"] = with_named(value.get("images"), changes)
-    counts = [
-        {"name": each.get("name"), "count": int(count)}
-        for each in mappings_in_list(options.get("replicas"))
-        if (count := text_at(each, "count")).isdecimal()
-    ]
-    value["replicas"] = with_named(value.get("replicas"), counts)
-    if pairs := mapping_or_empty(options.get("commonLabels")):
+    edited["images"] = with_named(edited.get("images"), _image_overrides(source, options))
+    edited["replicas"] = with_named(edited.get("replicas"), _replica_overrides(options))
+    if common_labels := mapping_or_empty(options.get("commonLabels")):
         labels = {
-            "pairs": {key: source.expanded(str(text)) for key, text in pairs.items()},
+            "pairs": _expand_values(source, common_labels),
             "includeSelectors": not options.get("labelWithoutSelector"),
             "includeTemplates": bool(options.get("labelIncludeTemplates")),
         }
-        value["labels"] = [*list_or_empty(value.get("labels")), labels]
+        edited["labels"] = [*list_or_empty(edited.get("labels")), labels]
     annotations = mapping_or_empty(options.get("commonAnnotations"))
     if options.get("commonAnnotationsEnvsubst"):
-        annotations = {key: source.expanded(str(text)) for key, text in annotations.items()}
-    value["commonAnnotations"] = mapping_or_empty(value.get("commonAnnotations")) | annotations
+        annotations = _expand_values(source, annotations)
+    edited["commonAnnotations"] = mapping_or_empty(edited.get("commonAnnotations")) | annotations
     collector = Collector(
         context.tools.downloads, context.tools.server, capability_options(options)
     )
-    return collector.build(source.tree, source.folder, value, source.name, source.place)
+    return collector.build(source.tree, source.folder, edited, source.name, source.place)
 
 
-def _helm(source: _Source, context: Context) -> Build:
+def _expand_values(source: _ApplicationSource, mapping: Mapping[str, Any]) -> dict[str, str]:
+    return {key: source.expand_variables(str(value)) for key, value in mapping.items()}
+
+
+def _image_overrides(
+    source: _ApplicationSource, options: Mapping[str, Any]
+) -> list[dict[str, Any]]:
+    """Turn texts such as "nginx=mirror/nginx:1.27" into entries of a kustomization's `images`."""
+    overrides: list[dict[str, Any]] = []
+    for text in strings_in(options.get("images")):
+        if match := _IMAGE_OVERRIDE.fullmatch(source.expand_variables(text)):
+            stated = {field: value for field, value in match.groupdict().items() if value}
+            # Without "name=", the entry is for the image that it names.
+            overrides.append({"name": match["newName"], **stated})
+    return overrides
+
+
+def _replica_overrides(options: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """Return the entries for a kustomization's `replicas`, with each count as a number."""
+    overrides: list[dict[str, Any]] = []
+    for entry in mappings_in_list(options.get("replicas")):
+        count = text_at(entry, "count")
+        if count.isdecimal():
+            overrides.append({"name": entry.get("name"), "count": int(count)})
+    return overrides
+
+
+def _helm_build(source: _ApplicationSource, context: Context) -> Build:
     spec = source.spec
     options = mapping_or_empty(source.spec.get("helm"))
-    if name := text_at(spec, "chart"):
+    if chart_name := text_at(spec, "chart"):
         url = text_at(spec, "repoURL")
-        url = url if "://" in url else f"oci://{url}"
-        chart = remote_chart(RemoteChart(url, name, text_at(spec, "targetRevision")))
+        if "://" not in url:  # Argo CD writes an OCI registry without a scheme
+            url = f"oci://{url}"
+        chart = remote_chart(RemoteChart(url, chart_name, text_at(spec, "targetRevision")))
     else:
         chart = local_chart(source.tree, source.folder)
-    files = _value_files(source, context)
-    # valuesObject replaces values.
-    key = "values" if options.get("values") and not options.get("valuesObject") else "valuesObject"
-    inline = options.get(key) or {}
-    files.append(
-        File(inline.encode(errors="replace") if isinstance(inline, str) else as_json(inline))
-    )
-    destination = text_at(source.application.spec, "destination.namespace")
+    value_files = _value_files(source, context)
+    # If both are set, `valuesObject` replaces `values`.
+    uses_values_text = options.get("values") and not options.get("valuesObject")
+    inline_key = "values" if uses_values_text else "valuesObject"
+    inline = options.get(inline_key) or {}
+    inline_text = inline.encode(errors="replace") if isinstance(inline, str) else as_json(inline)
+    # A fix goes into the inline values, unless the Application has only files of values.
+    fixes_go_inline = bool(inline) or not value_files
+    destination_namespace = text_at(source.application.spec, "destination.namespace")
     return HelmBuild(
         name=source.name,
         source=source.place,
         chart=chart,
         release=text_at(options, "releaseName") or source.application.name.name,
-        namespace=text_at(options, "namespace") or destination or context.tools.namespace,
+        namespace=text_at(options, "namespace") or destination_namespace or context.tools.namespace,
         server=context.tools.server,
-        values=files,
-        options=[*_parameters(source), *capability_options(options)],
+        values=[*value_files, File(inline_text)],
+        options=[*_set_options(source), *capability_options(options)],
         checks_schema=not options.get("skipSchemaValidation"),
-        values_field=(*source.field, "helm", key) if inline or not files[:-1] else (),
+        values_field=(*source.field, "helm", inline_key) if fixes_go_inline else (),
     ).with_files()
 
 
-def _parameters(source: _Source) -> Iterator[str]:
-    for each in mappings_in_list(value_at(source.spec, "helm.parameters")):
-        option = "--set-string" if each.get("forceString") else "--set"
-        value = source.expanded(text_at(each, "value"))
-        value = value if value.startswith("{") else value.replace("\\,", ",").replace(",", "\\,")
-        yield f"{option}={text_at(each, 'name')}={value}"
+def _set_options(source: _ApplicationSource) -> Iterator[str]:
+    """Yield the `--set` or `--set-string` option of helm for each of `helm.parameters`."""
+    for parameter in mappings_in_list(value_at(source.spec, "helm.parameters")):
+        option = "--set-string" if parameter.get("forceString") else "--set"
+        value = source.expand_variables(text_at(parameter, "value"))
+        # Helm splits at commas, so each is escaped once, except in a list such as {a,b}.
+        if not value.startswith("{"):
+            value = value.replace("\\,", ",").replace(",", "\\,")
+        yield f"{option}={text_at(parameter, 'name')}={value}"
 
 
-def _value_files(source: _Source, context: Context) -> list[File]:
-    """Return the files of `valueFiles`, each once. A pattern skips those that are also named."""
-    entries = strings_in(value_at(source.spec, "helm.valueFiles"))
-    found = [(_GLOB.search(e), file) for e in entries for file in _values(source, e, context)]
-    named = {file for by_pattern, file in found if not by_pattern}
-    files = (file for by_pattern, file in found if not (by_pattern and file in named))
+def _value_files(source: _ApplicationSource, context: Context) -> list[File]:
+    """Return the files of `helm.valueFiles` in order, each only once.
+
+    A file that a glob matches and another entry names has the position of the entry that names it.
+    """
+    candidates: list[tuple[File, bool]] = []
+    for entry in strings_in(value_at(source.spec, "helm.valueFiles")):
+        is_glob = bool(_GLOB.search(entry))
+        candidates += ((file, is_glob) for file in _files_of_entry(source, entry, context))
+    named = {file for file, from_glob in candidates if not from_glob}
+    files = (file for file, from_glob in candidates if not (from_glob and file in named))
     return list(dict.fromkeys(files))
 
 
-def _values(source: _Source, path: str, context: Context) -> list[File]:
-    """Return the files that an entry of `valueFiles` stands for."""
-    tree, folder = source.tree, ROOT if path.startswith("/") else source.folder
+def _files_of_entry(source: _ApplicationSource, path: str, context: Context) -> list[File]:
+    """Return the files that one entry of `helm.valueFiles` stands for."""
+    tree = source.tree
+    folder = ROOT if path.startswith("/") else source.folder
     if "://" in path:
         raise OutOfReachError("values at a URL are not read")
-    if path.startswith("$") and not path.lstrip("${").startswith("ARGOCD_"):
-        reference, _, path = path[1:].partition("/")
-        others = mappings_in_list(source.application.spec.get("sources"))
-        other = next((each for each in others if each.get("ref") == reference), None)
-        if other is None:
-            raise OutOfReachError(UNKNOWN_VARIABLE)
-        tree, folder = _repository(other, parent_folder(source_path(path)), context), ROOT
+    # In "$values/prod.yaml", "values" is the `ref` of another source of the Application.
+    is_in_other_source = path.startswith("$") and not path.lstrip("${").startswith("ARGOCD_")
+    if is_in_other_source:
+        ref, _, path = path[1:].partition("/")
+        other_spec = _source_with_ref(source.application, ref)
+        tree = _repository_of_source(other_spec, parent_folder(source_path(path)), context)
+        folder = ROOT
     elif source.spec.get("chart"):
-        if path == "values.yaml":
+        if path == "values.yaml":  # the chart's defaults, which Helm reads anyway
             return []
         raise OutOfReachError("files of values within a remote chart are not read")
-    path = within(folder, source.expanded(path).lstrip("/"))
+    path = within(folder, source.expand_variables(path).lstrip("/"))
     if UNKNOWN_VALUE in path:
         raise OutOfReachError(UNKNOWN_VARIABLE)
-    paths = [path]
-    if _GLOB.search(path):
-        start = parent_folder(_GLOB.split(path)[0] + "*")
-        paths = sorted(each for each in tree.below(start) if matches(each, path))
-    files = list(filter(None, map(tree.file, paths)))
+    files = list(filter(None, map(tree.file, _expand_glob(tree, path))))
     if not files and not value_at(source.spec, "helm.ignoreMissingValueFiles"):
         raise RenderError(f"its file of values {path} does not exist")
     if any(is_encrypted(file.content) for file in files):
@@ -315,24 +410,43 @@ def _values(source: _Source, path: str, context: Context) -> list[File]:
     return files
 
 
-def _directory(source: _Source) -> Build:
+def _source_with_ref(item: Item, ref: str) -> Mapping[str, Any]:
+    """Return the source of an Application that has this `ref`. Raises OutOfReachError."""
+    for spec in mappings_in_list(item.spec.get("sources")):
+        if spec.get("ref") == ref:
+            return spec
+    raise OutOfReachError(UNKNOWN_VARIABLE)
+
+
+def _expand_glob(tree: Tree, pattern: str) -> list[str]:
+    """Return the sorted paths that match a glob, or the path itself if it has no wildcard."""
+    if not _GLOB.search(pattern):
+        return [pattern]
+    folder = parent_folder(_GLOB.split(pattern)[0] + "*")
+    return sorted(path for path in tree.below(folder) if matches(path, pattern))
+
+
+def _directory_build(source: _ApplicationSource) -> Build:
+    """Return the build of a folder of plain manifests."""
     options = mapping_or_empty(source.spec.get("directory"))
     folder = source.folder
-    include = text_at(options, "include")
+    recurses = bool(options.get("recurse"))
+    include = text_at(options, "include") or "*"
     exclude = text_at(options, "exclude")
     files = {}
     gaps = []
-    for path in source.tree.below(folder, lambda _: bool(options.get("recurse"))):
-        inner = relpath(path, folder)
+    for path in source.tree.below(folder, lambda _: recurses):
+        relative = relpath(path, folder)
         file = source.tree.file(path)
-        is_wanted = options.get("recurse") or "/" not in inner
-        is_wanted = is_wanted and not matches(inner, exclude, any_depth=True)
-        if not (file and is_wanted and matches(inner, include or "*", any_depth=True)):
+        is_too_deep = not recurses and "/" in relative
+        if is_too_deep or matches(relative, exclude, any_depth=True):
+            continue
+        if not file or not matches(relative, include, any_depth=True):
             continue
         if path.endswith(".jsonnet"):
             gaps.append(BuildGap(file.origin, "Jsonnet is not rendered"))
         elif is_encrypted(file.content):
             gaps.append(BuildGap(file.origin, ENCRYPTED))
-        elif path.endswith((".yaml", ".yml", ".json")) and _SKIPPED not in file.content:
+        elif path.endswith((".yaml", ".yml", ".json")) and _SKIP_MARKER not in file.content:
             files[path] = file
     return PlainFiles(name=source.name, source=source.place, files=files, gaps=tuple(gaps))

@@ -1,4 +1,11 @@
-"""Build, one run of kustomize or Helm with all that decides its output."""
+"""The main types for rendering a repository: a `Build`, and the `Item`s that it gives.
+
+A *build* is one run of kustomize or Helm, or a set of plain files, with all that decides its
+output: the files, the options, and what the *deploy tool* (Flux, Argo CD or Helm) adds to each
+object. `kschedx check` first collects the builds, and renders one only if it is needed. For
+example, it can skip a build that a change has not touched. The module also has small helpers for
+parsed YAML.
+"""
 
 from __future__ import annotations
 
@@ -31,18 +38,26 @@ from kschedx.model.snapshot.snapshot import Source
 _DECLARES_BUILDS: Final = lazy_compile(
     rb"""kustomize\.toolkit\.fluxcd\.io/v|(?m:^kind): *["']?Application\b"""
 )
+"""Matches a file with a Kustomization of Flux or an Application of Argo CD."""
 _APPLICATION_SET: Final = lazy_compile(rb"""(?m)^kind: *["']?ApplicationSet\b""")
-_EXPANDED_GENERATOR: Final = lazy_compile(rb"\b(list|git):")
-_OTHER_GENERATOR: Final = lazy_compile(
+_SUPPORTED_GENERATOR: Final = lazy_compile(rb"\b(list|git):")
+"""Matches the generators of an ApplicationSet that kschedx can expand."""
+_UNSUPPORTED_GENERATOR: Final = lazy_compile(
     rb"(?m)^ *- (clusters|clusterDecisionResource|merge|plugin|pullRequest|scmProvider):"
 )
-_OVERRIDABLE: Final = ("Prune=", "ServerSideApply=")
+"""Matches the generators of an ApplicationSet that kschedx cannot expand."""
+_OVERRIDABLE_SYNC_OPTIONS: Final = ("Prune=", "ServerSideApply=")
 """The sync options for which an object's own value overrides that of its Application."""
-_PATH: Final = lazy_compile(rb"""(?m)^ +path: *["']?([\w./-]+)""")
+_PATH_FIELD: Final = lazy_compile(rb"""(?m)^ +path: *["']?([\w./-]+)""")
+"""Matches a field `path` in YAML. The group is its value."""
 
 
 class Name(NamedTuple):
-    """The kind, namespace and name of an object, or the type and the folder of a build."""
+    """The kind, namespace and name of an object or of a build.
+
+    A build is named after the object of Flux or Argo CD that declares it. If there is none, `kind`
+    is its type, such as "kustomization", and `name` is its folder.
+    """
 
     kind: str
     namespace: str
@@ -53,17 +68,18 @@ class Name(NamedTuple):
 
 
 class Item(Record, dict=True):
-    """A rendered object."""
+    """One Kubernetes object in the output of a build."""
 
     value: dict[str, Any]
+    """The manifest, as plain dictionaries and lists."""
     source: Source | None = None
-    """The manifest or template in the repository that it comes from; None if that is remote."""
+    """The manifest or template in the repository that the object comes from; None if remote."""
     template: str = ""
-    """The name of its template, if Helm has rendered it."""
+    """The name of the object's template, if Helm has rendered it."""
     doubt: str = ""
-    """Why it may be deployed in another way, or not at all."""
+    """Why the object may be deployed differently, or not at all; usually empty."""
     is_known: bool = True
-    """Whether it can be judged in spite of the doubt."""
+    """Whether the object can be checked in spite of `doubt`."""
 
     @cached_property
     def name(self) -> Name:
@@ -81,125 +97,159 @@ class Item(Record, dict=True):
 
 
 class BuildGap(Record):
-    """A part of a build that is out of reach, and that the build does without."""
+    """A piece that a build is rendered without, because kschedx cannot read it.
+
+    An example is a remote resource of a kustomization, if downloads are not allowed.
+    """
 
     file: str
+    """The file in the repository that has or names the piece; may be empty."""
     why: str
 
 
 class KeptField(Record):
-    """A field of some objects that the deploy tool leaves as the cluster has it."""
+    """A field that the deploy tool does not overwrite, as with Argo CD's `ignoreDifferences`."""
 
     group: str
+    """The API group of the objects that the rule is for; "*" for any."""
     objects: Name
-    """Their kind, namespace and name. An empty part, or "*", stands for any."""
+    """The kind, namespace and name of those objects. An empty part, or "*", stands for any."""
     path: str
+    """The path of the field, such as "spec.replicas"; empty if it may be any field."""
 
     def is_of(self, item: Item) -> bool:
+        """Return whether this rule applies to an object."""
         pairs = zip(self.objects, item.name, strict=True)
-        return self.group in ("*", item.group) and all(a in ("", "*", b) for a, b in pairs)
+        return self.group in ("*", item.group) and all(
+            wanted in ("", "*", actual) for wanted, actual in pairs
+        )
 
 
 class Build(Record, dict=True, kw_only=True):
-    """The base class of what gives objects. Builds with the same key give the same objects."""
+    """The base class of everything that renders objects, such as a run of kustomize or Helm.
+
+    A subclass implements `render` and `settings`. Builds with the same `key` give the same objects.
+    """
 
     name: Name
     source: Source
-    """The file or the object that declares the build."""
+    """The file and line of the kustomization, chart or object that declares the build."""
     files: Mapping[str, File] = field(default_factory=dict)
-    """All files that the program may read, by their paths in its temporary folder."""
+    """All files that kustomize or Helm may read, by their paths in its temporary folder."""
     gaps: tuple[BuildGap, ...] = ()
     notes: tuple[str, ...] = ()
+    """Remarks for the user on what was assumed, such as where a dependency was taken from."""
     namespace: str = ""
-    """The namespace of objects that state none; empty for the user's."""
+    """The namespace for objects that state none; empty to use the namespace of the command."""
     destination: str = ""
-    """The cluster that gets the objects; empty for the one that has the declaration."""
+    """The cluster that gets the objects; empty for the cluster in which the deploy tool runs."""
     prunes: bool | None = None
-    """Whether objects that are no longer rendered are deleted; None if that is unknown."""
+    """Whether the deploy tool deletes objects that are no longer rendered; None if unknown."""
     labels: Mapping[str, str] = field(default_factory=dict)
+    """The labels that the deploy tool adds to each object."""
     annotations: Mapping[str, str] = field(default_factory=dict)
-    """With `labels`, what the deploy tool adds to each object."""
+    """The annotations that the deploy tool adds to each object."""
     sync_options: tuple[str, ...] = ()
-    """The options of Argo CD that hold for each object."""
+    """The sync options of an Argo CD Application that apply to each of its objects."""
     kept_fields: tuple[KeptField, ...] = ()
     creates_namespace: bool = True
     """Whether the deploy tool may create a namespace that is missing."""
     added: tuple[Item, ...] = ()
-    """The objects that the deploy tool creates, unless the build has them too."""
+    """Objects that the deploy tool creates itself, unless the build renders them too."""
     secrets: frozenset[str] = frozenset()
+    """Secret values that must be masked in the error messages of kustomize or Helm."""
 
     @property
     def settings(self) -> Any:
-        """The plain values that decide the output, apart from the files."""
+        """Everything besides `files` that decides a subclass's output. It is part of `key`."""
         return None
 
     def render(self, downloads: Downloads) -> list[Item]:
-        """Return the objects. Raises NotRenderedError."""
+        """Return the objects as kustomize or Helm prints them. Raises NotRenderedError."""
         raise NotImplementedError
 
     def objects(self, downloads: Downloads) -> list[Item]:
-        """Return the objects as they are deployed. Raises NotRenderedError."""
+        """Return the objects with all that the deploy tool adds. Raises NotRenderedError."""
         items = self.render(downloads)
-        own = {(item.name.kind, item.name.name) for item in items}
-        added = [item for item in self.added if (item.name.kind, item.name.name) not in own]
-        return [*added, *map(self._deployed, items)]
+        rendered = {(item.name.kind, item.name.name) for item in items}
+        added = [item for item in self.added if (item.name.kind, item.name.name) not in rendered]
+        return [*added, *map(self._as_deployed, items)]
 
-    def _deployed(self, item: Item) -> Item:
+    def _as_deployed(self, item: Item) -> Item:
         """Return an object with the namespace, labels and annotations that it is deployed with."""
         metadata = dict(mapping_or_empty(item.value.get("metadata")))
+        # A custom resource, whose scope is unknown, is assumed to be in a namespace.
         if self.namespace and not metadata.get("namespace") and is_namespaced(item) is not False:
             metadata["namespace"] = self.namespace
         annotations = dict(self.annotations)
         if self.sync_options:
-            own = str(mapping_or_empty(metadata.get("annotations")).get(SYNC_OPTIONS) or "")
-            overridden = tuple(start for start in _OVERRIDABLE if start in own)
-            shared = [each for each in self.sync_options if not each.startswith(overridden)]
-            annotations[INHERITED] = ",".join(each for each in shared if each not in own)
-            annotations[SYNC_OPTIONS] = ",".join(filter(None, (own, *shared)))
-        for key, marks in (("labels", self.labels), ("annotations", annotations)):
-            metadata |= {key: {**mapping_or_empty(metadata.get(key)), **marks}} if marks else {}
+            stated = str(mapping_or_empty(metadata.get("annotations")).get(SYNC_OPTIONS) or "")
+            overridden = tuple(prefix for prefix in _OVERRIDABLE_SYNC_OPTIONS if prefix in stated)
+            inherited = [
+                option for option in self.sync_options if not option.startswith(overridden)
+            ]
+            annotations[INHERITED] = ",".join(
+                option for option in inherited if option not in stated
+            )
+            annotations[SYNC_OPTIONS] = ",".join(filter(None, (stated, *inherited)))
+        for key, additions in (("labels", self.labels), ("annotations", annotations)):
+            if additions:
+                metadata[key] = {**mapping_or_empty(metadata.get(key)), **additions}
         return replace(item, value={**item.value, "metadata": metadata})
 
     @cached_property
     def key(self) -> Hashable:
-        own = self.name, self.namespace, self.destination, self.labels, self.annotations
+        """A value that is equal for two builds only if they give the same objects."""
+        common = self.name, self.namespace, self.destination, self.labels, self.annotations
         options = self.sync_options, [item.value for item in self.added]
-        return as_json((own, options, self.settings)), frozenset(self.files.items())
+        return as_json((common, options, self.settings)), frozenset(self.files.items())
 
     def is_like(self, other: Build) -> bool:
+        """Return whether both builds have the same input, and so give the same objects."""
         return self is other or self.key == other.key
 
     @cached_property
     def origins(self) -> tuple[str, ...]:
-        """The files of the repository that the build reads."""
+        """The paths of the files in the repository that the build reads."""
         return tuple(dict.fromkeys(file.origin for file in self.files.values() if file.origin))
 
     @cached_property
     def used(self) -> frozenset[str]:
-        """Those of its `origins` that it deploys, so that they need no check of their own."""
+        """The `origins` that the build deploys, so that they need no check of their own."""
         return frozenset(self.origins)
 
     @cached_property
     def may_declare_builds(self) -> bool:
-        """Whether it may give a Kustomization of Flux, an Application or a set that is expanded."""
+        """Whether the output may have objects that stand for further builds, to judge by `files`.
+
+        Those are Kustomizations of Flux, Applications, and ApplicationSets that kschedx can expand.
+        """
         return any(_declares_builds(file.content) for file in self._manifests())
 
     @property
     def may_have_application_sets(self) -> bool:
+        """Whether one of the files has an ApplicationSet, even one that cannot be expanded."""
         texts = (file.content for file in self._manifests())
         return any(b"ApplicationSet" in text and _APPLICATION_SET.search(text) for text in texts)
 
     @property
     def declared_paths(self) -> Iterator[str]:
-        """The paths that its files name, some of which are those of the builds that it declares."""
+        """The values of all `path` fields in the files that declare further builds.
+
+        They are a guess, made without rendering, at the folders of those builds.
+        """
         for file in self._manifests():
-            for path in _PATH.findall(file.content) if _declares_builds(file.content) else ():
-                yield normpath(path.decode(errors="replace"))
+            if _declares_builds(file.content):
+                for path in _PATH_FIELD.findall(file.content):
+                    yield normpath(path.decode(errors="replace"))
 
     def mentions(self, *patterns: str) -> bool:
-        """Return whether each pattern occurs in one of the files."""
-        searches = (re.compile(each.encode(errors="replace"), re.M).search for each in patterns)
-        return all(any(search(file.content) for file in self._manifests()) for search in searches)
+        """Return whether each regular expression is found in at least one of the files."""
+        for pattern in patterns:
+            search = re.compile(pattern.encode(errors="replace"), re.M).search
+            if not any(search(file.content) for file in self._manifests()):
+                return False
+        return True
 
     def has_word(self, word: str) -> bool:
         """Return whether a text occurs in one of the files. That is faster than `mentions`."""
@@ -207,10 +257,11 @@ class Build(Record, dict=True, kw_only=True):
         return any(encoded in file.content for file in self._manifests())
 
     def _manifests(self) -> Iterator[File]:
+        """Yield the files that are worth searching, which are all but Markdown files."""
         return (file for path, file in self.files.items() if not path.endswith(".md"))
 
     def failure(self, program: str, error: ProgramError) -> RenderError:
-        """Return the error of a program without the secrets of this build."""
+        """Return a RenderError for a failed program, with the secrets of this build masked."""
         texts = (file.content.decode(errors="replace") for file in self._manifests())
         secrets = self.secrets.union(*map(secrets_in, texts))
         return RenderError(safe_message(program, str(error), secrets))
@@ -218,28 +269,35 @@ class Build(Record, dict=True, kw_only=True):
 
 @lru_cache(maxsize=4096)  # many builds share the files of a chart or a base
 def _declares_builds(content: bytes) -> bool:
-    is_set = b"ApplicationSet" in content and _APPLICATION_SET.search(content)
-    if is_set and _EXPANDED_GENERATOR.search(content) and not _OTHER_GENERATOR.search(content):
+    """Return whether a file has a Flux Kustomization, an Application or an expandable set."""
+    # Each test with `in` comes first because it is much faster than the regular expression.
+    has_set = b"ApplicationSet" in content and _APPLICATION_SET.search(content)
+    if (
+        has_set
+        and _SUPPORTED_GENERATOR.search(content)
+        and not _UNSUPPORTED_GENERATOR.search(content)
+    ):
         return True
-    is_possible = b"Application" in content or b"fluxcd.io" in content  # faster than the pattern
-    return is_possible and bool(_DECLARES_BUILDS.search(content))
+    has_keyword = b"Application" in content or b"fluxcd.io" in content
+    return has_keyword and bool(_DECLARES_BUILDS.search(content))
 
 
 def is_namespaced(item: Item) -> bool | None:
-    """Return whether an object is in a namespace; None for a custom resource."""
+    """Return whether an object's kind is namespaced; None if the kind is not built in."""
     return served_kinds(DEFAULT).get((text_at(item.value, "apiVersion"), item.name.kind))
 
 
 class Unreachable(Build, dict=True, kw_only=True):
-    """A build of which it is already known that it gives no objects.
+    """A build that is already known to fail, such as one whose source cannot be read.
 
-    Its files are those that it refers to, so that a change of them is known to touch it.
+    Its `files` are the files that it refers to, so that a change of them counts as touching it.
     """
 
     error: NotRenderedError
     declaration: Any = None
+    """The spec of the object that declares the build, so that a change of it changes `key`."""
     inner: frozenset[str] = frozenset()
-    """The files that belong to it, such as the templates of a chart."""
+    """The files that belong to the build, such as the templates of a chart."""
 
     @property
     def settings(self) -> Any:
@@ -258,16 +316,21 @@ class Unreachable(Build, dict=True, kw_only=True):
 
 
 class PlainFiles(Build, dict=True, kw_only=True):
-    """Manifests that need no program."""
+    """A build of plain manifests, which needs neither kustomize nor Helm."""
 
     is_as_written: bool = False
-    """Whether no deploy tool is known to change them, so that `check` reads the files itself."""
+    """Whether no deploy tool is known to change the manifests.
+
+    `check` then reads the files itself and reports the invalid ones, so `render` skips those.
+    """
 
     @cached_property
     def used(self) -> frozenset[str]:
-        """The files, except those with declarations that cannot be read."""
+        """All its files, except those that have objects of Flux or Argo CD but are not YAML."""
         files = (file for file in self.files.values() if file.origin)
-        return frozenset(f.origin for f in files if not declares_builds(f.content) or _is_yaml(f))
+        return frozenset(
+            file.origin for file in files if not declares_builds(file.content) or _is_yaml(file)
+        )
 
     def render(self, downloads: Downloads) -> list[Item]:
         items: list[Item] = []
@@ -288,9 +351,10 @@ def _is_yaml(file: File) -> bool:
 
 @lru_cache(maxsize=4096)
 def parsed(content: bytes, name: str, *, as_kustomize: bool = False) -> tuple[YamlDocument, ...]:
-    """Return the YAML documents of a text, which must not be changed. Raises RenderError.
+    """Return the YAML documents in `content`. Raises RenderError, which names the file `name`.
 
-    An unquoted yes or off is a boolean, but a string in the objects that kustomize reads.
+    The result is cached, so callers must not change it. An unquoted yes or off is read as a
+    boolean, but with `as_kustomize` as a string, as in the objects that kustomize reads.
     """
     try:
         text = in_utf_8(content, name).decode(errors="replace")
@@ -300,43 +364,55 @@ def parsed(content: bytes, name: str, *, as_kustomize: bool = False) -> tuple[Ya
 
 
 def first_mapping(file: File | None, name: str) -> dict[str, Any]:
-    """Return the content of a file with one YAML mapping; empty if it has none."""
-    values = (each.value for each in parsed(file.content, name)) if file else ()
-    return next((value for value in values if isinstance(value, dict)), {})
+    """Return the first YAML document of a file that is a mapping; empty if there is none.
+
+    Raises RenderError, which names the file `name`, if the file is not YAML.
+    """
+    if not file:
+        return {}
+    for document in parsed(file.content, name):
+        if isinstance(document.value, dict):
+            return document.value
+    return {}
 
 
 def items_in(
     content: bytes, name: str, origin: str = "", *, as_kustomize: bool = False
 ) -> Iterator[Item]:
-    """Yield the objects of a text, also those in a List. Raises RenderError."""
+    """Yield the objects in YAML text, also those inside a List. Raises RenderError.
+
+    `name` is for error messages. `origin` is the file's path in the repository, if it has one.
+    """
     for document in parsed(content, name, as_kustomize=as_kustomize):
-        whole = mapping_or_empty(document.value)
-        is_list = text_at(whole, "kind").endswith("List") and "items" in whole
-        for value in mappings_in_list(whole["items"]) if is_list else [whole]:
-            if "kind" in value:
-                place = document.places.get(id(value), (document.line, 1))
-                yield Item(value, Source(origin, *place) if origin else None)
+        top = mapping_or_empty(document.value)
+        is_list = text_at(top, "kind").endswith("List") and "items" in top
+        manifests = mappings_in_list(top["items"]) if is_list else [top]
+        for manifest in manifests:
+            if "kind" in manifest:
+                position = document.places.get(id(manifest), (document.line, 1))
+                yield Item(manifest, Source(origin, *position) if origin else None)
 
 
 def as_json(value: Any) -> bytes:
-    """Return plain values as JSON, which all programs also read as YAML."""
+    """Return plain values as JSON, which kustomize and Helm also accept as YAML."""
     return json.dumps(value, ensure_ascii=False, default=repr).encode(errors="replace")
 
 
 def mapping_or_empty(value: Any) -> dict[str, Any]:
-    """Return a value that should be a mapping, or else an empty one."""
+    """Return `value` if it is a dictionary, and otherwise an empty one."""
     return value if isinstance(value, dict) else {}
 
 
 def strings_in(value: Any) -> list[str]:
-    """Return the strings in a list."""
+    """Return the items of a list that are strings; none if `value` is not a list."""
     return [each for each in list_or_empty(value) if isinstance(each, str)]
 
 
 def merge_values(layers: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
-    """Merge mappings at any depth, as Helm merges values. The later one wins."""
+    """Merge mappings at any depth, as Helm merges values. A later layer wins."""
     result: dict[str, Any] = {}
-    for key, value in (pair for layer in layers for pair in layer.items()):
-        both = isinstance(value, dict) and isinstance(result.get(key), dict)
-        result[key] = merge_values((result[key], value)) if both else value
+    for layer in layers:
+        for key, value in layer.items():
+            are_mappings = isinstance(value, dict) and isinstance(result.get(key), dict)
+            result[key] = merge_values((result[key], value)) if are_mappings else value
     return result

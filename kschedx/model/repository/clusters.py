@@ -1,4 +1,11 @@
-"""Sorts the builds of a repository into clusters."""
+"""Groups the builds of a repository by the cluster that they are deployed to.
+
+One repository often describes several clusters, as with `overlays/prod` and `overlays/staging`, and
+`kschedx check` must not mix their objects. A *build* is one run of kustomize or Helm, or a folder
+of plain manifests. A *root* is a kustomization, a chart or a set of plain files that nothing else
+includes. `Rendered` has the builds of one root, both now (`new`) and in the *base*, the commit of
+--base-ref (`old`).
+"""
 
 from __future__ import annotations
 
@@ -18,56 +25,61 @@ from kschedx.model.repository.rendering import Output, Rendering
 from kschedx.model.repository.repository import Rendered, Repository
 from kschedx.model.repository.roots import FILE, FOLDER, Root
 from kschedx.model.repository.tree import is_below
-from kschedx.model.snapshot.files.manifests import (
-    has_pods,
-)
+from kschedx.model.snapshot.files.manifests import has_pods
 from kschedx.model.snapshot.files.unrendered import CHART, HELMFILE, KUSTOMIZATION
 
 _MAX_CHOICES: Final = 6
+"""How many folders an error message names at most."""
 
 
 class Part(Record):
-    """A build that a cluster gets."""
+    """A reference to one build of a cluster: the rendered root, and the build's name in it."""
 
     rendered: Rendered
     name: Name
 
 
 class ClusterBuilds(Record):
-    """The builds that are deployed together. With a base, only those that the change touches."""
+    """The builds that go to one cluster. With a base, only those that the change touches."""
 
     name: str
+    """The folder, and the destination if there is one; empty if all builds form one cluster."""
     parts: tuple[Part, ...]
     destination: str = ""
+    """The remote cluster that Argo CD or Flux deploys to; empty for the one that they run in."""
 
     @property
     def prunes(self) -> bool | None:
-        """Whether all its builds delete what they no longer have; None if unknown."""
-        of_all = set[bool | None]()
-        of_losing = set[bool | None]()
+        """Whether objects that the change removes are deleted from the cluster.
+
+        It is None if that is unknown, or if the builds differ in it.
+        """
+        of_all_builds = set[bool | None]()
+        of_builds_with_removals = set[bool | None]()
         for part in self.parts:
             old = part.rendered.old
             new = part.rendered.new
             name = part.name
             if old is None or not _has_own_objects(old, name):
                 continue
-            prunes = _prunes(old, new, name)
-            of_all.add(prunes)
+            prunes = _build_prunes(old, new, name)
+            of_all_builds.add(prunes)
             if _object_names(old, name) - _object_names(new, name):
-                of_losing.add(prunes)
-        # A build that loses nothing, such as a folder with an edited Application, does not count.
-        ways = of_losing or of_all
-        return ways.pop() if len(ways) == 1 else None
+                of_builds_with_removals.add(prunes)
+        # A build that loses nothing, such as a folder with an edited Application, counts only if
+        # no build loses anything.
+        answers = of_builds_with_removals or of_all_builds
+        return answers.pop() if len(answers) == 1 else None
 
 
-def _prunes(old: Rendering, new: Rendering, name: Name) -> bool | None:
-    """Return whether a build of the base deletes what the change takes from it; None if unknown."""
+def _build_prunes(old: Rendering, new: Rendering, name: Name) -> bool | None:
+    """Return whether the objects that the change takes from a build are pruned; None if unknown."""
     before = old.builds[name].prunes
     if name not in new.builds:
         is_of_flux = name.kind == "Kustomization"
         return prunes_when_removed(old.declarations[name].item) if is_of_flux else before
     after = new.builds[name].prunes
-    # The tool may sync the objects before or after the changed declaration reaches the cluster.
+    # If the change also alters the setting, the tool may sync the objects with either value.
     if before or before == after:
         return before
     # Argo CD goes on tracking an object that it has not pruned, so its next sync deletes it.
@@ -79,13 +91,13 @@ def _object_names(rendering: Rendering, build: Name) -> set[Name]:
 
 
 def _has_own_objects(rendering: Rendering, name: Name) -> bool:
-    """Return whether a build has objects, other than a folder's that Flux deploys as well."""
+    """Return whether a build has objects, not counting a plain folder's that Flux also deploys."""
     items = rendering.outputs.get(name, Output()).items
     if name.kind != FOLDER:
         return bool(items)
-    of_flux = (build for key, build in rendering.builds.items() if key.kind == "Kustomization")
-    deployed = {path for build in of_flux for path in build.used}
-    return any(item.source is None or item.source.file not in deployed for item in items)
+    flux_builds = (build for key, build in rendering.builds.items() if key.kind == "Kustomization")
+    flux_files = {path for build in flux_builds for path in build.used}
+    return any(item.source is None or item.source.file not in flux_files for item in items)
 
 
 def clusters_of(
@@ -96,17 +108,22 @@ def clusters_of(
     as_one: bool,
     destination: str | None,
 ) -> list[ClusterBuilds]:
-    """Return a cluster for each root, destination and environment, or `as_one` a single one.
+    """Group the builds into one cluster for each root, destination and environment.
 
-    `namespace` is that of the objects which state none.
+    An environment is a set of plain folders, such as `k8s/prod`, whose objects conflict with those
+    of other folders. `namespace` is the namespace of objects that state none. If `destination` is
+    given, only the builds for that destination are kept.
 
-    Raises UsageError if that would mix the manifests of several clusters.
+    With `as_one`, all builds form a single cluster. Raises UsageError if that would mix the
+    manifests of several clusters.
     """
     groups: dict[tuple[str, str], list[Part]] = {}
     for rendered in roots:
         for name in rendered.touched():
+            # A build that the change removes exists only in the base.
             build = rendered.new.builds.get(name) or (rendered.old or rendered.new).builds[name]
-            if destination in (None, build.destination or "in-cluster") or _is_for_any(build):
+            is_selected = destination in (None, build.destination or "in-cluster")
+            if is_selected or _may_target_any_cluster(build):
                 key = rendered.root.folder, build.destination
                 groups.setdefault(key, []).append(Part(rendered, name))
     _require_destination(roots, destination, is_needed=as_one)
@@ -114,30 +131,35 @@ def clusters_of(
         _require_one_cluster(repository, roots)
         return [ClusterBuilds("", tuple(part for parts in groups.values() for part in parts))]
     clusters = []
-    for (root_folder, to), parts in groups.items():
-        for folder, own_parts in _without_rivals(root_folder, parts, namespace):
-            shown = repository.shown(folder)
-            clusters.append(ClusterBuilds(f"{shown} ({to})" if to else shown, own_parts, to))
+    for (root_folder, target), parts in groups.items():
+        for folder, environment_parts in _split_by_environment(root_folder, parts, namespace):
+            cluster_name = repository.shown(folder)
+            if target:
+                cluster_name += f" ({target})"
+            clusters.append(ClusterBuilds(cluster_name, environment_parts, target))
     return clusters or [ClusterBuilds("", ())]
 
 
-def _without_rivals(
+def _split_by_environment(
     root_folder: str, parts: Sequence[Part], namespace: str
 ) -> Iterator[tuple[str, tuple[Part, ...]]]:
-    """Yield the parts of a root, with a folder as their name: once, or for each environment."""
-    is_plain = all(part.name.kind == FOLDER for part in parts)
-    has_several = is_plain and len(parts) > 1
-    objects = {part.name.name: _objects_of(part, namespace) for part in parts if has_several}
-    found = environments(objects)
-    if not found:
+    """Yield the folder and the parts of each environment, or else of the whole root.
+
+    Only a root of several plain folders can have environments.
+    """
+    objects_by_folder: dict[str, dict[Hashable, Any]] = {}
+    if len(parts) > 1 and all(part.name.kind == FOLDER for part in parts):
+        objects_by_folder = {part.name.name: _objects_of(part, namespace) for part in parts}
+    root_environments = environments(objects_by_folder)
+    if not root_environments:
         yield root_folder, tuple(parts)
-    for environment in found:
-        own_parts = (part for part in parts if part.name.name in environment.folders)
-        yield environment.name, tuple(own_parts)
+    for environment in root_environments:
+        environment_parts = (part for part in parts if part.name.name in environment.folders)
+        yield environment.name, tuple(environment_parts)
 
 
 def _objects_of(part: Part, namespace: str) -> dict[Hashable, Any]:
-    """Return the objects of a plain folder, now and in the base, by what identifies them."""
+    """Return the manifests of a plain folder, both now and in the base, by version and identity."""
     objects: dict[Hashable, Any] = {}
     for version, rendering in enumerate((part.rendered.new, part.rendered.old)):
         output = rendering.outputs.get(part.name, Output()) if rendering else Output()
@@ -148,72 +170,96 @@ def _objects_of(part: Part, namespace: str) -> dict[Hashable, Any]:
     return objects
 
 
-def _is_for_any(build: Build) -> bool:
-    """Return whether a build is a set whose Applications may be for any cluster."""
+def _may_target_any_cluster(build: Build) -> bool:
+    """Return whether a build is an unexpanded ApplicationSet, which may deploy to any cluster."""
     return isinstance(build, Unreachable) and build.name.kind == "ApplicationSet"
 
 
 def variants_of_named(repository: Repository, roots: Sequence[Rendered]) -> list[Root]:
-    """Return the roots below a kustomization that the user has named, which overlay its files."""
-    own = (each for each in roots if each.root.tool == KUSTOMIZATION)
-    named = [each for each in own if each.root.folder in repository.named]
-    return [
-        each.root
-        for each in roots
-        if each.root.folder not in repository.named
-        for outer in named
-        if is_below(each.root.folder, outer.root.folder)
-        and not _marks(repository, each).isdisjoint(_marks(repository, outer) | _files(outer))
+    """Return the roots that are variants of a kustomization which the user has named.
+
+    For example, the user names `app`, and `app/overlays/prod` below it deploys the same workloads.
+    One cluster cannot have both.
+    """
+    named_kustomizations = [
+        rendered
+        for rendered in roots
+        if rendered.root.tool == KUSTOMIZATION and rendered.root.folder in repository.named
     ]
+    variants = []
+    for rendered in roots:
+        if rendered.root.folder in repository.named:
+            continue
+        for named in named_kustomizations:
+            if not is_below(rendered.root.folder, named.root.folder):
+                continue
+            contents = _exclusive_contents(repository, rendered)
+            if not contents.isdisjoint(
+                _exclusive_contents(repository, named) | _input_files(named)
+            ):
+                variants.append(rendered.root)
+    return variants
 
 
-def _files(rendered: Rendered) -> set[str]:
+def _input_files(rendered: Rendered) -> set[str]:
     return {path for build in rendered.new.builds.values() for path in build.origins}
 
 
 def _require_destination(roots: Sequence[Rendered], given: str | None, *, is_needed: bool) -> None:
-    builds = (
-        build
-        for each in roots
-        for name, build in each.new.builds.items()
-        if name in each.new.declarations and not (build.may_declare_builds or _is_for_any(build))
-    )
-    known = sorted({build.destination or "in-cluster" for build in builds})
-    hint = printable(f"--destination takes {join_names(known, 'or')}") if known else None
-    if given is not None and given not in known:
+    """Raise UsageError if the value `given` for --destination is not in the input.
+
+    If `is_needed`, raise it also if there is no value, and the input has several destinations.
+    """
+    destinations: set[str] = set()
+    for rendered in roots:
+        for name, build in rendered.new.builds.items():
+            is_declared = name in rendered.new.declarations
+            # An app of apps, or a set that is not expanded, does not show where the workloads go.
+            if is_declared and not (build.may_declare_builds or _may_target_any_cluster(build)):
+                destinations.add(build.destination or "in-cluster")
+    choices = sorted(destinations)
+    hint = printable(f"--destination takes {join_names(choices, 'or')}") if choices else None
+    if given is not None and given not in choices:
         problem = printable(f"nothing in the input has the destination {given}")
         raise UsageError("no-such-destination", problem, hint=hint)
-    if is_needed and given is None and known[1:]:
-        problem = f"the input is for {len(known)} clusters, but the check is against one"
+    if is_needed and given is None and len(choices) > 1:
+        problem = f"the input is for {len(choices)} clusters, but the check is against one"
         raise UsageError("several-clusters", problem, hint=hint)
 
 
 def _require_one_cluster(repository: Repository, roots: Sequence[Rendered]) -> None:
-    """Raise UsageError if two roots have the same workload or build, or overlay the same one."""
-    marks = {each.root: _marks(repository, each) for each in roots}
-    clashing = (pair for pair in combinations(marks, 2) if marks[pair[0]] & marks[pair[1]])
-    if pair := next(clashing, None):
-        others = (root for root in marks if marks[root] & marks[pair[0]])
-        folders = [repository.shown(root.folder) for root in others][:_MAX_CHOICES]
-        raise UsageError(
-            "several-clusters",
-            printable(f"{join_names(folders)} are for different clusters, but one is read"),
-            hint="name only the folders of that cluster, or use --no-cluster",
-        )
+    """Raise UsageError if two roots deploy the same thing, and so are for different clusters."""
+    contents = {rendered.root: _exclusive_contents(repository, rendered) for rendered in roots}
+    for first, second in combinations(contents, 2):
+        if contents[first] & contents[second]:
+            clashing = (root for root in contents if contents[root] & contents[first])
+            folders = [repository.shown(root.folder) for root in clashing][:_MAX_CHOICES]
+            raise UsageError(
+                "several-clusters",
+                printable(f"{join_names(folders)} are for different clusters, but one is read"),
+                hint="name only the folders of that cluster, or use --no-cluster",
+            )
 
 
-def _marks(repository: Repository, rendered: Rendered) -> set[Name | str]:
-    """Return what two roots cannot both have if they are for the same cluster."""
+def _exclusive_contents(repository: Repository, rendered: Rendered) -> set[Name | str]:
+    """Return the contents of a root that no other root for the same cluster can have too.
+
+    They are the names of its workloads and of its objects of Flux and Argo CD that declare builds,
+    and the paths of the files from which its kustomization takes workloads.
+    """
     new = rendered.new
-    marks = set[Name | str](rendered.new.declarations)
+    contents = set[Name | str](new.declarations)
     for name, build in new.builds.items():
-        items = () if name.kind == FOLDER else new.outputs.get(name, Output()).items
-        marks.update(item.name for item in items if "template" in item.spec)
-        is_found = name.kind == KUSTOMIZATION and name.name not in repository.named
-        if isinstance(build, KustomizeBuild) and is_found:
+        if name.kind != FOLDER:
+            items = new.outputs.get(name, Output()).items
+            contents.update(item.name for item in items if "template" in item.spec)
+        # Overlays of one base may rename its workloads, so their files are compared too. That is
+        # not done for an overlay that the user has named.
+        is_discovered = name.kind == KUSTOMIZATION and name.name not in repository.named
+        if isinstance(build, KustomizeBuild) and is_discovered:
             files = (file for file in build.files.values() if file.origin in build.resources)
-            marks.update(file.origin for file in files if has_pods(file.content))
-    return marks
+            contents.update(file.origin for file in files if has_pods(file.content))
+    return contents
 
 
 def shown_name(repository: Repository, name: Name) -> Name:

@@ -1,4 +1,10 @@
-"""What the object of a deploy tool needs in order to become a build."""
+"""What the code needs to turn an object of Flux or Argo CD into a run of kustomize or Helm.
+
+Such a run is called a *build*. For example, to build a HelmRelease, kschedx must find its
+GitRepository, decide whether that is the repository being checked, and read the chart there.
+`BuildTools` has what is the same for a whole `kschedx check`, and `Context` adds one version of the
+repository: the work tree, or the commit of --base-ref.
+"""
 
 from collections.abc import Callable, Collection
 from typing import Final
@@ -14,50 +20,67 @@ from kschedx.model.repository.problems import UNKNOWN_VARIABLE, OutOfReachError
 from kschedx.model.repository.tree import Tree, within
 
 ASSUMED_OWN: Final = "git has no remote here, so a source whose path exists is taken for this one"
+"""The note for the user if kschedx has to guess that a source is the repository being checked."""
 
 
 class BuildTools(Record):
-    """What is the same for all builds of a run."""
+    """The settings and services that all builds of one command share."""
 
     downloads: Downloads
     server: Release
+    """The Kubernetes version for which charts are rendered."""
     namespace: str
     """The namespace of objects that state none."""
     remotes: Callable[[], Collection[str]]
-    """The function that gives the `repository_name` of each remote."""
+    """Returns the remotes of the git repository, each as `repository_name` normalizes its URL."""
     branches: Callable[[], Collection[str]]
-    """The function that gives the branches that the work tree stands for."""
+    """Returns the branches for which the work tree stands in, such as "main"."""
     is_excluded: Callable[[str], bool]
+    """Returns whether the user has excluded a path of the repository from the check."""
     has_base: bool
+    """Whether --base-ref is given."""
     absent_files: AbsentFiles
     unread_changes: Callable[[], Collection[str] | None] = lambda: None
-    """The function that gives the changed files that no root reads; None if they are not known."""
+    """Returns the changed files that no top-level kustomization or chart reads; None if unknown."""
 
 
 class Context(Record):
-    """A version of the repository, and the objects that are rendered from it so far."""
+    """One version of the repository, and the objects that have been rendered from it so far."""
 
     tree: Tree
     tools: BuildTools
     find: Callable[[Name], Item | None]
-    """The function that gives an object. It raises NotYetError while one may still come."""
+    """Returns a rendered object by its name; None if the repository has no such object.
+
+    It raises NotYetError while a build that has not run yet may still give the object.
+    """
     note: Callable[[str], None]
+    """Adds a remark for the user to the build, such as an assumption that was made."""
 
     def repository(self, url: str, revision: str, path: str, *, is_pinned: bool) -> Tree:
-        """Return the tree that has a source's `path`. Raises NotRenderedError."""
+        """Return the files of the git repository at `url` in `revision`. Raises NotRenderedError.
+
+        The result is `tree` if the URL and the branch are those of the repository being checked.
+        Anything else must be downloaded. `is_pinned` says that `revision` is a tag or a commit. If
+        git has no remote to compare the URL with, it counts as this repository if `path` exists.
+        """
         remotes = self.tools.remotes()
         branch = revision.removeprefix("refs/heads/")
-        is_own = repository_name(url) in remotes if remotes else self.tree.is_folder(path)
-        if is_own and not is_pinned and branch in self.tools.branches():
-            if not remotes:
-                self.note(ASSUMED_OWN)
-            return self.tree
-        what = f"the branch {branch}, which is not checked out," if is_own and not is_pinned else ""
-        return self.tools.downloads.repository(url, revision or "HEAD", printable(what))
+        is_this_repository = (
+            repository_name(url) in remotes if remotes else self.tree.is_folder(path)
+        )
+        description = ""
+        if is_this_repository and not is_pinned:
+            if branch in self.tools.branches():
+                if not remotes:
+                    self.note(ASSUMED_OWN)
+                return self.tree
+            description = f"the branch {branch}, which is not checked out,"
+        return self.tools.downloads.repository(url, revision or "HEAD", printable(description))
 
 
 class NotYetError(Exception):
-    """An object is needed that a build which has not run yet may have."""
+    """The object `name` is needed, and a build that has not run yet may still give it."""
 
     def __init__(self, name: Name) -> None:
         super().__init__(name)
@@ -65,7 +88,10 @@ class NotYetError(Exception):
 
 
 def source_path(path: str) -> str:
-    """Return a path that begins at the root of a source. Raises OutOfReachError."""
+    """Normalize a path that Flux or Argo CD takes as relative to the root of a repository.
+
+    Raises OutOfReachError if the path has a variable, or leads out of the repository.
+    """
     if "${" in path:
         raise OutOfReachError(UNKNOWN_VARIABLE)
     return within(".", path.lstrip("/"))

@@ -1,4 +1,10 @@
-"""Finds the parts of a repository that nothing in it deploys, such as an old overlay."""
+"""Finds the parts of a repository that nothing in it deploys, such as an old overlay.
+
+`kschedx check` renders every kustomization and chart that it finds, but a finding in one that never
+reaches a cluster matters less. A folder counts as undeployed if no object of Flux or Argo CD refers
+to it although the repository uses such a tool, or if a kustomization above it leaves it out. A
+*build* is one run of kustomize or Helm, or a folder of plain manifests.
+"""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
@@ -13,44 +19,51 @@ from kschedx.model.repository.tree import ROOT, parent_folder
 from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 from kschedx.model.snapshot.files.unrendered import CHART, KUSTOMIZATION_FILES
 
-_DEPLOYERS: Final = ("Application", "ApplicationSet", "Kustomization")
+_DEPLOYING_KINDS: Final = ("Application", "ApplicationSet", "Kustomization")
+"""The kinds of Argo CD and Flux that deploy a folder of a repository."""
 
 
 class DeployedParts:
-    """The folders that the objects of Flux and Argo CD, and the kustomizations, stand for."""
+    """Knows which folders the objects of Flux and Argo CD and the kustomizations deploy."""
 
     def __init__(
         self, repository: Repository, roots: Sequence[Rendered], tools: BuildTools
     ) -> None:
         self._repository = repository
         self._references = repository.references(roots, tools)
-        builds = [build for each in roots for build in each.new.builds.values()]
-        self._has_deploy_tool = any(b.name.kind in _DEPLOYERS and b.origins for b in builds)
-        items = (
-            item for path in repository.declaring for item in objects_in(repository.tree, path)
+        """The patterns of the paths that a helmfile, Flux or Argo CD may deploy."""
+        builds = [build for rendered in roots for build in rendered.new.builds.values()]
+        self._has_deploy_tool = any(
+            build.name.kind in _DEPLOYING_KINDS and build.origins for build in builds
         )
-        self._remote_charts = {name for item in items for name in _charts_of(item.spec)}
+        """Whether Flux or Argo CD deploys any file of this repository."""
+        self._remote_charts: set[str] = set()
+        for path in repository.declaring:
+            for item in objects_in(repository.tree, path):
+                self._remote_charts.update(_charts_of(item.spec))
 
     def undeployed_files(self, cluster: ClusterBuilds) -> set[str]:
-        """Return the files that only the undeployed builds of a cluster read, as they are shown."""
-        idle = set[str]()
+        """Return the files that only undeployed builds read, with paths as the user writes them.
+
+        A file that the user has named on the command line is never among them.
+        """
+        undeployed = set[str]()
         deployed = set[str]()
         for part in cluster.parts:
             if build := part.rendered.new.builds.get(part.name):
-                files = deployed if self._may_be_deployed(part) else idle
+                files = deployed if self._may_be_deployed(part) else undeployed
                 files.update(build.origins, [build.source.file])
-        return set(map(self._repository.shown, idle - deployed - self._repository.named))
+        return set(map(self._repository.shown, undeployed - deployed - self._repository.named))
 
     def _may_be_deployed(self, part: Part) -> bool:
-        rendering = part.rendered.new
+        """Return False only if the repository shows that nothing deploys this build."""
         is_plain = part.name.kind == FOLDER
         folder = part.name.name if is_plain else part.rendered.root.folder
         if folder in self._repository.named or refers_to(self._references, folder):
             return True
-        # Somebody applies the outermost declarations by hand.
-        if any(
-            b.may_declare_builds or b.name.kind in _DEPLOYERS for b in rendering.builds.values()
-        ):
+        # Nothing refers to the outermost objects of Flux or Argo CD: somebody applies them by hand.
+        builds = part.rendered.new.builds.values()
+        if any(build.may_declare_builds or build.name.kind in _DEPLOYING_KINDS for build in builds):
             return True
         # What is deployed is a published version of this chart, with other values.
         if part.name.kind == CHART and folder.rpartition("/")[2] in self._remote_charts:
@@ -58,7 +71,8 @@ class DeployedParts:
         while folder != ROOT:
             folder = parent_folder(folder)
             if not set(KUSTOMIZATION_FILES).isdisjoint(self._repository.tree.names(folder)):
-                # That kustomization leaves it out. But an overlay may lie below its own base.
+                # The kustomization in this parent folder does not include the part. Without a
+                # deploy tool, the part may still be an overlay that lies below its own base.
                 return not (is_plain or self._has_deploy_tool)
             if refers_to(self._references, folder):
                 return True

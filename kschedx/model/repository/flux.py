@@ -1,4 +1,9 @@
-"""Turns the Kustomizations of Flux into builds.
+"""Turns a Kustomization of Flux into a build, so that `kschedx check` sees what it deploys.
+
+A *build* is one run of kustomize with all that decides its output. Flux takes the
+kustomization.yaml at `spec.path`, or generates one, and adds its own settings, such as
+`targetNamespace` and `patches`. It then substitutes the variables of `postBuild` in the output.
+This module prepares the same input, but renders nothing.
 
 Upstream: fluxcd/pkg kustomize/kustomize_generator.go; the specification of kustomize-controller
 (v1).
@@ -31,7 +36,8 @@ from kschedx.model.repository.flux_sources import (
     referenced,
     source_tree,
 )
-from kschedx.model.repository.kustomize import Collector, kustomization_in, with_named
+from kschedx.model.repository.kustomize import kustomization_in, with_named
+from kschedx.model.repository.kustomize_collector import Collector
 from kschedx.model.repository.plain_values import format_scalar
 from kschedx.model.repository.problems import RenderError
 from kschedx.model.repository.tree import IgnoringTree, Tree, within
@@ -41,7 +47,10 @@ from kschedx.model.snapshot.snapshot import Source
 
 
 def kustomization(item: Item, source: Source, context: Context) -> list[Build]:
-    """Return the build of a Kustomization. Raises NotRenderedError or NotYetError."""
+    """Return the one build of the Kustomization `item`. Raises NotRenderedError or NotYetError.
+
+    `source` is the file and line in which the Kustomization is written.
+    """
     spec = item.spec
     variables = _variables(item, context)
     # The Kustomization that deploys itself may get its path from its own variables.
@@ -49,31 +58,23 @@ def kustomization(item: Item, source: Source, context: Context) -> list[Build]:
     tree = source_tree(item, mapping_or_empty(spec.get("sourceRef")), path, context)
     if not tree.is_folder(path):
         raise RenderError(f"its path {path} does not exist")
-    found = kustomization_in(tree, path)
-    value: dict[str, Any] = dict(found[1]) if found else {"resources": [*_resources(tree, path)]}
-    fields = {
-        "targetNamespace": "namespace",
-        "namePrefix": "namePrefix",
-        "nameSuffix": "nameSuffix",
-    }
-    value |= {own: spec[field] for field, own in fields.items() if spec.get(field)}
-    components = strings_in(spec.get("components"))
-    if spec.get("ignoreMissingComponents"):
-        components = [each for each in components if tree.is_folder(within(path, each))]
-    value["components"] = [*list_or_empty(value.get("components")), *components]
-    value["patches"] = [*list_or_empty(value.get("patches")), *patches_of(spec)]
-    value["images"] = with_named(value.get("images"), mappings_in_list(spec.get("images")))
+    content = _kustomization_content(spec, tree, path)
     downloads = context.tools.downloads
     server = context.tools.server
-    build = Collector(downloads, server).build(tree, path, value, item.name, source)
+    build = Collector(downloads, server).build(tree, path, content, item.name, source)
     if isinstance(build.refusal, RenderError) and isinstance(tree, IgnoringTree):
-        whole = Collector(downloads, server).build(tree.whole, path, value, item.name, source)
-        if str(whole.refusal) != str(build.refusal):
+        # A file may be in git, but be left out of Flux's artifact. If the build fares differently
+        # with all files, tell the user that this is the cause.
+        unfiltered = Collector(downloads, server).build(
+            tree.whole, path, content, item.name, source
+        )
+        if str(unfiltered.refusal) != str(build.refusal):
             why = f"{build.refusal} in Flux's artifact: .sourceignore or the source leaves it out"
             build = replace(build, refusal=RenderError(why))
-    forced = (
-        dict.fromkeys((FLUX_FORCE.key, INHERITED), FLUX_FORCE.word) if spec.get("force") else {}
-    )
+    annotations = dict(mapping_or_empty(value_at(spec, "commonMetadata.annotations")))
+    if spec.get("force"):  # it acts as if each object had the annotation
+        annotations[FLUX_FORCE.key] = FLUX_FORCE.word
+        annotations[INHERITED] = FLUX_FORCE.word
     return [
         replace(
             build,
@@ -81,7 +82,7 @@ def kustomization(item: Item, source: Source, context: Context) -> list[Build]:
             destination=destination_of(spec),
             prunes=bool(spec.get("prune")),
             labels=marks_of(item, FLUX.mark),
-            annotations=mapping_or_empty(value_at(spec, "commonMetadata.annotations")) | forced,
+            annotations=annotations,
             kept_fields=tuple(_kept_fields(spec)),
             creates_namespace=False,
             needs_namespaces=True,
@@ -89,78 +90,117 @@ def kustomization(item: Item, source: Source, context: Context) -> list[Build]:
     ]
 
 
+def _kustomization_content(spec: Mapping[str, Any], tree: Tree, path: str) -> dict[str, Any]:
+    """Return the kustomization.yaml that Flux builds: that at `path`, edited as `spec` says."""
+    content: dict[str, Any]
+    if path_and_content := kustomization_in(tree, path):
+        content = dict(path_and_content[1])
+    else:
+        content = {"resources": list(_discover_resources(tree, path))}
+    for spec_field, kustomize_field in (
+        ("targetNamespace", "namespace"),
+        ("namePrefix", "namePrefix"),
+        ("nameSuffix", "nameSuffix"),
+    ):
+        if spec.get(spec_field):
+            content[kustomize_field] = spec[spec_field]
+    components = strings_in(spec.get("components"))
+    if spec.get("ignoreMissingComponents"):
+        components = [folder for folder in components if tree.is_folder(within(path, folder))]
+    content["components"] = [*list_or_empty(content.get("components")), *components]
+    content["patches"] = [*list_or_empty(content.get("patches")), *patches_of(spec)]
+    content["images"] = with_named(content.get("images"), mappings_in_list(spec.get("images")))
+    return content
+
+
 def prunes_when_removed(item: Item) -> bool:
-    """Return whether a Kustomization that is no longer declared takes its objects with it.
+    """Return whether removing this Kustomization from git deletes the objects that it deployed.
 
     Upstream: finalizerShouldDeleteResources in kustomize-controller.
     """
-    labels, annotations = (
-        {key: str(text) for key, text in mapping_or_empty(value_at(item.value, path)).items()}
-        for path in ("metadata.labels", "metadata.annotations")
+    metadata = ObjectMeta(
+        labels=_string_map_at(item, "metadata.labels"),
+        annotations=_string_map_at(item, "metadata.annotations"),
     )
-    metadata = ObjectMeta(labels=labels, annotations=annotations)
+    # With one of the options of `FLUX.keep`, the Kustomization itself is not pruned.
     if item.spec.get("suspend") or any(option.is_in(metadata) for option in FLUX.keep):
         return False
     policy = text_at(item.spec, "deletionPolicy") or "MirrorPrune"
     return bool(item.spec.get("prune")) if policy == "MirrorPrune" else policy != "Orphan"
 
 
+def _string_map_at(item: Item, path: str) -> dict[str, str]:
+    return {key: str(value) for key, value in mapping_or_empty(value_at(item.value, path)).items()}
+
+
 def _kept_fields(spec: Mapping[str, Any]) -> Iterator[KeptField]:
-    """Yield the fields of `ignore`. A target with a pattern or a selector may be any object."""
+    """Yield the fields of `spec.ignore`, which Flux leaves as the cluster has them."""
     for rule in mappings_in_list(spec.get("ignore")):
-        words = (text_at(rule, f"target.{key}") for key in ("kind", "namespace", "name"))
-        objects = Name(*(word if word.replace("-", "").isalnum() else "" for word in words))
-        for path in strings_in(rule.get("paths")):
-            yield KeptField("*", objects, path.replace("/", ".").strip("."))
+        target = (text_at(rule, f"target.{key}") for key in ("kind", "namespace", "name"))
+        # Patterns and selectors are not evaluated. A part that may be a pattern becomes empty,
+        # which stands for any object.
+        objects = Name(*(part if part.replace("-", "").isalnum() else "" for part in target))
+        for pointer in strings_in(rule.get("paths")):
+            yield KeptField("*", objects, pointer.replace("/", ".").strip("."))
 
 
 def patches_of(spec: Mapping[str, Any]) -> list[dict[str, Any]]:
-    """Return the patches of a Kustomization or a post-renderer, which cannot name a file."""
+    """Return the patches of a Kustomization or a post-renderer, as entries for kustomize.
+
+    Only `patch` and `target` are kept, because a patch of Flux cannot name a file.
+    """
     patches = mappings_in_list(spec.get("patches"))
-    return [{key: each[key] for key in ("patch", "target") if key in each} for each in patches]
+    return [{key: patch[key] for key in ("patch", "target") if key in patch} for patch in patches]
 
 
 def marks_of(item: Item, mark: str) -> dict[str, str]:
-    """Return the labels that Flux puts on each object."""
-    own = {mark: item.name.name, f"{mark}space": item.name.namespace}
-    return mapping_or_empty(value_at(item.spec, "commonMetadata.labels")) | own
+    """Return the labels that Flux puts on each object of a Kustomization or HelmRelease.
+
+    `mark` is the key of the label with the owner's name, such as "helm.toolkit.fluxcd.io/name".
+    """
+    namespace_key = f"{mark}space"  # ".../name" becomes ".../namespace"
+    owner_labels = {mark: item.name.name, namespace_key: item.name.namespace}
+    return mapping_or_empty(value_at(item.spec, "commonMetadata.labels")) | owner_labels
 
 
 def destination_of(spec: Mapping[str, Any]) -> str:
-    """Return the name for the cluster that gets the objects; empty for Flux's own."""
+    """Return the name of the kubeconfig for a remote cluster; empty if Flux deploys to its own."""
     paths = "kubeConfig.secretRef.name", "kubeConfig.configMapRef.name"
     return "".join(text_at(spec, path) for path in paths)
 
 
-def _resources(tree: Tree, top: str) -> Iterator[str]:
-    """Yield the resources of a folder without a kustomization."""
-    taken: tuple[str, ...] = ()
-    for inner, _, name in sorted(path.rpartition("/") for path in tree.below(top, lambda _: True)):
-        if f"{inner}/".startswith(taken):
+def _discover_resources(tree: Tree, top: str) -> Iterator[str]:
+    """Yield the `resources` that Flux generates for the folder `top`, which has no kustomization.
+
+    They are all YAML files below it, except that a subfolder with a kustomization is one entry.
+    """
+    kustomized_folders: tuple[str, ...] = ()
+    paths = tree.below(top, lambda _: True)  # also in hidden folders
+    for folder, _, name in sorted(path.rpartition("/") for path in paths):
+        if f"{folder}/".startswith(kustomized_folders):
             continue
-        if inner and inner != top and kustomization_in(tree, inner):
-            taken += (f"{inner}/",)
-            yield f"./{relpath(inner, top)}"
-        elif name.endswith((".yaml", ".yml")):  # one that is no manifest makes the build fail
-            yield f"./{relpath(within(inner, name), top)}"
+        if folder and folder != top and kustomization_in(tree, folder):
+            kustomized_folders += (f"{folder}/",)
+            yield f"./{relpath(folder, top)}"
+        elif name.endswith((".yaml", ".yml")):  # a file that is no manifest makes the build fail
+            yield f"./{relpath(within(folder, name), top)}"
 
 
 def _variables(item: Item, context: Context) -> Variables | None:
-    """Return the variables of a Kustomization; None if it has none, as nothing is then replaced."""
-    settings = mapping_or_empty(item.spec.get("postBuild"))
-    is_complete = True
-    values: dict[str, str | None] = {}
-    for reference in mappings_in_list(settings.get("substituteFrom")):
-        found = context.find(referenced(item, reference))
-        if found is None:
+    """Return the `postBuild` variables of a Kustomization; None if Flux substitutes nothing."""
+    post_build = mapping_or_empty(item.spec.get("postBuild"))
+    is_complete = True  # whether the names of all variables are known
+    values: dict[str, str | None] = {}  # None is a value that is secret, and so unknown
+    for reference in mappings_in_list(post_build.get("substituteFrom")):
+        provider = context.find(referenced(item, reference))
+        if provider is None:
             is_complete &= is_taken_as_absent(reference, context)
-        elif found.name.kind == "Secret" or "sops" in found.value:
-            values |= dict.fromkeys(content_of(found))
+        elif provider.name.kind == "Secret" or "sops" in provider.value:
+            values |= dict.fromkeys(content_of(provider))
         else:
-            values |= {key: text.replace("\n", "") for key, text in content_of(found).items()}
-    values |= {
-        key: format_scalar(value)
-        for key, value in mapping_or_empty(settings.get("substitute")).items()
-    }
-    is_used = values or not is_complete or settings.get("substituteStrategy") == "Always"
-    return Variables(values, is_complete) if is_used else None
+            # Flux removes the line breaks from these values.
+            values |= {key: text.replace("\n", "") for key, text in content_of(provider).items()}
+    for key, value in mapping_or_empty(post_build.get("substitute")).items():
+        values[key] = format_scalar(value)
+    substitutes = values or not is_complete or post_build.get("substituteStrategy") == "Always"
+    return Variables(values, is_complete) if substitutes else None

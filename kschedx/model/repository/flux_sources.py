@@ -1,5 +1,10 @@
 """Finds the sources, ConfigMaps and Secrets that the objects of Flux refer to.
 
+To render a Kustomization or HelmRelease without a cluster, kschedx looks these objects up in the
+repository. For example, `sourceRef: {kind: GitRepository, name: flux-system}` leads to the files of
+the repository being checked, less those that `.sourceignore` keeps out of Flux's artifact. A `Tree`
+is such a set of files. OutOfReachError means that kschedx cannot know the answer.
+
 Upstream: fluxcd/pkg sourceignore; the specifications of source-controller (v1) and source-watcher
 (v1beta1).
 Differences: the files that Flux ignores by default are ignored beside a user's rules too.
@@ -26,32 +31,40 @@ from kschedx.model.repository.tree import ROOT, CopiedTree, IgnoringTree, Tree, 
 from kschedx.model.snapshot.custom_resources import mappings_in_list
 
 OWN_NAME: Final = "flux-system"
-"""The GitRepository that Flux's installation creates, so that the repository may lack it."""
-_PINS: Final = ("commit", "name", "semver", "tag")
-_IGNORED: Final = """.github/ .circleci/ .travis.yml .gitlab-ci.yml appveyor.yml .drone.yml
+"""The name of the GitRepository that Flux's installation creates.
+
+It is taken to mean the repository being checked, even if no file there defines it.
+"""
+_PINNING_FIELDS: Final = ("commit", "name", "semver", "tag")
+"""The fields of a GitRepository's `ref` that take precedence over `branch`, strongest first."""
+_DEFAULT_IGNORES: Final = """.github/ .circleci/ .travis.yml .gitlab-ci.yml appveyor.yml .drone.yml
     cloudbuild.yaml codeship-services.yml codeship-steps.yml .goreleaser.yml .sops.yaml
     .flux.yaml"""
+"""Patterns of the files that Flux leaves out of an artifact by default."""
 
 
 def content_of(item: Item) -> dict[str, str]:
-    """Return the entries of a ConfigMap or a Secret."""
-    entries = {
-        key: format_scalar(value) for key, value in mapping_or_empty(item.value.get("data")).items()
-    }
+    """Return the entries of a ConfigMap or Secret, with a Secret's `data` decoded from base64."""
+    data = mapping_or_empty(item.value.get("data"))
+    entries = {key: format_scalar(value) for key, value in data.items()}
+    # The values of a Secret that SOPS has encrypted are not base64.
     if item.name.kind == "Secret" and "sops" not in item.value:
         try:
-            entries = {k: base64.b64decode(v).decode(errors="replace") for k, v in entries.items()}
+            entries = {
+                key: base64.b64decode(text).decode(errors="replace")
+                for key, text in entries.items()
+            }
         except ValueError as error:
             raise RenderError(f"{item.name} is not valid base64") from error
-    return entries | {
-        k: format_scalar(v) for k, v in mapping_or_empty(item.value.get("stringData")).items()
-    }
+    string_data = mapping_or_empty(item.value.get("stringData"))
+    return entries | {key: format_scalar(value) for key, value in string_data.items()}
 
 
 def is_taken_as_absent(reference: Mapping[str, Any], context: Context) -> bool:
-    """Return whether to go on without an object that the repository lacks, and note that.
+    """Return whether an object that the repository lacks is assumed not to exist at all.
 
-    A Secret is usually created in another way, so it may well exist.
+    That is so only for an optional ConfigMap, and the user then gets a note. A Secret is usually
+    created outside git, so it may well exist.
     """
     is_absent = bool(reference.get("optional")) and reference.get("kind") == "ConfigMap"
     if is_absent:
@@ -63,38 +76,45 @@ def is_taken_as_absent(reference: Mapping[str, Any], context: Context) -> bool:
 
 
 def referenced(item: Item, reference: Mapping[str, Any]) -> Name:
-    """Return the name of the object that a reference in `item` stands for."""
+    """Return the object that a reference in `item` names, by default in `item`'s namespace."""
     namespace = text_at(reference, "namespace") or item.name.namespace
     return Name(text_at(reference, "kind"), namespace, text_at(reference, "name"))
 
 
 def find_source(name: Name, context: Context) -> Item:
-    """Return a source whose fields are all known. Raises OutOfReachError or NotYetError."""
-    if (found := context.find(name)) is None:
+    """Return a source of Flux, such as a GitRepository. May raise NotYetError.
+
+    Raises OutOfReachError if the repository lacks it, or it has a field that kschedx does not know.
+    """
+    source = context.find(name)
+    if source is None:
         raise OutOfReachError(f"the {name.kind or 'source'} is not in the repository")
-    require_read(name.kind, found.spec, f"its {name.kind}")
-    return found
+    require_read(name.kind, source.spec, f"its {name.kind}")
+    return source
 
 
 def common_definition(items: Sequence[Item]) -> Item | None:
-    """Return a source that several files may define; None if no file does.
+    """Return one definition of a source, given all objects with its name in the repository.
 
-    A patch agrees with the definition if it sets nothing else that decides what is read. Raises
-    OutOfReachError if the files disagree, since it is not known which of them the cluster has.
+    Raises OutOfReachError if they disagree on which files the source has, since it is not known
+    which of them the cluster has. Returns None if there is no definition, or if those that disagree
+    are named flux-system, which always means the repository being checked.
     """
     if not items:
         return None
     # Flux requires an interval of most sources, so an object without one is likely a patch.
-    whole = [item for item in items if "interval" in item.spec] or items
-    fields = _deciding_fields(whole[0])
+    definitions = [item for item in items if "interval" in item.spec] or items
+    expected = _deciding_fields(definitions[0])
     for item in items:
-        own = _deciding_fields(item)
-        agrees = own == fields if item in whole else own.items() <= fields.items()
-        if not agrees and item.name.name == OWN_NAME:
-            return None  # it is taken for this repository, however the clusters define it
-        if not agrees:
-            raise OutOfReachError(f"the repository defines the {item.name.kind} in several ways")
-    return whole[0]
+        fields = _deciding_fields(item)
+        # A patch may leave fields out, but must not change any.
+        agrees = fields == expected if item in definitions else fields.items() <= expected.items()
+        if agrees:
+            continue
+        if item.name.name == OWN_NAME:
+            return None
+        raise OutOfReachError(f"the repository defines the {item.name.kind} in several ways")
+    return definitions[0]
 
 
 def _deciding_fields(source: Item) -> dict[str, Any]:
@@ -108,65 +128,86 @@ def _deciding_fields(source: Item) -> dict[str, Any]:
 
 
 def source_tree(item: Item, reference: Mapping[str, Any], path: str, context: Context) -> Tree:
-    """Return the files of the source that an object refers to."""
+    """Return the files of the source that `reference`, a `sourceRef` in `item`, names.
+
+    `path` is a folder that the source should have. It helps to recognize this repository.
+    """
     name = referenced(item, reference)
     if name.kind == "ExternalArtifact":
-        return _artifact(
-            find_source(name._replace(kind="ArtifactGenerator"), context), name, context
-        )
+        generator = find_source(name._replace(kind="ArtifactGenerator"), context)
+        return _generated_artifact(generator, name, context)
     if not name.kind:
         raise OutOfReachError("it names no source, so it may be a patch")
     if name.kind != "GitRepository":
         raise OutOfReachError("a source that is no GitRepository is not read")
-    is_own = name.name == OWN_NAME
-    spec = {} if is_own and not context.find(name) else find_source(name, context).spec
-    tree = context.tree
-    if spec and not (is_own and tree.is_folder(path)):
-        pins = [text_at(spec, f"ref.{key}") for key in _PINS]
+    is_flux_system = name.name == OWN_NAME
+    spec = {} if is_flux_system and not context.find(name) else find_source(name, context).spec
+    # Whatever its URL, flux-system is taken for this repository if the path exists here.
+    if not spec or (is_flux_system and context.tree.is_folder(path)):
+        tree = context.tree
+    else:
+        pins = [text_at(spec, f"ref.{key}") for key in _PINNING_FIELDS]
         revision = next(filter(None, pins), text_at(spec, "ref.branch"))
         tree = context.repository(text_at(spec, "url"), revision, path, is_pinned=any(pins))
-    return _archived(tree, tuple(strings_in(spec.get("sparseCheckout"))), text_at(spec, "ignore"))
+    sparse_folders = tuple(strings_in(spec.get("sparseCheckout")))
+    return _git_artifact(tree, sparse_folders, text_at(spec, "ignore"))
 
 
-@lru_cache(maxsize=64)  # charts are cached by their tree
-def _archived(tree: Tree, folders: tuple[str, ...], ignore: str) -> Tree:
-    """Return the files of a repository that get into its artifact."""
-    only = ["/*", *(f"!/{within(ROOT, folder)}/" for folder in folders)] if folders else []
-    return IgnoringTree(tree, ".sourceignore", "\n".join((*only, *_IGNORED.split())), ignore)
+@lru_cache(maxsize=64)  # charts are cached by their tree, so equal sources must give the same one
+def _git_artifact(tree: Tree, sparse_folders: tuple[str, ...], ignore: str) -> Tree:
+    """Return the files of a repository that get into the artifact of its GitRepository.
+
+    `sparse_folders` and `ignore` are the GitRepository's `sparseCheckout` and `ignore`.
+    """
+    rules: list[str] = []
+    if sparse_folders:  # ignore everything, and then allow these folders again
+        rules = ["/*", *(f"!/{within(ROOT, folder)}/" for folder in sparse_folders)]
+    rules += _DEFAULT_IGNORES.split()
+    return IgnoringTree(tree, ".sourceignore", "\n".join(rules), ignore)
 
 
-def _artifact(generator: Item, name: Name, context: Context) -> Tree:
-    """Return the files that an ArtifactGenerator copies into an artifact."""
+def _generated_artifact(generator: Item, name: Name, context: Context) -> Tree:
+    """Return the files that an ArtifactGenerator copies into the ExternalArtifact `name`."""
     sources = {
-        text_at(each, "alias"): each for each in mappings_in_list(generator.spec.get("sources"))
+        text_at(source, "alias"): source
+        for source in mappings_in_list(generator.spec.get("sources"))
     }
-    artifacts = (
-        a for a in mappings_in_list(generator.spec.get("artifacts")) if a.get("name") == name.name
-    )
+    artifacts = mappings_in_list(generator.spec.get("artifacts"))
+    matching = (artifact for artifact in artifacts if artifact.get("name") == name.name)
     files: dict[str, tuple[Tree, str]] = {}
-    for rule in mappings_in_list(next(artifacts, {}).get("copy")):
+    for rule in mappings_in_list(next(matching, {}).get("copy")):
+        # A rule looks like {from: "@alias/apps/**", to: "@artifact/apps/"}.
         alias, _, pattern = text_at(rule, "from").removeprefix("@").partition("/")
         if rule.get("strategy", "Overwrite") != "Overwrite" or alias not in sources:
             raise OutOfReachError("an artifact that merges or extracts files is not built")
         if sources[alias].get("kind") == name.kind:
             raise OutOfReachError("an artifact that is made of another one is not built")
         tree = source_tree(generator, sources[alias], ROOT, context)
-        to = text_at(rule, "to")
-        for path, copy in _copies(tree, pattern, to.removeprefix("@artifact/")):
-            if not any(matches(path, each) for each in strings_in(rule.get("exclude"))):
-                files[within(ROOT, copy)] = tree, path
+        destination = text_at(rule, "to").removeprefix("@artifact/")
+        exclusions = strings_in(rule.get("exclude"))
+        for path, new_path in _copied_paths(tree, pattern, destination):
+            if not any(matches(path, exclusion) for exclusion in exclusions):
+                files[within(ROOT, new_path)] = tree, path
     return CopiedTree(files)
 
 
-def _copies(tree: Tree, pattern: str, to: str) -> Iterator[tuple[str, str]]:
-    """Yield the paths that a rule copies, each with its new path."""
+def _copied_paths(tree: Tree, pattern: str, destination: str) -> Iterator[tuple[str, str]]:
+    """Yield the old and the new path of each file that a rule copies.
+
+    `pattern` is a file, a folder or a glob.
+    """
     if tree.file(pattern):
-        yield pattern, to + pattern.rpartition("/")[2] if to[-1:] in "/" else to
+        is_into_folder = not destination or destination.endswith("/")
+        file_name = pattern.rpartition("/")[2]
+        yield pattern, (destination + file_name if is_into_folder else destination)
     elif tree.is_folder(pattern):  # as with cp -r, the folder itself is copied
         folder = within(ROOT, pattern)
-        start = len(folder.rpartition("/")[0])
-        yield from ((path, f"./{to}/{path[start:]}") for path in tree.below(folder))
-    else:
-        folder = re.split(r"[*?{]", pattern)[0].rpartition("/")[0]
-        paths = (path for path in tree.below(folder or ROOT) if matches(path, pattern))
-        yield from ((path, f"./{to}/{path[len(folder) :]}") for path in paths)
+        parent = folder.rpartition("/")[0]
+        for path in tree.below(folder):
+            yield path, f"./{destination}/{path[len(parent) :]}"
+    else:  # the folders before the first wildcard are not copied
+        fixed_prefix = re.split(r"[*?{]", pattern)[0]
+        folder = fixed_prefix.rpartition("/")[0]
+        for path in tree.below(folder or ROOT):
+            if matches(path, pattern):
+                yield path, f"./{destination}/{path[len(folder) :]}"

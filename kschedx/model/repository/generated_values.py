@@ -14,7 +14,7 @@ from kschedx.model.api.schema import Schema, is_base64, schema_of
 _PLACEHOLDER: Final = "random"
 _ENCODED_PLACEHOLDER: Final = b64encode(_PLACEHOLDER.encode()).decode()
 _PLACEHOLDER_DIGIT: Final = "1"
-"""A number that is valid in every field of a cron schedule, where charts draw numbers most."""
+"""A number that is valid in every field of a cron schedule, where random numbers are common."""
 _WORD: Final = lazy_compile(r"([A-Za-z0-9]+)")
 
 
@@ -25,6 +25,7 @@ def with_placeholders(first: dict[str, Any], second: dict[str, Any]) -> Any:
 
 
 def _common_value(first: Any, second: Any, schema: Schema) -> Any:
+    """Merge two renderings of one field, whose API type is `schema`, with placeholders."""
     if first == second:
         return first
     if isinstance(first, dict) and isinstance(second, dict):
@@ -37,17 +38,23 @@ def _common_value(first: Any, second: Any, schema: Schema) -> Any:
         return [_common_value(*pair, schema.item) for pair in zip(first, second, strict=False)]
     if isinstance(first, str) and isinstance(second, str):
         if schema.type == "byte":
-            # A chart that forgets to encode a value is refused, and so is the plain placeholder.
+            # The API server refuses a value that is not base64. If the chart has that mistake,
+            # the placeholder must have it too.
             return _ENCODED_PLACEHOLDER if is_base64(first) and is_base64(second) else _PLACEHOLDER
         return _common_text(first, second)
     if isinstance(first, str) or isinstance(second, str):
-        return _PLACEHOLDER  # random text without quotes that once looked like a number
-    # No fixed number is within every range, such as that of node ports or of non-root users.
+        # Random text without quotes happened to look like a number in one of the renderings.
+        return _PLACEHOLDER
+    # A random number is kept, because no fixed one is within every range, such as that of node
+    # ports or of non-root users.
     return first
 
 
 def _common_text(first: str, second: str) -> str:
-    """Return the text up to the first generated word, followed by a placeholder for the rest."""
+    """Return the text up to the first generated word, followed by a placeholder for the rest.
+
+    A generated number is replaced by a digit, and does not end the text.
+    """
     common = []
     for part, other_part in zip(_WORD.split(first), _WORD.split(second), strict=False):
         if part == other_part:

@@ -1,4 +1,11 @@
-"""Turns the outputs of a cluster's builds into the manifests that `check` simulates."""
+"""Turns the rendered objects of one cluster into the `Manifests` that `kschedx check` simulates.
+
+The input is the cluster's *builds*: runs of kustomize or Helm, and folders of plain files. With
+--base-ref, each has a `new` version and an `old` one from that commit, the *base*. Whatever gives
+no manifest is reported, either as `Unread` (not checked, such as an encrypted file) or as
+`Unrendered` (an error, such as a chart that fails). An error that the base has too is not blamed on
+the change.
+"""
 
 from __future__ import annotations
 
@@ -46,96 +53,143 @@ from kschedx.model.snapshot.files.unrendered import HELMFILE, VARIABLE, Unrender
 from kschedx.model.snapshot.snapshot import Source
 
 Around = Sequence[tuple[Build, Item]]
-"""The objects of unchanged builds that both versions of the manifests get."""
+"""Objects of unchanged builds, which are added as context to the new manifests and to the base."""
 
 
 class ManifestReader:
-    """Reads the manifests of a cluster, and says which of its builds and files give none."""
+    """Reads the manifests of a cluster, and reports the builds and files that give none."""
 
     def __init__(self, repository: Repository, namespace: str, *, skips_others: bool) -> None:
+        """Prepare to read objects, which go into `namespace` if they state none.
+
+        With `skips_others`, a file that is no complete manifest and a build that fails are skipped
+        or reported as not checked, and are not errors.
+        """
         self._repository = repository
         self._namespace = namespace
-        self._skips = skips_others
+        self._skips_others = skips_others
         # Beside kustomizations and charts, a stray patch or file of values is no mistake.
         self._skips_strays = skips_others or any(root.tool != FOLDER for root in repository.roots)
 
     def read(
         self, cluster: ClusterBuilds, others: Sequence[Document] = (), around: Around = ()
     ) -> Manifests:
-        """Return a cluster's manifests. Raises KschedxError for a named file that is not valid."""
-        return self._manifests([(p.rendered.new, p.name) for p in cluster.parts], others, around)
+        """Return a cluster's manifests. `others` are further documents, such as standard input.
+
+        Without a base, raises KschedxError if a file that the user has named is not valid.
+        """
+        builds = [(part.rendered.new, part.name) for part in cluster.parts]
+        return self._read_builds(builds, others, around)
 
     def read_change(
         self, cluster: ClusterBuilds, new: Manifests, around: Around = ()
     ) -> tuple[Manifests, Manifests]:
-        """Return the new manifests without the errors that the base has too, and the base."""
-        broken = {each.folder for each in new.unrendered if each.tool == FILE}
-        base = self._read_base(cluster, broken, around)
-        old = [each for each in new.unrendered if any(map(each.fails_like, base.unrendered))]
-        unchanged = set(self._unchanged_plain_files(cluster))
-        unread = (*new.unread, *map(_as_in_base, old))
+        """Return the manifests after and before the change. `new` is the result of `read`.
+
+        An error of `new` that the base has too is turned into a report of something not checked.
+        """
+        broken_files = {failure.folder for failure in new.unrendered if failure.tool == FILE}
+        base = self._read_base(cluster, broken_files, around)
+        old_failures = [
+            failure for failure in new.unrendered if any(map(failure.fails_like, base.unrendered))
+        ]
+        unchanged_files = set(self._unchanged_plain_files(cluster))
+        unread = (*new.unread, *map(_unread_for_old_failure, old_failures))
         new = replace(
             new,
-            unrendered=tuple(each for each in new.unrendered if each not in old),
-            unread=tuple(each for each in unread if each.name not in unchanged),
+            unrendered=tuple(failure for failure in new.unrendered if failure not in old_failures),
+            unread=tuple(skipped for skipped in unread if skipped.name not in unchanged_files),
         )
         return new, replace(base, unrendered=())
 
     def broken_values(self, roots: Sequence[Rendered]) -> Iterator[Unrendered]:
-        """Yield the newly invalid files of values beside the charts that got only defaults."""
+        """Yield an error for each invalid file of values that no build reads.
+
+        An example is a values-prod.yaml beside a chart that was rendered with only its defaults. A
+        file that was already invalid in the base is not reported.
+        """
         for rendered in roots:
-            known = dict(_broken_values(rendered.old)) if rendered.old else {}
+            broken_in_base = dict(_broken_values(rendered.old)) if rendered.old else {}
             for path, error in _broken_values(rendered.new):
-                if not (self._skips or path in known or self._repository.is_excluded(path)):
-                    source = self.shown(error.source)
-                    yield Unrendered(FILE, source.file, source, _located(str(error), path)[1])
+                is_tolerated = self._skips_others or path in broken_in_base
+                if is_tolerated or self._repository.is_excluded(path):
+                    continue
+                source = self.shown(error.source)
+                _, reason = _split_message(str(error), path)
+                yield Unrendered(FILE, source.file, source, reason)
 
     def _unchanged_plain_files(self, cluster: ClusterBuilds) -> Iterator[str]:
-        for part in (part for part in cluster.parts if part.name.kind == FOLDER):
-            versions = part.rendered.new, part.rendered.old
-            new, old = (each.builds.get(part.name) if each else None for each in versions)
+        """Yield the displayed paths of the files in plain folders that are the same in the base."""
+        for part in cluster.parts:
+            if part.name.kind != FOLDER or not part.rendered.old:
+                continue
+            new = part.rendered.new.builds.get(part.name)
+            old = part.rendered.old.builds.get(part.name)
             if new and old:
                 same = new.files.items() & old.files.items()
                 yield from (self._repository.shown(path) for path, _ in same)
 
     def _read_base(
-        self, cluster: ClusterBuilds, broken: Collection[str], around: Around
+        self, cluster: ClusterBuilds, broken_files: Collection[str], around: Around
     ) -> Manifests:
         """Return the manifests before the change, as far as they can be rendered and read.
 
-        What the change leaves unknown, such as its `broken` files, is left out: it is not deleted.
+        An object that is only in the base looks as if the change deleted it. So whatever cannot be
+        read after the change, such as the `broken_files`, is left out of the base too.
         """
-        known = (part for part in cluster.parts if not part.rendered.is_unknown(part.name))
-        builds = [(part.rendered.old, part.name) for part in known if part.rendered.old]
-        outputs = (part.rendered.new.outputs.get(part.name, Output()) for part in cluster.parts)
-        unknown = {item.name for output in outputs for item in output.items if not item.is_known}
-        unknown.update(name for part in cluster.parts for name in _out_of_sight(part))
-        manifests = self._manifests(builds, (), around, without={*unknown, *broken})
-        names = [f"{each.tool} {each.folder}" for each in manifests.unrendered if each.tool != FILE]
-        errors = ((name, old.outputs.get(name, Output()).error) for old, name in builds)
-        gaps = (name for name, error in errors if isinstance(error, OutOfReachError))
-        names += (str(shown_name(self._repository, name)) for name in gaps)
-        is_tried = all(each.why for each in manifests.unrendered)
-        verb = "cannot be" if is_tried else "was not"
-        notes = (f"the base of {join_names(names)} {verb} rendered, so it counts as empty",)
-        written = replace(manifests.written, warnings=notes if names else ())
-        failed = (*manifests.unrendered, *self._failures_of_base(cluster))
-        deployers = _with_deletions(manifests.deployers, cluster)
-        # The objects of a removed Kustomization show what its deletion does.
-        shown = set(_removed_kustomizations(cluster))
-        documents = {key: each for key, each in manifests.documents.items() if key not in shown}
+        builds = [
+            (part.rendered.old, part.name)
+            for part in cluster.parts
+            if not part.rendered.is_unknown(part.name) and part.rendered.old
+        ]
+        left_out: set[Name | str] = set(broken_files)
+        for part in cluster.parts:
+            output = part.rendered.new.outputs.get(part.name, Output())
+            left_out.update(item.name for item in output.items if not item.is_known)
+            left_out.update(_objects_lost_in_new_gaps(part))
+        manifests = self._read_builds(builds, (), around, without=left_out)
+        written = replace(manifests.written, warnings=self._warnings_on_base(manifests, builds))
+        failures = (*manifests.unrendered, *self._failures_of_base(cluster))
+        deployers = _with_deletion_rules(manifests.deployers, cluster)
+        # A removed Kustomization is dropped, as its objects already show what its deletion does.
+        removed = set(_removed_kustomizations(cluster))
+        documents = {
+            key: manifest for key, manifest in manifests.documents.items() if key not in removed
+        }
         return replace(
-            manifests, written=written, unrendered=failed, deployers=deployers, documents=documents
+            manifests,
+            written=written,
+            unrendered=failures,
+            deployers=deployers,
+            documents=documents,
         )
+
+    def _warnings_on_base(
+        self, base: Manifests, builds: Sequence[tuple[Rendering, Name]]
+    ) -> tuple[str, ...]:
+        """Return one warning that names the builds of the base without output; none if all ran."""
+        names = [
+            f"{failure.tool} {failure.folder}"
+            for failure in base.unrendered
+            if failure.tool != FILE
+        ]
+        for rendering, name in builds:
+            if isinstance(rendering.outputs.get(name, Output()).error, OutOfReachError):
+                names.append(str(shown_name(self._repository, name)))
+        if not names:
+            return ()
+        all_were_tried = all(failure.why for failure in base.unrendered)
+        verb = "cannot be" if all_were_tried else "was not"
+        return (f"the base of {join_names(names)} {verb} rendered, so it counts as empty",)
 
     def _failures_of_base(self, cluster: ClusterBuilds) -> Iterator[Unrendered]:
         for part in cluster.parts:
             old = part.rendered.old
             if old and part.name in old.outputs:
                 problems = self._problems(old.builds[part.name], old.outputs[part.name])
-                yield from (each for each in problems if isinstance(each, Unrendered))
+                yield from (problem for problem in problems if isinstance(problem, Unrendered))
 
-    def _manifests(
+    def _read_builds(
         self,
         builds: Sequence[tuple[Rendering, Name]],
         others: Sequence[Document],
@@ -143,55 +197,82 @@ class ManifestReader:
         *,
         without: Collection[Name | str] = (),
     ) -> Manifests:
-        plain = list(others)
+        """Return the manifests of some builds, each given as its rendering and its name there.
+
+        `without` has the names of objects, and the paths of plain files, that are left out.
+        """
+        plain_files = list(others)
         problems = list[Unread | Unrendered]()
         items: dict[Name, tuple[Build, Item]] = {}
-        for rendering, name in (each for each in builds if each[1] in each[0].builds):
-            build, output = rendering.builds[name], rendering.outputs.get(name, Output())
+        notes: list[str] = []
+        for rendering, name in builds:
+            if name not in rendering.builds:  # it exists only in the other version
+                continue
+            build = rendering.builds[name]
+            notes += build.notes
             if isinstance(build, PlainFiles) and build.is_as_written:
                 documents = self._plain_documents(build, problems)
-                plain += (each for each in documents if each.name not in without)
-            else:
-                problems += self._problems(build, output)
-                known = (item for item in output.items if item.name not in without)
-                own = {_key(item, len(items)): (build, item) for item in known}
-                for key in (key for key in own if key in items):
-                    problems += self._replaced(items[key], own[key])
-                items |= own
-        # What is wrong with an unchanged object is no problem of the change.
-        rendered = [*self._documents(around, []), *self._documents(items.values(), problems)]
-        manifests = manifests_of(plain, self._namespace, rendered, skip_others=self._skips_strays)
-        followed = {d.item.name for rendering, _ in builds for d in rendering.declarations.values()}
-        known_builds = (each.builds[name] for each, name in builds if name in each.builds)
-        notes = (note for build in known_builds for note in build.notes)
+                plain_files += (document for document in documents if document.name not in without)
+                continue
+            output = rendering.outputs.get(name, Output())
+            problems += self._problems(build, output)
+            build_items = {
+                _identity_of(item, len(items)): (build, item)
+                for item in output.items
+                if item.name not in without
+            }
+            for identity in build_items:
+                if identity in items:
+                    problems += self._report_overwritten(items[identity], build_items[identity])
+            items |= build_items
+
+        # What is wrong with an unchanged object is no problem of the change, so that is discarded.
+        rendered = [
+            *self._rendered_documents(around, problems=[]),
+            *self._rendered_documents(items.values(), problems),
+        ]
+        manifests = manifests_of(
+            plain_files, self._namespace, rendered, skip_others=self._skips_strays
+        )
+        followed = _followed_declarations(builds)
+        custom = tuple(
+            resource
+            for resource in manifests.custom
+            if not _is_followed(
+                resource.group, Name(resource.kind, resource.namespace, resource.name), followed
+            )
+        )
+        deployers = {
+            self._key_of(item): _deployer(build, item) for build, item in (*around, *items.values())
+        }
+        unread = [problem for problem in problems if isinstance(problem, Unread)]
+        unrendered = [problem for problem in problems if isinstance(problem, Unrendered)]
+        warnings = (*manifests.written.warnings, *dict.fromkeys(notes))
         return replace(
             manifests,
-            custom=tuple(
-                item
-                for item in manifests.custom
-                if (item.group, item.kind) not in DECLARATIONS
-                or followed.isdisjoint(Name(item.kind, n, item.name) for n in (item.namespace, ""))
-            ),
-            deployers={
-                self._key_of(item): _deployer(build, item)
-                for build, item in (*around, *items.values())
-            },
-            unread=(*manifests.unread, *(p for p in problems if isinstance(p, Unread))),
-            unrendered=(*manifests.unrendered, *(p for p in problems if isinstance(p, Unrendered))),
-            written=replace(
-                manifests.written, warnings=(*manifests.written.warnings, *dict.fromkeys(notes))
-            ),
+            custom=custom,
+            deployers=deployers,
+            unread=(*manifests.unread, *unread),
+            unrendered=(*manifests.unrendered, *unrendered),
+            written=replace(manifests.written, warnings=warnings),
         )
 
-    def _replaced(self, earlier: tuple[Build, Item], later: tuple[Build, Item]) -> Iterator[Unread]:
-        """Yield the build whose workload another one defines differently, from another file."""
-        (build, item), (later_build, later_item) = earlier, later
-        is_rival = item.source != later_item.source and item.spec != later_item.spec
+    def _report_overwritten(
+        self, earlier: tuple[Build, Item], later: tuple[Build, Item]
+    ) -> Iterator[Unread]:
+        """Report the earlier of two versions of a workload as not checked, if they conflict."""
+        build, item = earlier
+        later_build, later_item = later
+        conflicts = item.source != later_item.source and item.spec != later_item.spec
+        is_workload = "template" in item.spec
         # Argo CD lets one source of an Application override another on purpose.
         is_override = _deployer_name(build.name) == _deployer_name(later_build.name)
-        if is_rival and "template" in item.spec and not is_override:
-            name, other = (shown_name(self._repository, each.name) for each in (build, later_build))
-            why = printable(f"{other} defines {item.name} too, and only that version is checked")
+        if conflicts and is_workload and not is_override:
+            name = shown_name(self._repository, build.name)
+            later_name = shown_name(self._repository, later_build.name)
+            why = printable(
+                f"{later_name} defines {item.name} too, and only that version is checked"
+            )
             source = self.shown(item.source or build.source)
             yield Unread(f"part of {name.kind}", name.namespace, name.name, source, why)
 
@@ -205,23 +286,25 @@ class ManifestReader:
     def _plain_documents(
         self, build: PlainFiles, problems: list[Unread | Unrendered]
     ) -> Iterator[Document]:
-        """Yield each file that can be read, and add the others to `problems`."""
+        """Yield each valid file of a plain folder, and add the invalid ones to `problems`."""
         for path, file in build.files.items():
             name = self._repository.shown(path)
             is_named = path in self._repository.named
             try:
                 document = Document(name, in_utf_8(file.content, name), discovered=not is_named)
+                # Reading the file alone finds its error, which would otherwise end the whole check.
                 manifests_of([document], self._namespace, skip_others=self._skips_strays)
                 _require_separate_objects(document)
             except KschedxError as error:
                 if is_named and self._repository.base is None:
                     raise
-                line, reason = _located(error.message, name)
+                line, reason = _split_message(error.message, name)
                 problems.append(Unrendered(FILE, name, Source(name, line, 1), reason))
             else:
                 yield document
 
     def _problems(self, build: Build, output: Output) -> Iterator[Unread | Unrendered]:
+        """Yield a report for a build's error, or else for each piece that it had to leave out."""
         name = shown_name(self._repository, build.name)
         source = self.shown(build.source)
         if isinstance(output.error, ParseError):
@@ -232,67 +315,96 @@ class ManifestReader:
                 yield Unread(f"part of {name.kind}", name.namespace, name.name, place, gap.why)
         elif isinstance(output.error, ExcludedError):
             return
-        elif self._skips or isinstance(output.error, OutOfReachError):
-            command = ("helmfile", "--quiet", "--file", name.name, "template")
-            yield Unread(*name, source, str(output.error), command if name.kind == HELMFILE else ())
+        elif self._skips_others or isinstance(output.error, OutOfReachError):
+            command: tuple[str, ...] = ()
+            if name.kind == HELMFILE:  # kschedx never runs helmfile, but tells the user how to
+                command = ("helmfile", "--quiet", "--file", name.name, "template")
+            yield Unread(*name, source, str(output.error), command)
         else:
-            key = f"{name.namespace}/{name.name}" if name.namespace else name.name
+            qualified_name = f"{name.namespace}/{name.name}" if name.namespace else name.name
             lacks_program = isinstance(output.error, SetupError)
             hint = self._hint_on_values(build) if may_lack_values(build, output.error) else ""
-            yield Unrendered(name.kind, key, source, str(output.error), lacks_program, hint)
+            yield Unrendered(
+                name.kind, qualified_name, source, str(output.error), lacks_program, hint
+            )
 
     def _hint_on_values(self, chart: Build) -> str:
-        """Return how to check a chart with values, and name the files that may have them."""
+        """Return a hint on how to check a chart with values, naming files that may have them."""
         repository = self._repository
         folder = chart.name.name
         hint = f"if the chart needs values, check {repository.shown(folder)} with --values FILE"
         files = [repository.shown(path) for path in values_files_near(folder, repository.tree)]
         return printable(f"{hint}, such as {join_names(files, 'or')}" if files else hint)
 
-    def _documents(
+    def _rendered_documents(
         self, items: Iterable[tuple[Build, Item]], problems: list[Unread | Unrendered]
     ) -> Iterator[Document]:
-        """Yield each object that can be read, and add the others to `problems`."""
+        """Yield each rendered object that can be checked, and add the others to `problems`."""
         for build, item in items:
             source = self.shown(item.source or build.source)
+            # An object such as a HelmRelease has a build of its own, which is checked in its place.
             is_declaration = (item.group, item.name.kind) in DECLARATIONS
             if item.doubt and (item.is_known or not is_declaration):
                 kind = f"part of {item.name.kind}" if item.is_known else item.name.kind
-                problems.append(Unread(kind, *item.name[1:], source, item.doubt))
+                problems.append(
+                    Unread(kind, item.name.namespace, item.name.name, source, item.doubt)
+                )
             if is_declaration or not item.is_known:
                 continue
             text = as_json(item.value)
-            if "sops" in item.value:
+            if "sops" in item.value:  # encrypted, which is worth a report only if it makes pods
                 if has_pods(text) or makes_pods(item.group, item.name.kind, item.spec):
                     problems.append(Unread(*item.name, source, ENCRYPTED))
                 continue
-            # With these line breaks, the object is read as if it stood at its source.
+            # With these line breaks, messages about the object name the line of its source.
             document = Document(source.file, b"\n" * (source.line - 1) + text)
-            if (error := error_in(document, skips_patches=False)) is None:
+            error = error_in(document, skips_patches=False)
+            if error is None:
                 yield document
             elif error.code == "template-not-rendered" or VARIABLE.search(text.decode()):
-                why = UNKNOWN_VARIABLE
-                problems.append(Unread(*item.name, source, why))
+                problems.append(Unread(*item.name, source, UNKNOWN_VARIABLE))
             elif error.code == "incomplete-manifest" and _is_partial_apply(item):
                 why = "it is applied server-side, to an object that the repository does not show"
                 problems.append(Unread(*item.name, source, why))
             else:
-                problems += self._problems(
-                    replace(build, source=item.source or build.source), _failed(error, source)
-                )
+                # Report it as a failure of the build, at the position of the object.
+                at_object = replace(build, source=item.source or build.source)
+                problems += self._problems(at_object, _invalid_output(error, source))
 
     def shown(self, source: Source) -> Source:
+        """Return a position in the repository with its path as the user would write it."""
         return replace(source, file=self._repository.shown(source.file or ROOT))
 
 
 def _broken_values(rendering: Rendering) -> Iterator[tuple[str, ParseError]]:
-    """Yield the invalid files of values that no build reads, and so reports."""
+    """Yield the path and the error of each invalid file of values that no build reads.
+
+    Only the charts that were rendered with their defaults alone are searched.
+    """
     builds = rendering.builds.values()
     for build in builds:
         if isinstance(build, HelmBuild) and has_only_defaults(build):
             for error in errors_in_values(build):
-                if not any(error.source.file in each.used for each in builds):
+                # A build that reads the file reports the error itself.
+                if not any(error.source.file in other.used for other in builds):
                     yield error.source.file, error
+
+
+def _followed_declarations(builds: Sequence[tuple[Rendering, Name]]) -> set[Name]:
+    """Return the names of the objects of Flux and Argo CD that were turned into builds."""
+    return {
+        declaration.item.name
+        for rendering, _ in builds
+        for declaration in rendering.declarations.values()
+    }
+
+
+def _is_followed(group: str, name: Name, followed: Collection[Name]) -> bool:
+    """Return whether a custom resource was turned into builds, which are checked in its place."""
+    if (group, name.kind) not in DECLARATIONS:
+        return False
+    # As it is written, the object may state no namespace.
+    return name in followed or name._replace(namespace="") in followed
 
 
 def _require_separate_objects(document: Document) -> None:
@@ -300,8 +412,10 @@ def _require_separate_objects(document: Document) -> None:
 
     kustomize refuses such a file, and other tools lose the first object.
     """
-    if b"{{" in document.content and error_in(document):  # a template may choose one of them
+    # A template may have two objects of which it renders only one.
+    if b"{{" in document.content and error_in(document):
         return
+    # The top-level keys of the current document, and the line in which each occurs a second time.
     seen = set[bytes]()
     repeated = dict[bytes, int]()
     for number, line in enumerate(document.content.splitlines(), 1):
@@ -320,11 +434,12 @@ def _require_separate_objects(document: Document) -> None:
 
 
 def _deployer_name(build: Name) -> str:
+    """Return a build's name without ", source N", so that an Application's sources share it."""
     return re.sub(r", source \d+$", "", str(build))
 
 
 def _removed_kustomizations(cluster: ClusterBuilds) -> Iterator[ManifestKey]:
-    """Yield the Kustomizations of Flux that only the base has, if their objects are known."""
+    """Yield the keys of the Flux Kustomizations that the change removes, if they had objects."""
     for part in cluster.parts:
         old = part.rendered.old
         name = part.name
@@ -333,13 +448,13 @@ def _removed_kustomizations(cluster: ClusterBuilds) -> Iterator[ManifestKey]:
             yield f"{name.kind}.{old.declarations[name].item.group}", name.namespace, name.name
 
 
-def _with_deletions(
+def _with_deletion_rules(
     deployers: Mapping[ManifestKey, Deployer], cluster: ClusterBuilds
 ) -> dict[ManifestKey, Deployer]:
-    """Return the deployers of a base, with the rules by which they delete its objects.
+    """Return the deployers of the base, with the rules by which Argo CD deletes their objects.
 
-    Argo CD prunes with the options that an Application has at the sync, and so after the change.
-    An Application that the change removes has other rules.
+    Argo CD prunes with the options that an Application has at the sync, which is after the change.
+    If the change removes the Application itself, the rules for deleting an Application apply.
     """
     new_options = {
         _deployer_name(name): build.sync_options
@@ -358,11 +473,13 @@ def _with_deletions(
 
 
 def _deployer(build: Build, item: Item) -> Deployer:
-    flux = next((each for each in (FLUX_RELEASE, FLUX) if each.mark in build.labels), None)
+    """Describe the tool that deploys an object of a build, as far as the build shows it."""
+    # A build of Flux is recognized by the label that Flux adds to its objects.
+    flux_tool = next((tool for tool in (FLUX_RELEASE, FLUX) if tool.mark in build.labels), None)
     return Deployer(
         _deployer_name(build.name),
-        tool=ARGO_CD if build.name.kind == "Application" else flux,
-        has_waves=flux is None,
+        tool=ARGO_CD if build.name.kind == "Application" else flux_tool,
+        has_waves=flux_tool is None,
         is_server_side=FLUX.mark in build.labels,
         creates_namespace=build.creates_namespace,
         kept_fields=tuple(field.path for field in build.kept_fields if field.is_of(item)),
@@ -370,32 +487,38 @@ def _deployer(build: Build, item: Item) -> Deployer:
 
 
 def _is_partial_apply(item: Item) -> bool:
-    """Return whether Argo CD may send only some fields of an object."""
+    """Return whether Argo CD applies an object server-side, so that it may be incomplete."""
     option = ARGO_CD_SERVER_SIDE
-    text = mapping_or_empty(mapping_or_empty(item.value.get("metadata")).get("annotations")).get(
-        option.key
-    )
-    return option.word in option.syntax.words(str(text))
+    metadata = mapping_or_empty(item.value.get("metadata"))
+    sync_options = mapping_or_empty(metadata.get("annotations")).get(option.key)
+    return option.word in option.syntax.words(str(sync_options))
 
 
-def _located(message: str, file: str) -> tuple[int, str]:
-    """Split the message of an error in a file into the line and the reason."""
-    place = re.match(rf"{re.escape(file)}(?:, line (\d+)[^:]*)?: ", message)
-    return (int(place[1] or 1), message[place.end() :]) if place else (1, message)
+def _split_message(message: str, file: str) -> tuple[int, str]:
+    """Split a message such as "FILE, line 3: REASON" into the line (or else 1) and the reason."""
+    prefix = re.match(rf"{re.escape(file)}(?:, line (\d+)[^:]*)?: ", message)
+    if not prefix:
+        return 1, message
+    return int(prefix[1] or 1), message[prefix.end() :]
 
 
-def _failed(error: KschedxError, source: Source) -> Output:
-    _, reason = _located(error.message, source.file)
+def _invalid_output(error: KschedxError, source: Source) -> Output:
+    """Return the failed output of a build that has rendered an invalid object."""
+    _, reason = _split_message(error.message, source.file)
     return Output(error=RenderError(f"its output is not valid: {reason}"))
 
 
-def _as_in_base(failed: Unrendered) -> Unread:
-    why = f"as in the base, {failed.why or 'it must be rendered first'}"
-    return Unread(failed.tool, "", failed.folder, failed.source, why)
+def _unread_for_old_failure(failure: Unrendered) -> Unread:
+    why = f"as in the base, {failure.why or 'it must be rendered first'}"
+    return Unread(failure.tool, "", failure.folder, failure.source, why)
 
 
-def _out_of_sight(part: Part) -> set[Name]:
-    """Return the objects of the base that may have moved into a source that is not read."""
+def _objects_lost_in_new_gaps(part: Part) -> set[Name]:
+    """Return the objects that a build no longer renders, if the change also gives it a new gap.
+
+    A gap is a piece that cannot be read, such as a remote resource. The objects may have moved
+    there, so they must not count as deleted.
+    """
     new = part.rendered.new
     old = part.rendered.old
     name = part.name
@@ -403,12 +526,16 @@ def _out_of_sight(part: Part) -> set[Name]:
         return set()
     if set(new.builds[name].gaps) <= set(old.builds[name].gaps):
         return set()
-    before, after = ({item.name for item in each.outputs[name].items} for each in (old, new))
+    before = {item.name for item in old.outputs[name].items}
+    after = {item.name for item in new.outputs[name].items}
     return before - after
 
 
-def _key(item: Item, number: int) -> Name:
-    """Return the identity of an object. Of two with the same, the later one is deployed."""
+def _identity_of(item: Item, number: int) -> Name:
+    """Return what identifies an object. Of two objects with one identity, the later one counts.
+
+    An object with only a `generateName` gets `number` appended to its name.
+    """
     name = item.name._replace(kind=f"{item.name.kind}.{item.group}")
     is_generated = "name" not in item.value["metadata"]
     return name._replace(name=f"{name.name} {number}") if is_generated else name

@@ -1,6 +1,8 @@
-"""Rewrites a kustomization so that a patch for an absent object is no error.
+"""Rewrites a kustomization so that a patch for an absent object is not an error.
 
-kustomize fails if a patch names its object and finds none, but not if its `target` selects none.
+kschedx may have to render a kustomization without some of its resources, such as remote ones that
+it must not download. A patch for such an object then makes kustomize fail. But a patch with a
+`target` may match nothing, so each patch is given a target that selects the object which it names.
 """
 
 import json
@@ -15,24 +17,35 @@ from kschedx.model.snapshot.custom_resources import mappings_in_list
 
 
 def with_optional_patches(path: str, files: Mapping[str, bytes]) -> bytes:
-    """Return a kustomization in JSON, with a target for each patch. Raises NotRenderedError."""
-    value = json.loads(files[path])
-    old_style = strings_in(value.pop("patchesStrategicMerge", None))
+    """Return the kustomization at `path`, with a target for each patch. Raises NotRenderedError.
+
+    `files` has the kustomization, which must be in JSON, and the files of its patches.
+    """
+    kustomization = json.loads(files[path])
+    # An entry of the older field cannot have a target. It is a path, or else an inline patch.
+    old_style = strings_in(kustomization.pop("patchesStrategicMerge", None))
     patches = [{"patch" if "\n" in entry else "path": entry} for entry in old_style]
-    patches += mappings_in_list(value.get("patches"))
-    value["patches"] = [each for patch in patches for each in _targeted(patch, path, files)]
-    return as_json(value)
+    patches += mappings_in_list(kustomization.get("patches"))
+    kustomization["patches"] = [
+        targeted for patch in patches for targeted in _with_targets(patch, path, files)
+    ]
+    return as_json(kustomization)
 
 
-def _targeted(
-    patch: dict[str, Any], owner: str, files: Mapping[str, bytes]
+def _with_targets(
+    patch: dict[str, Any], kustomization_path: str, files: Mapping[str, bytes]
 ) -> list[dict[str, Any]]:
+    """Split an entry of `patches` into one inline patch with a target for each object in it.
+
+    An entry that already has a target, or that names no object, is returned unchanged.
+    """
     if patch.get("target"):
         return [patch]
-    path = within(parent_folder(owner), text_at(patch, "path"))
+    path = within(parent_folder(kustomization_path), text_at(patch, "path"))
     content = files.get(path) or text_at(patch, "patch").encode(errors="replace")
     targeted = []
     for item in items_in(content, path, as_kustomize=True):
-        target = {key: re.escape(word) for key, word in item.name._asdict().items() if word}
+        # The kind, namespace and name of a target are regular expressions.
+        target = {key: re.escape(value) for key, value in item.name._asdict().items() if value}
         targeted.append({"patch": as_json(item.value).decode(), "target": target})
     return targeted or [patch]

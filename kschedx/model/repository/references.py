@@ -26,7 +26,7 @@ from kschedx.model.repository.charts import chart_folders, local_chart
 from kschedx.model.repository.context import BuildTools, Context
 from kschedx.model.repository.flux_sources import OWN_NAME
 from kschedx.model.repository.git import repository_name
-from kschedx.model.repository.kustomize import files_of_kustomization
+from kschedx.model.repository.kustomize_collector import files_of_kustomization
 from kschedx.model.repository.problems import NotRenderedError
 from kschedx.model.repository.tree import ROOT, File, Tree, content_of, parent_folder, within
 from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at

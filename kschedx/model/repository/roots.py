@@ -29,7 +29,8 @@ from kschedx.model.repository.builds import (
 from kschedx.model.repository.charts import chart_folders, local_chart
 from kschedx.model.repository.context import BuildTools
 from kschedx.model.repository.helm import HelmBuild
-from kschedx.model.repository.kustomize import Collector, kustomization_in
+from kschedx.model.repository.kustomize import kustomization_in
+from kschedx.model.repository.kustomize_collector import Collector
 from kschedx.model.repository.problems import NotRenderedError, OutOfReachError
 from kschedx.model.repository.references import (
     references_of,

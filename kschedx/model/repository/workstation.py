@@ -20,7 +20,8 @@ from kschedx.model.api.release import Release
 from kschedx.model.repository.builds import Name, as_json
 from kschedx.model.repository.charts import Chart, local_chart, unpacked
 from kschedx.model.repository.downloads import Downloads
-from kschedx.model.repository.kustomize import Collector, kustomization_in
+from kschedx.model.repository.kustomize import kustomization_in
+from kschedx.model.repository.kustomize_collector import Collector
 from kschedx.model.repository.masking import safe_message
 from kschedx.model.repository.problems import OutOfReachError, RenderError
 from kschedx.model.repository.programs import (

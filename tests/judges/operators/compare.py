@@ -16,7 +16,8 @@ from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.references import ObjectIdentity
 from kschedx.model.ecosystem.operator_budgets import BUDGET_RULES
-from kschedx.model.ecosystem.operators import OWNER_KINDS, REPLICAS
+from kschedx.model.ecosystem.operators import OWNER_KINDS
+from kschedx.model.ecosystem.owner_kind import REPLICAS
 from kschedx.model.snapshot.files.manifests import Manifests, read_manifests
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.builders import RELEASE, setup

@@ -17,7 +17,7 @@ from typing import Any
 from msgspec import inspect
 
 from kschedx.model.api.pod import PodSpec, PodTemplate
-from kschedx.model.ecosystem.operators import CONTAINERS, INIT_CONTAINERS, POD_SPEC
+from kschedx.model.ecosystem.owner_kind import CONTAINERS, INIT_CONTAINERS, POD_SPEC
 from kschedx.model.snapshot.custom_resources import TYPES, shape_of
 from kschedx.model.snapshot.kinds import ALL
 from tests.judges.workloads.managers import documents_in

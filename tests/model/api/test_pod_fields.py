@@ -11,7 +11,7 @@ from kschedx.model.cluster.mutations.mutation import Mutation
 from kschedx.model.cluster.revisions import HIDDEN, template_changes
 from kschedx.model.cluster.template_differences import placement_rules
 from kschedx.model.ecosystem.kueue_integrations import pod_shape
-from kschedx.model.ecosystem.operators import PLACEMENT
+from kschedx.model.ecosystem.owner_kind import PLACEMENT
 from kschedx.replay.schedulers.legacy.unknown_fields import unknown_fields
 
 NOT_FOR_SCHEDULING = {"restartPolicy", "terminationGracePeriodSeconds"}

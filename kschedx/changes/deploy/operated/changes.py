@@ -44,7 +44,8 @@ from kschedx.model.cluster.operated.run_pods import STAGES, RunStage, overcommit
 from kschedx.model.cluster.operators import Operated, operators_of_pod
 from kschedx.model.cluster.ownership import Owner, controller_chain
 from kschedx.model.cluster.references import ObjectName
-from kschedx.model.ecosystem.operators import NO_SCALE_DOWN, SPREAD
+from kschedx.model.ecosystem.operators import NO_SCALE_DOWN
+from kschedx.model.ecosystem.owner_kind import SPREAD
 from kschedx.model.ecosystem.pod_replacement import PARTS
 from kschedx.model.snapshot.custom_resources import CustomResource
 from kschedx.model.snapshot.kinds import BY_TYPE

@@ -19,7 +19,7 @@ from kschedx.model.cluster.operated.pod_sets import (
     placement_in,
     with_value,
 )
-from kschedx.model.ecosystem.operators import (
+from kschedx.model.ecosystem.owner_kind import (
     ANTI_AFFINITY,
     PLACEMENT,
     RESOURCES,

@@ -16,7 +16,7 @@ from kschedx.model.cluster.operated.places import ResourceField, ResourcePart
 from kschedx.model.cluster.operated.pod_sets import PodSet
 from kschedx.model.cluster.operated.run_pods import RunStage
 from kschedx.model.cluster.references import ObjectName
-from kschedx.model.ecosystem.operators import REPLICAS
+from kschedx.model.ecosystem.owner_kind import REPLICAS
 from kschedx.model.snapshot.custom_resources import CustomResource
 from kschedx.replay.simulate.controllers.facts import Basis
 from kschedx.replay.simulate.named_pods import basis_of

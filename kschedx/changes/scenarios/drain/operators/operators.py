@@ -25,7 +25,8 @@ from kschedx.model.ecosystem.operator_budgets import (
     BudgetRules,
     BudgetSwitch,
 )
-from kschedx.model.ecosystem.operators import OWNER_KINDS, REPLICAS
+from kschedx.model.ecosystem.operators import OWNER_KINDS
+from kschedx.model.ecosystem.owner_kind import REPLICAS
 from kschedx.model.snapshot.custom_resources import CustomResource
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate.controllers.facts import Basis
